@@ -30,6 +30,7 @@ fn main() {
     let trials = vec![
         trial("keys_are_written_only_if_nobody_else_has_changed_them", etcd, || Box::pin(writes())),
         trial("a_session_survives_a_server_that_hangs_and_logs_in_if_necessary", etcd, || Box::pin(servers())),
+        trial("a_session_continues_until_new_settings_work", etcd, || Box::pin(new_settings())),
         trial("the_certificate_of_a_server_is_verified", etcd, || Box::pin(certificates())),
         trial("the_lease_survives_the_end_of_an_etcd_server_and_a_lost_leader_is_replaced", etcd, || {
             Box::pin(failovers())
@@ -58,7 +59,13 @@ impl Session {
     async fn open(settings: Settings, name: &str) -> Session {
         let (ttl, ttls) = watch::channel(Duration::from_secs(20));
         let (sender, mut events) = mpsc::channel(100);
-        tokio::spawn(keep_session(Dcs::Etcd(settings), Paths::new("service", "test"), name.into(), ttls, sender));
+        tokio::spawn(keep_session(
+            watch::channel(Dcs::Etcd(settings)).1,
+            Paths::new("service", "test"),
+            name.into(),
+            ttls,
+            sender,
+        ));
         let store = connected(&mut events).await;
         Session { store, events, _ttl: ttl }
     }
@@ -189,7 +196,13 @@ async fn certificates() {
     let open = async |settings: &Settings| {
         let (_ttl, ttls) = watch::channel(Duration::from_secs(20));
         let (sender, mut events) = mpsc::channel(100);
-        tokio::spawn(keep_session(Dcs::Etcd(settings.clone()), Paths::new("a", "b"), "pg1".into(), ttls, sender));
+        tokio::spawn(keep_session(
+            watch::channel(Dcs::Etcd(settings.clone())).1,
+            Paths::new("a", "b"),
+            "pg1".into(),
+            ttls,
+            sender,
+        ));
         events.recv().await.unwrap()
     };
     eventually("a session", async || matches!(open(&trusted).await, Event::Connected(_)).then_some(())).await;
@@ -197,6 +210,24 @@ async fn certificates() {
         panic!("it was trusted")
     };
     assert!(reason.contains("certificate"), "{reason}");
+}
+
+async fn new_settings() {
+    let lab = Lab::on_etcd("etcdreload", 1, Setup { nodes: 0, ..Setup::default() }).await;
+    let plain = settings(&lab.dcs);
+    let (dcs, ttl) = (watch::Sender::new(Dcs::Etcd(plain.clone())), watch::Sender::new(Duration::from_secs(20)));
+    let (sender, mut events) = mpsc::channel(100);
+    tokio::spawn(keep_session(dcs.subscribe(), Paths::new("a", "b"), "pg1".into(), ttl.subscribe(), sender));
+    let first = connected(&mut events).await;
+
+    let mut unsupported = plain.clone();
+    unsupported.endpoints[0].tls = true;
+    dcs.send_replace(Dcs::Etcd(unsupported));
+    first.write(&Write::Member(Box::default())).await.unwrap();
+    assert!(matches!(events.recv().await.unwrap(), Event::Changed), "the keys are still watched");
+
+    dcs.send_replace(Dcs::Etcd(Settings { are_proxies: true, ..plain }));
+    assert_ne!(connected(&mut events).await.session(), first.session());
 }
 
 async fn failovers() {

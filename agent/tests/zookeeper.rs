@@ -42,7 +42,13 @@ impl Session {
     async fn with(settings: ZooKeeper, name: &str) -> Session {
         let (ttl, ttls) = watch::channel(Duration::from_secs(20));
         let (sender, mut events) = mpsc::channel(100);
-        tokio::spawn(keep_session(Dcs::ZooKeeper(settings), Paths::new("c", "d"), name.into(), ttls, sender));
+        tokio::spawn(keep_session(
+            watch::channel(Dcs::ZooKeeper(settings)).1,
+            Paths::new("c", "d"),
+            name.into(),
+            ttls,
+            sender,
+        ));
         let store = connected(&mut events).await;
         Session { store, events, _ttl: ttl }
     }

@@ -52,7 +52,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Client {
     pub fn new(settings: &Settings, create_tls: Tls) -> Result<Client, Error> {
-        let client = Client::with(settings, create_tls);
+        let client = Client::lazy(settings, create_tls);
         if settings.endpoints.iter().any(|server| server.tls) {
             client.tls().map_err(Error::Tls)?;
         }
@@ -61,10 +61,11 @@ impl Client {
 
     /// For servers that do not use TLS.
     pub fn without_tls(settings: &Settings) -> Client {
-        Client::with(settings, |_| Err("TLS is not supported here".into()))
+        Client::lazy(settings, |_| Err("TLS is not supported here".into()))
     }
 
-    fn with(settings: &Settings, create_tls: Tls) -> Client {
+    /// Does not check the TLS settings until a server needs them.
+    pub fn lazy(settings: &Settings, create_tls: Tls) -> Client {
         Client {
             settings: settings.clone(),
             create_tls,

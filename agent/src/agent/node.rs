@@ -12,6 +12,7 @@ use super::Event;
 use super::callbacks::Callbacks;
 use crate::api::{Rest, peers};
 use crate::clock::{self, Moment};
+use crate::config::Dcs;
 use crate::controller::{self, Controller, Failure, WatchdogUse};
 use crate::dcs::{self, Store};
 use crate::decide::{self, Process, View};
@@ -34,6 +35,8 @@ pub(super) struct Agent {
     /// The REST request that waits for the requested restart.
     pub(super) restart_answer: Option<oneshot::Sender<Result<(), String>>>,
     pub(super) ttl: watch::Sender<Duration>,
+    /// The settings for connections to the DCS.
+    pub(super) dcs: watch::Sender<Dcs>,
     /// The last job.
     pub(super) job: Option<AbortHandle>,
     pub(super) callbacks: Callbacks,

@@ -15,7 +15,7 @@ use super::{Error, Event, by_hand, jobs, platform, promise};
 use crate::api::{self, Rest, Shared, peers};
 use crate::clock;
 use crate::cluster::{DynamicConfig, Paths};
-use crate::config::{self, Config};
+use crate::config::{self, Config, Dcs};
 use crate::controller::{self, Controller, Found, InForce};
 use crate::dcs::keep_session;
 use crate::decide::{DataDir, View};
@@ -62,7 +62,8 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     let (rest, rest_settings) = watch::channel(Arc::new(Rest::new(&config.restapi).await?));
     let (peers, access) = watch::channel(peers::Access::new(&config.peers)?);
     api::serve(listener, rest_settings, shared(&config, views, access, events.clone()))?;
-    spawn_session(&config, ttls, events.clone());
+    let dcs = watch::Sender::new(config.dcs.clone());
+    spawn_session(&config, dcs.subscribe(), ttls, events.clone());
     spawn_signals(events.clone())?;
     if let Some(postmaster) = running {
         tracing::info!("PostgreSQL is already running (process {}): taking it over", postmaster.pid);
@@ -80,6 +81,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         peers,
         restart_answer: None,
         ttl,
+        dcs,
         job: None,
         callbacks: Callbacks::default(),
         observer: Arc::new(Mutex::new(None)),
@@ -110,10 +112,10 @@ fn shared(
     Shared { view, requests, scope: config.scope.clone(), peers }
 }
 
-fn spawn_session(config: &Config, ttl: watch::Receiver<Duration>, events: Sender<Event>) {
+fn spawn_session(config: &Config, dcs: watch::Receiver<Dcs>, ttl: watch::Receiver<Duration>, events: Sender<Event>) {
     let (sender, mut session) = mpsc::channel(64);
     let paths = Paths::new(&config.namespace, &config.scope);
-    tokio::spawn(keep_session(config.dcs.clone(), paths, config.name.clone(), ttl, sender));
+    tokio::spawn(keep_session(dcs, paths, config.name.clone(), ttl, sender));
     tokio::spawn(async move {
         while let Some(event) = session.recv().await {
             let _ = events.send(Event::Session(event)).await;

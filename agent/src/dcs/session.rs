@@ -27,17 +27,25 @@ pub enum Event {
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 
 /// Maintains a session as long as `events` has a receiver. The timeout is determined when a session is opened, so a
-/// change of `ttl` needs a new session. The old one remains open as long as its [`Store`] exists.
+/// change of `ttl` needs a new session, and so do new `settings`. The old one remains open as long as its [`Store`] exists.
 pub async fn keep_session(
-    dcs: Dcs,
+    mut settings: watch::Receiver<Dcs>,
     paths: Paths,
     name: String,
     mut ttl: watch::Receiver<Duration>,
     events: Sender<Event>,
 ) {
+    let mut replacement = None;
     while !events.is_closed() {
-        let lease = *ttl.borrow_and_update();
-        match open(&dcs, &paths, &name, lease).await {
+        let (dcs, lease, opened) = match replacement.take() {
+            Some(replacement) => replacement,
+            None => {
+                let (dcs, lease) = (settings.borrow().clone(), *ttl.borrow_and_update());
+                let opened = open(&dcs, &paths, &name, lease).await;
+                (dcs, lease, opened)
+            }
+        };
+        match opened {
             Ok(store) => {
                 let next = tokio::time::Instant::now() + PAUSE;
                 tokio::select! {
@@ -46,7 +54,10 @@ pub async fn keep_session(
                         // A server may close each connection soon.
                         tokio::time::sleep_until(next).await;
                     }
-                    () = changed_from(&mut ttl, lease) => {}
+                    () = changed_from(&mut ttl, &lease) => {}
+                    (dcs, store) = reopen(&mut settings, &dcs, &paths, &name, lease) => {
+                        replacement = Some((dcs, lease, Ok(store)));
+                    }
                 }
             }
             Err(error) => {
@@ -62,6 +73,34 @@ async fn open(dcs: &Dcs, paths: &Paths, name: &str, ttl: Duration) -> Result<Sto
         Dcs::ZooKeeper(settings) => Store::ZooKeeper(zookeeper::Store::open(settings, paths, name, ttl).await?),
         Dcs::Etcd(settings) => Store::Etcd(etcd::Store::open(settings, paths, name, ttl).await?),
     })
+}
+
+/// Waits until the settings differ from those `in_use`, and until a session can be opened with them. The current session
+/// continues meanwhile, so a mistake in the new settings does not end the lease.
+async fn reopen(
+    settings: &mut watch::Receiver<Dcs>,
+    in_use: &Dcs,
+    paths: &Paths,
+    name: &str,
+    ttl: Duration,
+) -> (Dcs, Store) {
+    let mut reported = String::new();
+    loop {
+        changed_from(settings, in_use).await;
+        let dcs = settings.borrow().clone();
+        match open(&dcs, paths, name, ttl).await.map_err(|error| error.to_string()) {
+            Ok(store) => {
+                tracing::info!("connected to the DCS with the new settings");
+                return (dcs, store);
+            }
+            Err(reason) if reason != reported => {
+                tracing::warn!("the new settings of the DCS do not work yet: {reason}");
+                reported = reason;
+            }
+            Err(_) => {}
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
 }
 
 /// Reports the new session and then the changes of keys. Returns the event that ends this.
@@ -87,8 +126,8 @@ async fn reason(dcs: &Dcs, error: &Error) -> String {
 }
 
 /// Waits until the value differs from `now`.
-async fn changed_from(ttl: &mut watch::Receiver<Duration>, now: Duration) {
-    if ttl.wait_for(|ttl| *ttl != now).await.is_err() {
+async fn changed_from<T: PartialEq>(value: &mut watch::Receiver<T>, now: &T) {
+    if value.wait_for(|value| value != now).await.is_err() {
         std::future::pending().await
     }
 }

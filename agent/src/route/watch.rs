@@ -23,7 +23,7 @@ pub async fn watch(cluster: ClusterAccess, views: Sender<Event>) {
     let paths = Paths::new(&cluster.namespace, &cluster.scope);
     let (_ttl, ttl) = watch::channel(SESSION);
     let (sender, events) = channel(64);
-    tokio::join!(keep_session(cluster.dcs, paths, NAME.into(), ttl, sender), follow(events, views));
+    tokio::join!(keep_session(watch::channel(cluster.dcs).1, paths, NAME.into(), ttl, sender), follow(events, views));
 }
 
 async fn follow(mut events: Receiver<dcs::Event>, views: Sender<Event>) {
