@@ -118,6 +118,19 @@ steps:
             archive_command: pgbackrest --stanza={{ params.typo }} archive-push %p
       expect_status: 200
 
+  - id: typo-active
+    title:
+      ru: Лидер использует новую команду
+      en: The leader uses the new command
+    sql:
+      on: "{{ old_leader }}"
+      run: SELECT current_setting('archive_command') AS archive_command, failed_count FROM pg_stat_archiver
+    within: 15s
+    require:
+      - params.typo in first
+    capture:
+      failed_before: rows[0][1]
+
   - id: switch
     title:
       ru: Лидер начинает следующий файл WAL
@@ -137,7 +150,7 @@ steps:
         FROM pg_stat_archiver
     within: 30s
     expect:
-      - rows[0][0] > 0
+      - rows[0][0] > failed_before
 
   # Each transaction waits for the synchronous standby. Otherwise the standby would be too far behind to become leader.
   - id: half
@@ -152,9 +165,19 @@ steps:
         - --command
         - >-
           DO $$ BEGIN FOR n IN 1..400 LOOP PERFORM pg_logical_emit_message(true, 'labrun', repeat('x', 250000)); COMMIT; END LOOP; END $$
-        - --command
-        - CHECKPOINT
     within: 60s
+
+  # A standby removes WAL only once for each checkpoint of the leader, so its slots must have released the WAL by then.
+  - id: slots
+    title:
+      ru: Слоты на реплике больше не удерживают этот WAL
+      en: The standby's slots no longer retain this WAL
+    sql:
+      on: "{{ standby }}"
+      run: SELECT coalesce(max(pg_last_wal_receive_lsn() - restart_lsn), 0) AS retained_bytes FROM pg_replication_slots
+    within: 30s
+    require:
+      - first < 1000000
 
   - id: leader-wal
     title:
@@ -162,7 +185,7 @@ steps:
       en: The leader keeps all of its WAL
     sql:
       on: "{{ old_leader }}"
-      run: SELECT count(*) AS wal_files, pg_size_pretty(sum(size)) AS size FROM pg_ls_waldir()
+      run: CHECKPOINT; SELECT count(*) AS wal_files, pg_size_pretty(sum(size)) AS size FROM pg_ls_waldir()
     capture:
       kept: rows[0][0]
 
