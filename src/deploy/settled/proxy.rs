@@ -87,12 +87,20 @@ impl ProxyConfig {
         read
     }
 
+    /// The node that a server's name means. A node's second server, such as one with another health check, has its own name.
+    fn node_of<'a>(&'a self, name: &'a str) -> &'a str {
+        let named = |name: &str| self.servers.iter().find(|server| server.name == name);
+        let is_node = self.nodes.iter().any(|ports| ports.node == name);
+        named(name).filter(|server| !is_node && named(&server.node).is_some()).map_or(name, |server| &server.node)
+    }
+
     /// Why HAProxy does not send all sessions to `leader`, according to its statistics.
     pub fn misrouted(&self, leader: &str, view: &ProxyView) -> Option<Text> {
         if self.is_for_readers {
             return None;
         }
-        let others: Vec<&str> = view.up.iter().map(String::as_str).filter(|node| *node != leader).collect();
+        let others: Vec<&str> =
+            view.up.iter().map(String::as_str).filter(|name| self.node_of(name) != leader).collect();
         if !others.is_empty() {
             let is_unchecked =
                 |node: &&str| self.servers.iter().any(|server| server.name == **node && server.check_port.is_none());
@@ -121,7 +129,7 @@ impl ProxyConfig {
                 format!("HAProxy sends some writes to {list}, which is read-only: {why_en}"),
             ));
         }
-        if view.up.iter().any(|node| node == leader) {
+        if view.up.iter().any(|name| self.node_of(name) == leader) {
             return None;
         }
         let Some(server) = view.servers.iter().find(|server| server.name == leader) else {
@@ -160,7 +168,7 @@ impl ProxyConfig {
             let Some(Ports { node, sql, .. }) = self.nodes.iter().find(|ports| ports.node == server.node) else {
                 continue;
             };
-            if server.name != *node {
+            if self.node_of(&server.name) != node {
                 let name = &server.name;
                 return Some(both(
                     format!("сервер `{name}` в настройках HAProxy ведёт на {node}"),
@@ -242,6 +250,13 @@ mod tests {
         let only_b = RIGHT.replace(" server a a:5432 maxconn 9 check port 8008\n", "");
         assert!(read(&only_b).mistake().is_some());
         assert_eq!(ProxyConfig { is_for_readers: true, ..read(&only_b) }.mistake(), None);
+    }
+
+    #[test]
+    fn a_second_server_for_a_node_is_no_mistake() {
+        let second = " server a-tls a:5432 check port 8008 check-ssl\n server b";
+        assert_eq!(read(&RIGHT.replace(" server b", second)).mistake(), None);
+        assert_eq!(why(&["a-tls"], " server b", second), "");
     }
 
     #[test]
