@@ -13,6 +13,11 @@ use labrun_topology::Timing;
 pub fn advice(outage: &Outage, clients: Option<&Clients>, timing: &Timing) -> Option<Text> {
     let (mark, fault) = (outage.dominant.as_deref()?, outage.fault.as_str());
     let has = |name: &str| outage.marks.iter().any(|(mark, _)| mark == name);
+    // If most of the outage was before the fault, it has another cause.
+    let before = outage.fault_at_ms.unwrap_or(0).saturating_sub(outage.gap.0);
+    if before > outage.gap.1.saturating_sub(outage.gap.0) / 2 {
+        return None;
+    }
     match mark {
         // Without a free key there was no wait for it.
         "detected" if !has("lock_free") => None,
@@ -153,6 +158,13 @@ mod tests {
         assert_eq!(words("kill", &["detected"], None), "", "the key was never free");
         assert_eq!(words("", &["lock_free"], None), "", "the fault is unknown");
         assert_eq!(words("kill", &["first_ack"], None), "", "the history does not show what the clients waited for");
+    }
+
+    #[test]
+    fn there_is_no_advice_if_writes_stopped_long_before_the_fault() {
+        let mut seen = outage((100, 5000), Some(4500), &[("lock_taken", 4900)]);
+        seen.dominant = Some("lock_taken".to_owned());
+        assert_eq!(advice(&seen, None, &timing()), None);
     }
 
     #[test]
