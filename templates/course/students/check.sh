@@ -14,7 +14,12 @@ for folder in labs/*/; do
     fi
     changed="$changed $folder"
     echo "== $folder"
-    labrun run "$folder" --no-publish --lang COURSE_LANG --clean --output "reports/${folder#labs/}" || failed="$failed $folder"
+    backend=local
+    # An upgrade needs two versions of PostgreSQL. If this machine does not have them, containers do.
+    if grep -q '^  upgrade:' "$folder/lab.yaml" && ! labrun doctor "$folder" >/dev/null 2>&1; then
+        backend=docker
+    fi
+    labrun run "$folder" --backend "$backend" --no-publish --lang COURSE_LANG --clean --output "reports/${folder#labs/}" || failed="$failed $folder"
 done
 
 if [ -n "$failed" ]; then
