@@ -156,6 +156,8 @@ fn topology(submission: &Submission) -> Topology {
         defaults: Default::default(),
         network: Default::default(),
         backups: None,
+        certificates: Default::default(),
+        upgrade: None,
         nodes: Default::default(),
     };
     serde_json::from_value(described.clone()).or_else(|_| bare(described)).unwrap_or_else(|_| empty())

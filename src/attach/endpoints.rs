@@ -266,6 +266,8 @@ fn topology(file: &EndpointsFile) -> Topology {
         defaults: Default::default(),
         network: Default::default(),
         backups: None,
+        certificates: Default::default(),
+        upgrade: None,
         nodes: Default::default(),
     };
     serde_json::from_value(serde_json::json!({ "nodes": nodes })).unwrap_or_else(|_| empty())

@@ -169,6 +169,8 @@ fn deployment(
         waves: vec![cluster.nodes.iter().map(|node| node.name.clone()).collect()],
         project: cluster.project,
         images: Vec::new(),
+        certificates: Default::default(),
+        new_bin_dir: None,
     };
     Deployment {
         format: STATE_FORMAT.to_owned(),

@@ -139,6 +139,8 @@ mod tests {
                 defaults: Default::default(),
                 network: Default::default(),
                 backups: None,
+                certificates: Default::default(),
+                upgrade: None,
                 nodes: Default::default(),
             },
             project: Vec::new(),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::log::LastLines;
 use super::trial::Trial;
 use super::{DeployError, Deployment, LogPart, LogSink, tail};
+use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
 use labrun_operation::progress::Progress;
 
@@ -176,6 +177,14 @@ pub trait Backend: Send + Sync {
         argv: &[String],
         limit: Duration,
     ) -> Result<ExecOutput, DeployError>;
+    /// Reads a node's configuration file, even if the node is stopped. `file` is its name in the plan.
+    async fn read_config(&self, _: &Deployment, node: &str, file: &str) -> Result<String, DeployError> {
+        Err(no_file(node, file))
+    }
+    /// Replaces this file.
+    async fn write_config(&self, _: &Deployment, node: &str, file: &str, _text: &str) -> Result<(), DeployError> {
+        Err(no_file(node, file))
+    }
     /// Passes a part of the node's log to `take`, and returns the mark at which a later call can continue.
     async fn logs(
         &self,
@@ -205,6 +214,14 @@ pub trait Backend: Send + Sync {
     }
     /// Removes everything except the runs, checks that nothing is left, and returns a list of what was removed.
     async fn destroy(&self, deployment: &Deployment, progress: &dyn Progress) -> Result<Vec<String>, DeployError>;
+}
+
+/// The error for a configuration file that labrun cannot reach.
+pub(crate) fn no_file(node: &str, file: &str) -> DeployError {
+    DeployError::process(
+        localized!("открыть {file} на {node}", "open {file} on {node}"),
+        localized!("файла нет, или он недоступен", "the file is missing or cannot be read"),
+    )
 }
 
 /// The processes of a node that can only be controlled as a whole.

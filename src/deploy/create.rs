@@ -156,6 +156,7 @@ async fn bring_up(deployment: &Deployment, progress: &dyn Progress) -> Result<Op
 
 async fn start_all(deployment: &Deployment, progress: &dyn Progress) -> Result<(), DeployError> {
     local::node::write_files(&deployment.plan.project, &deployment.dir.join("project"))?;
+    super::certificates::create(deployment)?;
     deployment.backend().up(deployment, progress).await?;
     if deployment.postgres_nodes().next().is_none() {
         // Without PostgreSQL there is no cluster to wait for. All services already answer.

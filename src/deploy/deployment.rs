@@ -196,6 +196,9 @@ pub struct Programs {
     pub agent: PathBuf,
     /// The folder with `postgres`, `initdb`, `pg_basebackup` and `pg_rewind`.
     pub postgres_bin: Option<PathBuf>,
+    /// The same for the new version, in a lab with `upgrade`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_postgres_bin: Option<PathBuf>,
     /// `java`.
     pub java: Option<PathBuf>,
     /// ZooKeeper's jars, in class path order.

@@ -29,6 +29,9 @@ pub fn differences(deployed: &Plan, asked: &Plan) -> Vec<String> {
     if !alike(&deployed.images, &asked.images) {
         lines.push(localized!("отличаются собранные образы", "the built images differ"));
     }
+    if deployed.certificates != asked.certificates {
+        lines.push(localized!("отличаются сертификаты", "the certificates differ"));
+    }
     if !alike(&deployed.credentials, &asked.credentials) {
         lines.push(localized!("отличаются пользователи или пароли", "users or passwords differ"));
     }
@@ -153,6 +156,8 @@ mod tests {
             waves: vec![vec!["zoo".into()]],
             project: Vec::new(),
             images: Vec::new(),
+            certificates: Default::default(),
+            new_bin_dir: None,
         }
     }
 

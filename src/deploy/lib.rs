@@ -3,6 +3,7 @@
 mod answers;
 mod attached;
 pub mod backend;
+mod certificates;
 mod clusters;
 mod containers;
 mod create;
@@ -13,6 +14,7 @@ mod docker;
 pub mod doctor;
 mod entry_points;
 pub mod error;
+mod layout;
 pub mod local;
 pub mod location;
 pub mod lock;

@@ -112,7 +112,11 @@ fn plan_options(options: &Options, name: &str, block: [u8; 3], place: PlanPlace)
 }
 
 fn local_place(nodes_dir: PathBuf, programs: &Programs) -> PlanPlace {
-    PlanPlace::Local { nodes_dir, postgres_bin: programs.postgres_bin.clone().unwrap_or_default() }
+    PlanPlace::Local {
+        nodes_dir,
+        postgres_bin: programs.postgres_bin.clone().unwrap_or_default(),
+        new_postgres_bin: programs.new_postgres_bin.clone().unwrap_or_default(),
+    }
 }
 
 /// Chooses the place of a new deployment. Nothing is created yet, because the state file must be written first.

@@ -100,5 +100,7 @@ fn plan() -> Plan {
         waves: Vec::new(),
         project: Vec::new(),
         images: Vec::new(),
+        certificates: Default::default(),
+        new_bin_dir: None,
     }
 }

@@ -8,6 +8,7 @@ use bollard::exec::{CreateExecOptions, StartExecResults};
 use bollard::models::{ContainerInspectResponse, ContainerState};
 use bollard::query_parameters::{
     DownloadFromContainerOptionsBuilder, KillContainerOptions, LogsOptions, StopContainerOptions,
+    UploadToContainerOptionsBuilder,
 };
 use futures_util::StreamExt;
 use jiff::Timestamp;
@@ -231,6 +232,25 @@ impl Container<'_> {
 
     /// Reads a text file in it, even if it is not running.
     pub async fn file(&self, path: &str) -> Option<String> {
+        first_file(&self.download(path).await?)
+    }
+
+    /// The user and the group that own a small file in it.
+    pub async fn owner(&self, path: &str) -> Option<(u64, u64)> {
+        let archive = self.download(path).await?;
+        let header = tar::Archive::new(archive.as_slice()).entries().ok()?.next()?.ok()?.header().clone();
+        header.uid().ok().zip(header.gid().ok())
+    }
+
+    /// Unpacks a tar archive in its root folder, even if it is not running.
+    pub async fn upload(&self, archive: Vec<u8>) -> Result<(), EngineError> {
+        let options = UploadToContainerOptionsBuilder::new().path("/").build();
+        let put =
+            self.engine.docker().upload_to_container(self.name, Some(options), bollard::body_full(archive.into()));
+        put.await.map_err(self.failed(localized!("скопировать файлы в", "copy files to")))
+    }
+
+    async fn download(&self, path: &str) -> Option<Vec<u8>> {
         let options = DownloadFromContainerOptionsBuilder::new().path(path).build();
         let mut stream = Box::pin(self.engine.docker().download_from_container(self.name, Some(options)));
         let mut archive = Vec::new();
@@ -240,7 +260,7 @@ impl Container<'_> {
                 return None;
             }
         }
-        first_file(&archive)
+        Some(archive)
     }
 
     fn failed(&self, what: impl Into<String>) -> impl FnOnce(bollard::errors::Error) -> EngineError {

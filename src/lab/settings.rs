@@ -66,7 +66,8 @@ pub fn patroni(defaults: &NodeDefaults, node: &PostgresNode) -> Map<String, Valu
     merged
 }
 
-fn merge(into: &mut Map<String, Value>, over: &Map<String, Value>) {
+/// Merges mappings key by key. `null` removes a key.
+pub fn merge(into: &mut Map<String, Value>, over: &Map<String, Value>) {
     for (key, value) in over {
         match (into.get_mut(key), value) {
             (_, Value::Null) => {
@@ -78,6 +79,14 @@ fn merge(into: &mut Map<String, Value>, over: &Map<String, Value>) {
             }
         }
     }
+}
+
+/// PostgreSQL's major version from the tag of an official image (`postgres:15`, `postgres:16.4-bookworm`). Without one,
+/// the image must have the programs in its PATH.
+pub fn major_version(image: &str) -> Option<u32> {
+    let name = image.split_once('@').map_or(image, |(name, _digest)| name);
+    let tag = name.rsplit_once(':').map(|(_, tag)| tag).filter(|tag| !tag.contains('/'))?;
+    tag[..tag.find(|c: char| !c.is_ascii_digit()).unwrap_or(tag.len())].parse().ok()
 }
 
 /// Whether every PostgreSQL node has rules for connections from other machines. Those that initdb writes only accept

@@ -86,6 +86,7 @@ impl Writer {
             give_up: None,
             connect: None,
             paths: paths.map(str::to_owned).collect(),
+            clusters: Vec::new(),
             clients: 1,
             readers: 0,
             keys: None,

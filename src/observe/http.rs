@@ -60,7 +60,7 @@ pub async fn send(
     body: String,
     limit: Duration,
 ) -> Result<Answer, ObserveError> {
-    let what = format!("{method} http://{address}{path}");
+    let what = format!("{method} {}", url(address, path));
     let mut request =
         Request::builder().method(method).uri(path).header("host", address.to_string()).header("connection", "close");
     if let Some((user, password)) = login {
@@ -85,6 +85,12 @@ pub async fn get(address: SocketAddr, path: &str, limit: Duration) -> Result<Ans
 
 /// The REST APIs that were last reached with TLS. A node can change this while it runs.
 static WITH_TLS: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
+
+/// The URL of a path, with the scheme that worked the last time.
+pub fn url(address: SocketAddr, path: &str) -> String {
+    let scheme = if uses_tls().contains(&address) { "https" } else { "http" };
+    format!("{scheme}://{address}{path}")
+}
 
 fn uses_tls() -> MutexGuard<'static, BTreeSet<SocketAddr>> {
     WITH_TLS.lock().unwrap_or_else(PoisonError::into_inner)
@@ -200,6 +206,7 @@ mod tests {
             };
             let (answer, used) = tokio::join!(get(address, "/", LIMIT), server);
             assert_eq!((answer.unwrap().body.as_str(), used), ("hi", attempts), "with TLS: {encrypted}");
+            assert_eq!(url(address, "/").starts_with("https:"), encrypted);
         }
     }
 }

@@ -25,6 +25,11 @@ static CONFIG: LazyLock<Result<Arc<ClientConfig>, Error>> = LazyLock::new(|| {
     Ok(Arc::new(builder.with_no_client_auth()))
 });
 
+/// The configuration for clients that open their connections themselves.
+pub fn config() -> Result<Arc<ClientConfig>, String> {
+    CONFIG.clone().map_err(|error| error.to_string())
+}
+
 /// Starts TLS on a connection to `address`.
 pub async fn start(address: SocketAddr, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
     let config = CONFIG.clone().map_err(io::Error::other)?;

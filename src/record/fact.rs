@@ -50,6 +50,16 @@ pub enum Source {
         /// The key's full path.
         path: String,
     },
+    /// A key that was deleted from the DCS.
+    Deletion {
+        /// The key's full path.
+        path: String,
+    },
+    /// A change of a node's configuration file.
+    Edit {
+        /// The name of the file.
+        file: String,
+    },
     /// HAProxy's statistics.
     Haproxy {
         /// The URL.

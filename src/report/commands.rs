@@ -38,7 +38,12 @@ pub fn of(fact: &Fact, run: &Run, project: &Project) -> Command {
             let fetch = |url: &str| format!("curl -s {}", quoted(url));
             Command { labrun: Some(fetch(url)), by_hand: by_hand.map(|url| fetch(&url)) }
         }
-        Source::Dcs { path } => Command { labrun: read_key(run, path), by_hand: read_key_by_hand(run, project, path) },
+        Source::Dcs { path } => on_key(run, project, "get", path),
+        Source::Deletion { path } => {
+            let is_etcd = matches!(store(run), Some((DcsKind::Etcd, ..)));
+            on_key(run, project, if is_etcd { "del" } else { "delete" }, path)
+        }
+        Source::Edit { file } => Command { labrun: Some(format!("$EDITOR {}", quoted(file))), by_hand: None },
         Source::Cluster => Command { labrun: Some("labrun status".to_owned()), by_hand: patronictl(run, project) },
         Source::Exec { argv } => {
             let words = argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
@@ -111,7 +116,7 @@ fn published(service: &ComposeService, container_port: u16) -> Option<&str> {
 
 /// The same path on the published port, for a URL on one of a node's internal ports.
 fn published_url(run: &Run, project: &Project, node: &str, url: &str) -> Option<String> {
-    let rest = url.strip_prefix("http://")?;
+    let (scheme, rest) = url.split_once("://")?;
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
     let port: u16 = authority.rsplit_once(':')?.1.parse().ok()?;
     let host = run.nodes.iter().find(|known| known.name == node)?;
@@ -120,7 +125,7 @@ fn published_url(run: &Run, project: &Project, node: &str, url: &str) -> Option<
         None => port,
     };
     let host = published(project.service(node)?, inner)?;
-    Some(format!("http://localhost:{host}/{path}"))
+    Some(format!("{scheme}://localhost:{host}/{path}"))
 }
 
 fn curl(method: &str, url: &str) -> String {
@@ -140,17 +145,22 @@ fn store(run: &Run) -> Option<(DcsKind, &str, &str, u16)> {
     })
 }
 
-fn read_key(run: &Run, path: &str) -> Option<String> {
+/// A command for a key of the DCS, such as `get`.
+fn on_key(run: &Run, project: &Project, verb: &str, path: &str) -> Command {
+    Command { labrun: key_command(run, verb, path), by_hand: key_command_by_hand(run, project, verb, path) }
+}
+
+fn key_command(run: &Run, verb: &str, path: &str) -> Option<String> {
     let (dcs, _, address, port) = store(run)?;
     let path = quoted(path);
     Some(match dcs {
-        DcsKind::Zookeeper => format!("zkCli.sh -server {address}:{port} get {path}"),
-        DcsKind::Etcd => format!("etcdctl --endpoints={address}:{port} get {path}"),
+        DcsKind::Zookeeper => format!("zkCli.sh -server {address}:{port} {verb} {path}"),
+        DcsKind::Etcd => format!("etcdctl --endpoints={address}:{port} {verb} {path}"),
     })
 }
 
 /// Confluent's image has its own name for ZooKeeper's shell.
-fn read_key_by_hand(run: &Run, project: &Project, path: &str) -> Option<String> {
+fn key_command_by_hand(run: &Run, project: &Project, verb: &str, path: &str) -> Option<String> {
     let (dcs, name, _, port) = store(run)?;
     let service = project.service(name)?;
     let container = container(project, name)?;
@@ -159,7 +169,7 @@ fn read_key_by_hand(run: &Run, project: &Project, path: &str) -> Option<String> 
         (_, Some(image)) if image.contains("cp-zookeeper") => format!("zookeeper-shell localhost:{port}"),
         _ => format!("zkCli.sh -server localhost:{port}"),
     };
-    Some(format!("docker exec {container} {shell} get {}", quoted(path)))
+    Some(format!("docker exec {container} {shell} {verb} {}", quoted(path)))
 }
 
 /// Runs in the container of the first database node, with the configuration file from its command.

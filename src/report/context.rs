@@ -376,7 +376,8 @@ fn source_word(source: &Source, dcs: DcsKind) -> &'static str {
     match source {
         Source::Sql { .. } => "SQL",
         Source::Http { .. } => "HTTP",
-        Source::Dcs { .. } => dcs.name(),
+        Source::Dcs { .. } | Source::Deletion { .. } => dcs.name(),
+        Source::Edit { .. } => "edit",
         Source::Haproxy { .. } => "HAProxy",
         Source::Cluster => "cluster",
         Source::Exec { .. } => "exec",

@@ -166,7 +166,14 @@ fn entry(proxy: &NodeFacts) -> String {
 /// A node with its role at the start of the run.
 fn node_box(run: &Run, words: &Words, node: &NodeFacts) -> NodeBox {
     let ports: Vec<String> = node.published.iter().map(|(host, inner)| format!("{host}→{inner}")).collect();
-    let version = |program: &str| run.versions.get(program).map(|version| format!(" {version}")).unwrap_or_default();
+    // If nodes have different versions, the run does not record which node has which.
+    let version = |program: &str| {
+        run.versions
+            .get(program)
+            .filter(|version| !version.contains(','))
+            .map(|version| format!(" {version}"))
+            .unwrap_or_default()
+    };
     let about = match &node.service {
         Service::Zookeeper { .. } | Service::Etcd { .. } => {
             format!("{}{}", run.dcs().name(), version(node.service.kind()))

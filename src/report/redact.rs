@@ -83,7 +83,7 @@ fn mask_fact(fact: &mut Fact, secrets: &[String]) {
         Source::Operation { body, .. } => mask(body, secrets),
         Source::Exec { argv } => argv.iter_mut().for_each(|word| mask(word, secrets)),
         Source::Dcs { .. } | Source::Haproxy { .. } | Source::Logs { .. } => {}
-        Source::Cluster | Source::Workload { .. } => {}
+        Source::Cluster | Source::Deletion { .. } | Source::Edit { .. } | Source::Workload { .. } => {}
     }
 }
 

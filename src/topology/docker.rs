@@ -2,13 +2,13 @@
 //!
 //! Nodes with Patroni use the project's Dockerfile, nodes with labrun-agent use `Dockerfile.labrun`.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::project::{self, Proxies, built_image};
 use super::render::Renderer;
 use super::route;
 use super::site::{REST_PORT, Site};
-use super::{ConfigFile, ContainerPlan, ImagePlan, PlanError, backups, pgbouncer};
+use super::{ConfigFile, ContainerPlan, ImagePlan, PlanError, backups, local, pgbouncer};
 use crate::lab::model::{AgentKind, Node};
 use crate::lab::settings;
 
@@ -34,10 +34,8 @@ pub fn images(site: &Site<'_>, renderer: &Renderer<'_>) -> Result<Vec<ImagePlan>
     }
     for image in &mut images {
         let template = if image.agent == AgentKind::Patroni { "Dockerfile" } else { "Dockerfile.labrun" };
-        let configs: Vec<&str> = image.files.iter().map(|file| file.path.as_str()).collect();
-        let (dcs, _) = site.dcs_hosts(str::to_owned);
-        let has_backups = site.topology().backups.is_some();
-        let context = json!({"image": image.base, "files": configs, "dcs": dcs, "backups": has_backups});
+        let configs: Vec<_> = image.files.iter().map(|file| file.path.clone()).collect();
+        let context = project::dockerfile_context(site, &image.base, &configs);
         let content = renderer.file(template, &context)?;
         image.files.insert(0, ConfigFile { path: "Dockerfile".to_owned(), content, secret: false });
     }
@@ -61,6 +59,16 @@ pub fn node(
     let service = project::service(site, &project::base_images(site), (name, node), Proxies::AsInLab);
     let mut plan = of_service(&service);
     let files = match node {
+        // To enable TLS, a step must change the settings. This is not possible with those in a container's environment.
+        Node::Etcd(node) if !site.topology().certificates.is_empty() => {
+            let config = local::etcd(site, name, node, project::ETCD_DATA, renderer)?;
+            let path = format!("/{}", config.path);
+            plan.environment = vec![format!("ETCD_CONFIG_FILE={path}")];
+            plan.files = vec![(config.path.clone(), path)];
+            // The health check does not know whether TLS is enabled.
+            plan.health.clear();
+            vec![config]
+        }
         Node::Zookeeper(_) | Node::Etcd(_) => Vec::new(),
         Node::Haproxy(node) => {
             let config = project::haproxy(site, (name, node), Proxies::AsInLab, renderer)?;

@@ -4,6 +4,7 @@ use labrun_lab as lab;
 
 pub mod backups;
 mod docker;
+pub mod edit;
 mod local;
 mod make;
 mod patroni;

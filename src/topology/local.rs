@@ -33,7 +33,7 @@ pub fn files(
     let dir = nodes_dir.join(name);
     match node {
         Node::Zookeeper(node) => zookeeper(site, name, node, renderer),
-        Node::Etcd(node) => Ok(vec![etcd(site, name, node, renderer)?]),
+        Node::Etcd(node) => Ok(vec![etcd(site, name, node, "./data", renderer)?]),
         Node::Postgres(node) => {
             let folders = backups::Folders {
                 repository: nodes_dir.join(backups::FOLDER).display().to_string(),
@@ -87,12 +87,19 @@ fn zookeeper(
     ])
 }
 
-fn etcd(site: &Site<'_>, name: &str, node: &EtcdNode, renderer: &Renderer<'_>) -> Result<ConfigFile, PlanError> {
+/// The configuration file of an etcd server.
+pub fn etcd(
+    site: &Site<'_>,
+    name: &str,
+    node: &EtcdNode,
+    data_dir: &str,
+    renderer: &Renderer<'_>,
+) -> Result<ConfigFile, PlanError> {
     let members = site.dcs_names().map(|server| json!({"name": server, "address": site.address(server)}));
     let context = json!({
         "settings": without_nulls(json!(settings::etcd(site.defaults(), node))),
         "name": name,
-        "data_dir": "./data",
+    "data_dir": data_dir,
         "client_port": DcsKind::Etcd.client_port(),
         "peer_port": ETCD_PEER_PORT,
         "address": site.address(name),
@@ -127,7 +134,10 @@ fn postgres(
     let fragment = patroni::with_addresses(settings::patroni(site.defaults(), node), |node| site.host(node));
     let fragment = patroni::private_tmp(&fragment);
     let fragment = patroni::passwords_on_loopback(fragment);
-    let fragment = patroni::own_sockets(fragment, settings::agent(site.defaults(), node));
+    let fragment = match site.topology().upgrade {
+        Some(_) => patroni::absolute_sockets(fragment, dir),
+        None => patroni::own_sockets(fragment, settings::agent(site.defaults(), node)),
+    };
     let document = patroni::document(&fragment, site.member(name), &place);
     let content = renderer.file("patroni.yml", &json!({"patroni": document}))?;
     Ok(ConfigFile { path: site.postgres_file(name), content, secret: true })

@@ -13,7 +13,7 @@ use super::{
     ConfigFile, Credentials, EntryPoint, NodePlan, Plan, Publish, Service, Timing, docker, local, patroni, project,
     route,
 };
-use crate::lab::model::{DcsKind, HaproxyNode, HaproxyRoute, LabFile, Node};
+use crate::lab::model::{DcsKind, HaproxyNode, HaproxyRoute, LabFile, Node, PostgresVersion};
 use crate::lab::order::waves;
 use crate::lab::{self, Code, Loaded, pooler, settings};
 use labrun_lab::localized;
@@ -43,6 +43,8 @@ pub enum PlanPlace {
         nodes_dir: PathBuf,
         /// The folder of PostgreSQL's programs.
         postgres_bin: PathBuf,
+        /// The same for the new version. Only labs with `upgrade` use it.
+        new_postgres_bin: PathBuf,
     },
     /// In containers.
     Docker,
@@ -141,6 +143,11 @@ pub fn plan(loaded: &Loaded, options: &PlanOptions) -> Result<Plan, PlanError> {
         waves: waves.into_iter().map(|wave| wave.into_iter().map(str::to_owned).collect()).collect(),
         project: project::files(&site, Proxies::Alone, &renderer)?,
         images,
+        certificates: lab.topology.certificates.clone().into_iter().collect(),
+        new_bin_dir: lab.topology.upgrade.map(|upgrade| match &options.place {
+            PlanPlace::Local { new_postgres_bin, .. } => new_postgres_bin.display().to_string(),
+            PlanPlace::Docker => project::bin_dir(upgrade.to),
+        }),
     })
 }
 
@@ -181,7 +188,9 @@ fn node_plan(
     };
     let publish = if options.publish { shifted(site, (name, node), options.port_offset)? } else { Vec::new() };
     let (files, route, container) = match &options.place {
-        PlanPlace::Local { nodes_dir, postgres_bin } => {
+        PlanPlace::Local { nodes_dir, postgres_bin, new_postgres_bin } => {
+            let is_new = matches!(node, Node::Postgres(node) if node.version == Some(PostgresVersion::New));
+            let postgres_bin = if is_new { new_postgres_bin } else { postgres_bin };
             let files = local::files(site, name, node, (nodes_dir, postgres_bin), renderer)?;
             (files, local::route(site, node), None)
         }

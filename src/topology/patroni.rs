@@ -1,12 +1,16 @@
 //! The complete Patroni configuration of a PostgreSQL node: the lab's fragment, and the settings that depend on the
 //! backend. Keys have the same order as in Patroni's documentation.
 
+use std::path::Path;
+
 use serde_json::{Map, Value, json};
 
 use super::{Credentials, Timing};
 use crate::lab::model::AgentKind;
 use crate::lab::patroni_keys::{ADDRESSES, is_host, node_and_port};
 use crate::lab::settings::at;
+
+const SOCKETS: [&str; 3] = ["postgresql", "parameters", "unix_socket_directories"];
 
 /// The addresses and paths of a node that its configuration contains.
 pub struct NodePaths {
@@ -126,17 +130,28 @@ pub fn passwords_on_loopback(mut fragment: Map<String, Value>) -> Map<String, Va
 ///
 /// labrun-agent also works with the socket in the data directory (`.`). With Patroni this fails: pg_basebackup copies the
 /// socket's lock file, and the process in it exists here, so PostgreSQL refuses to start.
-pub fn own_sockets(mut fragment: Map<String, Value>, agent: AgentKind) -> Map<String, Value> {
-    let path = ["postgresql", "parameters", "unix_socket_directories"];
-    if agent == AgentKind::Labrun && at(&fragment, &path).and_then(Value::as_str) == Some(".") {
+pub fn own_sockets(fragment: Map<String, Value>, agent: AgentKind) -> Map<String, Value> {
+    if agent == AgentKind::Labrun && at(&fragment, &SOCKETS).and_then(Value::as_str) == Some(".") {
         return fragment;
     }
-    let [section, parameters, directories] = path;
+    with_sockets(fragment, "..")
+}
+
+/// The same with an absolute path, which `pg_upgrade --check` needs. If that of the node's folder is not suitable, the socket
+/// is in the data directory, and clients must run there.
+pub fn absolute_sockets(fragment: Map<String, Value>, dir: &Path) -> Map<String, Value> {
+    const LONGEST: usize = 107 - "/.s.PGSQL.5432".len();
+    let suitable = dir.to_str().filter(|dir| dir.len() <= LONGEST && !dir.contains(','));
+    with_sockets(fragment, suitable.unwrap_or("/proc/self/cwd"))
+}
+
+fn with_sockets(mut fragment: Map<String, Value>, dir: &str) -> Map<String, Value> {
+    let [section, parameters, directories] = SOCKETS;
     let section = fragment.entry(section).or_insert_with(|| json!({}));
     if let Some(section) = section.as_object_mut()
         && let Some(parameters) = section.entry(parameters).or_insert_with(|| json!({})).as_object_mut()
     {
-        parameters.insert(directories.to_owned(), json!(".."));
+        parameters.insert(directories.to_owned(), json!(dir));
     }
     fragment
 }
@@ -182,6 +197,12 @@ pub fn timing(fragment: &Map<String, Value>, timing: &mut Timing) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_absolute_socket_path_is_never_too_long() {
+        let socket = |dir: &str| at(&absolute_sockets(Map::new(), Path::new(dir)), &SOCKETS).cloned().unwrap();
+        assert_eq!(["/srv/a", "/a,b", &"/long".repeat(19)].map(socket), ["/srv/a", "/proc/self/cwd", "/proc/self/cwd"]);
+    }
 
     #[test]
     fn every_node_has_its_own_socket() {

@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::lab::model::{AgentKind, DcsKind};
+use crate::lab::model::{AgentKind, Certificate, DcsKind};
 
 /// The plan of one deployment on one backend.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,6 +35,12 @@ pub struct Plan {
     /// The images that the docker backend builds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub images: Vec<ImagePlan>,
+    /// The certificates to create for each PostgreSQL and etcd node, by name. Their keys are never part of a plan.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub certificates: BTreeMap<String, Certificate>,
+    /// The folder with the programs of the new version of PostgreSQL, in a lab with `upgrade`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_bin_dir: Option<String>,
 }
 
 /// An image that the docker backend builds.
@@ -101,6 +107,14 @@ pub struct NodePlan {
     /// The size of the node's disk for data, in MiB, if it is limited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_mib: Option<u32>,
+}
+
+impl NodePlan {
+    /// The configuration file of its agent or of etcd. In a container, it is in the root folder.
+    pub fn config(&self) -> Option<&ConfigFile> {
+        let has_one = matches!(self.service, Service::Postgres { .. } | Service::Etcd { .. });
+        self.files.iter().find(|file| has_one && file.path.ends_with(".yml"))
+    }
 }
 
 /// The service of a node, and its ports at the node's address.

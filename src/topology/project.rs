@@ -11,7 +11,8 @@ use super::route;
 use super::site::{ELECTION_PORT, ETCD_PEER_PORT, PEER_PORT, REST_PORT, SQL_PORT, Site};
 use super::{AGENT_FILE, ConfigFile, PlanError, Publish, backups, pgbouncer};
 use crate::lab::entry_points::entry_points;
-use crate::lab::model::{DcsKind, EtcdNode, HaproxyNode, Node, PostgresNode, ZookeeperNode};
+use crate::lab::model::{DcsKind, EtcdNode, HaproxyNode, Node, PostgresNode, PostgresVersion, ZookeeperNode};
+use crate::lab::settings::major_version;
 use crate::lab::{pooler, settings};
 
 /// The image built from the first Dockerfile.
@@ -20,7 +21,7 @@ const BUILT_IMAGE: &str = "my-postgres-patroni";
 const POSTGRES_HOME: &str = "/var/lib/postgresql";
 const ZOOKEEPER_PORT: u16 = DcsKind::Zookeeper.client_port();
 /// The folder that etcd's official images create for data.
-const ETCD_DATA: &str = "/var/lib/etcd";
+pub const ETCD_DATA: &str = "/var/lib/etcd";
 
 /// What runs beside HAProxy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,9 +38,7 @@ pub fn files(site: &Site<'_>, proxies: Proxies, renderer: &Renderer<'_>) -> Resu
     let mut files = Vec::new();
     for (index, image) in images.iter().enumerate() {
         let configs: Vec<_> = built_from(site, image).map(|name| site.postgres_file(name)).collect();
-        let (dcs, _) = site.dcs_hosts(str::to_owned);
-        let has_backups = site.topology().backups.is_some();
-        let context = json!({"image": image, "files": configs, "dcs": dcs, "backups": has_backups});
+        let context = dockerfile_context(site, image, &configs);
         let content = renderer.file("Dockerfile", &context)?;
         files.push(plain(dockerfile(index), content));
     }
@@ -69,6 +68,22 @@ pub fn files(site: &Site<'_>, proxies: Proxies, renderer: &Renderer<'_>) -> Resu
     let at = files.iter().position(is_last).unwrap_or(files.len());
     files.insert(at, plain("docker-compose.yml".to_owned(), compose));
     Ok(files)
+}
+
+/// The variables of the templates for Dockerfiles.
+pub fn dockerfile_context(site: &Site<'_>, image: &str, files: &[String]) -> Value {
+    without_nulls(json!({
+        "image": image,
+        "files": files,
+        "dcs": site.dcs_hosts(str::to_owned).0,
+        "backups": site.topology().backups.is_some(),
+        "upgrade": site.topology().upgrade.map(|upgrade| upgrade.to),
+    }))
+}
+
+/// The folder of PostgreSQL's programs in its official images.
+pub fn bin_dir(major: u32) -> String {
+    format!("/usr/lib/postgresql/{major}/bin")
 }
 
 /// The distinct base images of the PostgreSQL nodes. Each needs a Dockerfile.
@@ -109,6 +124,7 @@ pub fn postgres(
 ) -> Result<ConfigFile, PlanError> {
     let image = settings::postgres_image(site.defaults(), node);
     let (path, index) = (site.postgres_file(name), site.postgres_index(name));
+    let upgrade = site.topology().upgrade.filter(|_| node.version == Some(PostgresVersion::New));
     let place = NodePaths {
         listen: "0.0.0.0".to_owned(),
         connect: name.to_owned(),
@@ -116,7 +132,7 @@ pub fn postgres(
         rest_port: REST_PORT,
         dcs: site.dcs_hosts(str::to_owned),
         data_dir: data_dir(site, name, node),
-        bin_dir: major_version(image).map(|major| format!("/usr/lib/postgresql/{major}/bin")),
+        bin_dir: upgrade.map(|upgrade| upgrade.to).or(major_version(image)).map(bin_dir),
         pgpass: format!("/tmp/pgpass{index}"),
     };
     let fragment = patroni::with_addresses(settings::patroni(site.defaults(), node), str::to_owned);
@@ -154,14 +170,6 @@ fn disks(site: &Site<'_>) -> Map<String, Value> {
         _ => None,
     });
     limited.collect()
-}
-
-/// PostgreSQL's major version from the tag of an official image (`postgres:15`, `postgres:16.4-bookworm`). Without one,
-/// the image must have the programs in its PATH.
-fn major_version(image: &str) -> Option<u32> {
-    let name = image.split_once('@').map_or(image, |(name, _digest)| name);
-    let tag = name.rsplit_once(':').map(|(_, tag)| tag).filter(|tag| !tag.contains('/'))?;
-    tag[..tag.find(|c: char| !c.is_ascii_digit()).unwrap_or(tag.len())].parse().ok()
 }
 
 /// Where the data volume is mounted; the data directory is inside it. It must be a folder that exists in the image and

@@ -39,7 +39,7 @@ impl<'a> Renderer<'a> {
 }
 
 /// Writes a mapping as block YAML. Strings that YAML 1.1 (Patroni uses PyYAML) would read as another type are quoted.
-fn yaml(value: &Value) -> Result<String, Error> {
+pub fn yaml(value: &impl serde::Serialize) -> Result<String, Error> {
     let options = serde_saphyr::ser_options! { prefer_block_scalars: false, compact_list_indent: false };
     let text = serde_saphyr::to_string_with_options(value, options).map_err(bad_value)?;
     Ok(text.trim_end().to_owned())

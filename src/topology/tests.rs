@@ -18,7 +18,11 @@ fn options() -> PlanOptions {
 }
 
 fn place(nodes_dir: &str) -> PlanPlace {
-    PlanPlace::Local { nodes_dir: nodes_dir.into(), postgres_bin: "/usr/lib/postgresql/15/bin".into() }
+    PlanPlace::Local {
+        nodes_dir: nodes_dir.into(),
+        postgres_bin: "/usr/lib/postgresql/15/bin".into(),
+        new_postgres_bin: "/usr/lib/postgresql/16/bin".into(),
+    }
 }
 
 fn reference() -> Loaded {

@@ -6,6 +6,7 @@
 //! | `params.NAME` | the check's parameters |
 //! | `checks.ID.NAME` | a value captured by an earlier check |
 //! | `run.id` | the run's id |
+//! | `nodes.NAME` | a node's address and folders; a captured value named `nodes` hides it |
 //! | `workload.NAME.PATH.acked` (`.rejected`, `.indeterminate`, `.acked_after_fault`) | the counts of a workload so far |
 //! | `NAME` | a value captured by an earlier step of this check |
 //! | `result.FIELD`, and `FIELD` by itself | this step's result; it hides a captured value with the same name |
@@ -28,12 +29,14 @@ pub struct Scope {
     pub captures: IndexMap<String, Value>,
     /// The run's id.
     pub run: String,
+    /// The addresses and folders of the nodes.
+    pub nodes: Value,
 }
 
 impl Scope {
     /// The context of a step before it has a result.
     pub fn context(&self, workload: &Value) -> Value {
-        let mut all: Map<String, Value> = Map::new();
+        let mut all: Map<String, Value> = Map::from_iter([("nodes".to_owned(), self.nodes.clone())]);
         all.extend(self.captures.iter().map(|(name, value)| (name.clone(), value.clone())));
         all.insert("vars".to_owned(), json!(self.vars));
         all.insert("params".to_owned(), json!(self.params));

@@ -8,6 +8,7 @@ mod broken;
 mod command_result;
 mod engine;
 mod faults;
+mod labs;
 mod life;
 mod passes;
 mod remote;
@@ -15,7 +16,9 @@ mod support;
 
 use libtest_mimic::{Arguments, Trial, run};
 
-const TESTS: [(&str, fn()); 9] = [
+const TESTS: [(&str, fn()); 11] = [
+    ("labs::certificates_and_edited_files_reach_the_containers", labs::tls),
+    ("labs::both_kinds_of_major_upgrade_are_measured", labs::upgrade),
     ("life::a_cluster_in_containers_is_used_changed_repaired_and_removed", life::whole),
     ("life::destroy_removes_everything_that_a_killed_labrun_left", life::killed),
     ("passes::the_reference_lab_passes_with_patroni_and_with_both_agents", passes::patroni),

@@ -1,12 +1,13 @@
-//! A node that starts to use TLS while the cluster is running.
+//! A cluster that starts to use TLS while it is running.
 
-use crate::support::Sandbox;
+use crate::builtin::passed;
+use labrun::record::Source;
 
 #[test]
-fn a_node_is_still_observed_after_it_starts_to_use_tls() {
-    let sandbox = Sandbox::new();
-    let lab = format!("{}/tests/verify/labs/encrypted", env!("CARGO_MANIFEST_DIR"));
-    let result = sandbox.labrun(&["run", &lab, "--no-publish", "--clean"]).ends(0);
-    assert!(result.out.contains("verdict: pass"), "{}", result.out);
+fn tls_is_enabled_under_load_and_an_expired_certificate_is_detected() {
+    let (sandbox, run) = passed("tls");
+    let request = run.facts.iter().find(|fact| fact.scope == "rest/tls-rest/switchover").unwrap();
+    assert!(matches!(&request.source, Source::Operation { url, .. } if url.starts_with("https://")), "{request:?}");
+    assert!(!serde_json::to_string(&run).unwrap().contains("PRIVATE KEY"));
     sandbox.assert_nothing_left();
 }

@@ -6,6 +6,7 @@
 mod bad_agents;
 mod broken;
 mod builtin;
+mod changes;
 #[path = "../common/command_result.rs"]
 mod command_result;
 mod elections;

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use bollard::models::ContainerState;
 use tokio::sync::OnceCell;
 
+use super::backend::no_file;
 use super::docker::names;
 use super::trial::Trial;
 use super::{
@@ -20,7 +21,7 @@ use labrun_engine::container::Container;
 use labrun_engine::{Address, Engine, EngineError};
 use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
-use labrun_topology::Service;
+use labrun_topology::{ConfigFile, Service};
 
 /// A clean shutdown of PostgreSQL includes a checkpoint; the other services have nothing to save.
 const POSTGRES_STOP: Duration = Duration::from_secs(30);
@@ -171,6 +172,21 @@ impl Backend for Containers {
         }
         let ran = self.container(deployment, node).await?.exec(argv, &env, limit).await?;
         Ok(ExecOutput { code: ran.code, stdout: ran.stdout, stderr: ran.stderr, left_out: ran.left_out })
+    }
+
+    async fn read_config(&self, deployment: &Deployment, node: &str, file: &str) -> Result<String, DeployError> {
+        self.container(deployment, node).await?.file(&format!("/{file}")).await.ok_or_else(|| no_file(node, file))
+    }
+
+    async fn write_config(
+        &self,
+        deployment: &Deployment,
+        node: &str,
+        file: &str,
+        text: &str,
+    ) -> Result<(), DeployError> {
+        let new = ConfigFile { path: file.to_owned(), content: text.to_owned(), secret: true };
+        docker::files::put_beside(&self.container(deployment, node).await?, (node, file), &[new]).await
     }
 
     async fn logs(

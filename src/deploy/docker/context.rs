@@ -20,8 +20,9 @@ const TRUST: &str = "RUN if command -v update-ca-certificates; then update-ca-ce
 
 /// Creates the context of an image based on `base`. The same content always gives the same bytes.
 pub fn pack(image: &ImagePlan, base: &ImageInspect, agent: Option<&Path>) -> Result<Vec<u8>, DeployError> {
-    // Replacement images already contain these settings, and installing labrun-agent needs no packages.
-    let needs_packages = agent.is_none() && !is_stand_in(&image.base, base);
+    // Replacement images already contain these settings, and labrun-agent itself needs no packages.
+    let uses_apt = image.files.first().is_some_and(|dockerfile| dockerfile.content.contains("apt-get"));
+    let needs_packages = (agent.is_none() || uses_apt) && !is_stand_in(&image.base, base);
     let handed_in = if needs_packages { Host::this().gather()? } else { HandedIn::default() };
     let agent = agent.map(|path| std::fs::read(path).map_err(DeployError::io(FileAct::Read, path))).transpose()?;
     archive(image, &handed_in, agent.as_deref()).map_err(DeployError::io(FileAct::Pack, &image.name))

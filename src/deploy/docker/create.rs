@@ -5,23 +5,20 @@ use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use bollard::body_full;
 use bollard::models::{
     ContainerCreateBody, ContainerStateStatusEnum, EndpointIpamConfig, EndpointSettings, HealthConfig, HostConfig,
     Ipam, IpamConfig, NetworkCreateRequest, NetworkingConfig, PortBinding, PortMap, RestartPolicy,
     RestartPolicyNameEnum, VolumeCreateRequest,
 };
-use bollard::query_parameters::{
-    CreateContainerOptionsBuilder, InspectNetworkOptions, RemoveContainerOptionsBuilder,
-    UploadToContainerOptionsBuilder,
-};
+use bollard::query_parameters::{CreateContainerOptionsBuilder, InspectNetworkOptions, RemoveContainerOptionsBuilder};
 
 use super::addresses::whose;
+use super::files::{File, ROOT, put, put_beside};
 use super::{DockerError, image, names};
 use crate::containers::stop_limit;
 use crate::local::addresses::endpoints;
 use crate::local::service::stop_signal;
-use crate::{DeployError, DeployedNode, Deployment, DockerPlacement, Progress};
+use crate::{DeployError, DeployedNode, Deployment, DockerPlacement, Progress, certificates};
 use labrun_engine::{Engine, EngineError};
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{ContainerPlan, NodePlan, volume_of};
@@ -146,7 +143,13 @@ pub async fn container(
     let options = CreateContainerOptionsBuilder::new().name(&name).build();
     let made = engine.docker().create_container(Some(options), body).await;
     made.map_err(engine.failed(localized!("создать контейнер {name}", "create the container {name}")))?;
-    put_files(engine, &name, &files(plan, wanted, program.as_ref())).await
+    let container = engine.container(&name);
+    put(&container, &files(plan, wanted, program.as_ref()), ROOT).await?;
+    let certificates = certificates::of_node(deployment, plan)?;
+    match plan.config().filter(|_| !certificates.is_empty()) {
+        Some(config) => put_beside(&container, (&plan.name, &config.path), &certificates).await,
+        None => Ok(()),
+    }
 }
 
 /// Removes a container, but not its named volumes.
@@ -230,9 +233,6 @@ fn ports(placement: &DockerPlacement, plan: &NodePlan, node: &DeployedNode) -> P
     map
 }
 
-/// A file for a container: its path, its content and its mode.
-type File<'a> = (&'a str, &'a [u8], u32);
-
 /// The node's files, and labrun-agent if the container needs a copy.
 fn files<'a>(plan: &'a NodePlan, wanted: &'a ContainerPlan, program: Option<&'a (&String, Vec<u8>)>) -> Vec<File<'a>> {
     let configured = wanted.files.iter().filter_map(|(file, at)| {
@@ -241,23 +241,4 @@ fn files<'a>(plan: &'a NodePlan, wanted: &'a ContainerPlan, program: Option<&'a 
     });
     let program = program.map(|(at, content)| (at.as_str(), content.as_slice(), 0o755));
     configured.chain(program).collect()
-}
-
-/// Copies files into a container. A bind mount would require them on the engine's machine.
-async fn put_files(engine: &Engine, name: &str, files: &[File<'_>]) -> Result<(), DeployError> {
-    if files.is_empty() {
-        return Ok(());
-    }
-    let mut archive = tar::Builder::new(Vec::new());
-    for (at, content, mode) in files {
-        let mut header = tar::Header::new_gnu();
-        header.set_size(content.len() as u64);
-        header.set_mode(*mode);
-        let added = archive.append_data(&mut header, at.trim_start_matches('/'), *content);
-        added.map_err(DeployError::io(FileAct::Pack, at))?;
-    }
-    let packed = archive.into_inner().map_err(DeployError::io(FileAct::Pack, name))?;
-    let options = UploadToContainerOptionsBuilder::new().path("/").build();
-    let put = engine.docker().upload_to_container(name, Some(options), body_full(packed.into())).await;
-    Ok(put.map_err(engine.failed(localized!("скопировать файлы в {name}", "copy files to {name}")))?)
 }

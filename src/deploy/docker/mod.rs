@@ -10,6 +10,7 @@ pub mod build;
 mod context;
 mod create;
 mod error;
+pub mod files;
 mod image;
 pub mod names;
 pub mod remains;
@@ -121,7 +122,7 @@ pub fn base_images(plan: &Plan) -> BTreeSet<&str> {
 }
 
 /// Whether replacing containers is enough to change a deployment from one plan to another, so that the data is kept.
-/// This requires the same nodes, users, passwords and cluster names.
+/// This requires the same nodes, users, passwords, cluster names, certificates and `upgrade`.
 pub fn can_become(there: &Plan, asked: &Plan) -> bool {
     let shape = |plan: &Plan| {
         let nodes: Vec<_> = plan.nodes.iter().map(|node| (node.name.clone(), kind(node), node.address)).collect();
@@ -130,7 +131,7 @@ pub fn can_become(there: &Plan, asked: &Plan) -> bool {
         let users = [superuser, superuser_password, replication, replication_password];
         (nodes, users, plan.lab.clone(), plan.scope.clone(), plan.namespace.clone())
     };
-    shape(there) == shape(asked)
+    shape(there) == shape(asked) && there.certificates == asked.certificates && there.new_bin_dir == asked.new_bin_dir
 }
 
 /// A member keeps its name and data when its agent changes.

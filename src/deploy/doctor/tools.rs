@@ -13,7 +13,12 @@ pub fn examine(plan: &Plan) -> Vec<Finding> {
     let search = Search::from_env();
     let has = |wanted: fn(&Service) -> bool| plan.nodes.iter().any(|node| wanted(&node.service));
     let mut findings = vec![tool("labrun-agent", search.agent(), &["--version"])];
-    if has(|service| matches!(service, Service::Postgres { .. })) {
+    if plan.new_bin_dir.is_some() {
+        match search.two_versions() {
+            Ok(both) => findings.extend(both.map(|bin| tool("PostgreSQL", Ok(bin.join("postgres")), &["--version"]))),
+            Err(missing) => findings.push(not_there("PostgreSQL", missing)),
+        }
+    } else if has(|service| matches!(service, Service::Postgres { .. })) {
         let server = search.postgres_bin().map(|bin| bin.join("postgres"));
         findings.push(tool("PostgreSQL", server, &["--version"]));
     }

@@ -14,7 +14,7 @@ use nix::sys::signal::Signal;
 
 use super::processes::{is_postgres, is_postmaster};
 use super::{node, run_dir, shared_memory, supervisor};
-use crate::{DeployError, Deployment, LocalPlacement, Placement, Progress, state};
+use crate::{DeployError, Deployment, LocalPlacement, Placement, Progress, certificates, state};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, until};
 
@@ -23,8 +23,16 @@ const QUIT_LIMIT: Duration = Duration::from_secs(2);
 /// The time limit for the kernel to release the locks of killed processes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 /// The other entries of a deployment's folder, apart from `nodes/`, `runs/` and the lock. The state file comes last.
-const OWN: [&str; 7] =
-    ["project", run_dir::BIN, "faults.jsonl", "step.sock", "step.log", ".deployment.json.new", state::STATE_FILE];
+const OWN: [&str; 8] = [
+    "project",
+    certificates::FOLDER,
+    run_dir::BIN,
+    "faults.jsonl",
+    "step.sock",
+    "step.log",
+    ".deployment.json.new",
+    state::STATE_FILE,
+];
 
 /// What is known about a deployment to remove.
 #[derive(Debug, Clone)]

@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod addresses;
+mod config;
 mod destroy;
 mod exec;
 mod logs;
@@ -34,6 +35,7 @@ use super::{
 };
 pub use destroy::{Remains, end_orphans, take_down};
 use labrun_lab::model::FaultKind;
+use labrun_operation::file_error::FileAct;
 use labrun_topology::Service;
 pub use supervisor::any_in as has_supervisors;
 
@@ -80,6 +82,22 @@ impl Backend for Local {
         limit: Duration,
     ) -> Result<ExecOutput, DeployError> {
         exec::exec(deployment, deployment.known(node)?, argv, limit).await
+    }
+
+    async fn read_config(&self, deployment: &Deployment, node: &str, file: &str) -> Result<String, DeployError> {
+        let path = dir_of(deployment.known(node)?)?.join(file);
+        config::read(&path).map_err(DeployError::io(FileAct::Read, &path))
+    }
+
+    async fn write_config(
+        &self,
+        deployment: &Deployment,
+        node: &str,
+        file: &str,
+        text: &str,
+    ) -> Result<(), DeployError> {
+        let path = dir_of(deployment.known(node)?)?.join(file);
+        config::replace(&path, text).map_err(DeployError::io(FileAct::Write, &path))
     }
 
     async fn logs(

@@ -3,6 +3,7 @@
 //! ```text
 //! nodes/<node>/          0700, owned by the user that the node runs as
 //!   <rendered files>     zoo.cfg, postgres0.yml, haproxy.cfg, …
+//!   certificates/        in a lab with certificates
 //!   node.json            what the supervisor runs; written last, so that its presence means that the folder is complete
 //!   service.log          the service's output (and service.log.1, service.log.start: see `logs`)
 //!   supervisor.pid       locked while the supervisor is running
@@ -34,6 +35,7 @@ pub const SUPERVISOR_LOG: &str = "supervisor.log";
 /// Creates the folder of `node`. A complete folder is not changed.
 pub fn make(
     node: &NodePlan,
+    certificates: &[ConfigFile],
     deployed: &DeployedNode,
     placement: &LocalPlacement,
     user: Option<&User>,
@@ -47,6 +49,7 @@ pub fn make(
     remove_tree(dir)?;
     DirBuilder::new().mode(0o700).create(dir).map_err(DeployError::io(FileAct::Create, dir))?;
     write_files(&node.files, dir)?;
+    write_files(certificates, dir)?;
     let spec = service::spec(node, deployed, dir, placement)?;
     let text = serde_json::to_string_pretty(&spec)
         .map_err(|error| DeployError::process(localized!("записать node.json", "write node.json"), error))?;

@@ -1,7 +1,7 @@
 //! Prepares the start of nodes: checks that their ports are free and creates their folders.
 
 use super::{Local, addresses, dir_of, node, place_of, programs, run_dir, supervisor, user};
-use crate::{DeployError, DeployedNode, Deployment, NodeStatus, Progress, waves};
+use crate::{DeployError, DeployedNode, Deployment, NodeStatus, Progress, certificates, waves};
 use labrun_topology::{NodePlan, Plan};
 
 /// Starts all nodes of the plan. Running nodes are not changed.
@@ -15,7 +15,8 @@ pub async fn up(deployment: &Deployment, progress: &dyn Progress) -> Result<(), 
         node::make_repository(&placement.nodes_dir(), user.as_ref())?;
     }
     for plan in &deployment.plan.nodes {
-        node::make(plan, deployment.known(&plan.name)?, placement, user.as_ref())?;
+        let certificates = certificates::of_node(deployment, plan)?;
+        node::make(plan, &certificates, deployment.known(&plan.name)?, placement, user.as_ref())?;
     }
     waves::up(deployment, &Local, &stopped, progress).await
 }

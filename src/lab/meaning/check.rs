@@ -292,6 +292,9 @@ impl Meaning<'_> {
                 let argv = argv.flat_map(|(index, text)| one(&["exec", "argv", &index.to_string()], text));
                 one(&["exec", "on"], &step.on).into_iter().chain(argv).collect()
             }
+            StepAction::Edit(step) => {
+                [one(&["edit", "on"], &step.on), self.texts(&step.set, &[path, &["edit", "set"]].concat())].concat()
+            }
             StepAction::Logs(step) => {
                 let matches = step.matches.iter().flat_map(|text| one(&["logs", "matches"], text));
                 one(&["logs", "on"], &step.on).into_iter().chain(matches).collect()
@@ -343,6 +346,7 @@ pub fn aim(action: &StepAction) -> Option<(&'static str, &str)> {
         StepAction::Http(step) => Some(("http", &step.on)),
         StepAction::Haproxy(step) => Some(("haproxy", &step.on)),
         StepAction::Exec(step) => Some(("exec", &step.on)),
+        StepAction::Edit(step) => Some(("edit", &step.on)),
         StepAction::Logs(step) => Some(("logs", &step.on)),
         StepAction::Fault(step) => Some(("fault", &step.on)),
         StepAction::Operate(step) => Some(("operate", &step.on)),

@@ -2,6 +2,7 @@
 //! ports, and settings of Patroni and HAProxy. All findings are reported at once.
 
 mod about;
+mod certificates;
 mod check;
 mod connections;
 mod fault;
@@ -21,6 +22,7 @@ mod targets;
 mod tests;
 mod text;
 mod topology;
+mod upgrade;
 mod uses;
 mod warnings;
 mod workload;
@@ -67,6 +69,8 @@ pub fn lab(
     if has_own_topology {
         meaning.topology(&lab.topology);
         meaning.storage(&lab.topology);
+        meaning.certificates(&lab.topology);
+        meaning.upgrade(&lab.topology);
         meaning.patroni(&lab.topology);
         meaning.access_rules(&lab.topology, checks);
     }

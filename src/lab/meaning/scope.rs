@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 
 use crate::diagnostic::CONSIDERED;
 use crate::expr::infer::Scope;
+use crate::types::cluster::nodes;
 use crate::types::project::project;
 use crate::types::{Field, Fields, Type};
 
@@ -54,7 +55,7 @@ impl Scope for StepScope<'_> {
             "workload" => Some(self.workload.clone()),
             "run" => Some(run()),
             "result" => self.result.cloned(),
-            _ => result().or_else(|| self.captures.get(name).cloned()),
+            _ => result().or_else(|| self.captures.get(name).cloned()).or_else(|| (name == "nodes").then(nodes)),
         }
     }
 
@@ -62,7 +63,7 @@ impl Scope for StepScope<'_> {
         let fields = self.result.and_then(Type::fields).into_iter().flat_map(|fields| fields.keys());
         let captures = self.captures.keys().take(CONSIDERED / 2).cloned();
         let result = self.result.map(|_| "result".to_owned());
-        let always = ["vars", "params", "checks", "workload", "run"].map(str::to_owned);
+        let always = ["vars", "params", "checks", "workload", "run", "nodes"].map(str::to_owned);
         captures.chain(fields.map(ToString::to_string)).chain(always).chain(result).collect()
     }
 }

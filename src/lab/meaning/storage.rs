@@ -55,12 +55,7 @@ impl Meaning<'_> {
 mod tests {
     /// The errors of the lab with backups after a replacement.
     fn errors(find: &str, replace: &str) -> String {
-        let text = crate::library::builtin("labs/backup-restore/lab.yaml").unwrap();
-        assert!(text.contains(find), "{find}");
-        match crate::load_text("changed", &text.replacen(find, replace, 1)) {
-            Ok(_) => String::new(),
-            Err(error) => error.diagnostics.iter().map(|finding| format!("{}\n", finding.message)).collect(),
-        }
+        crate::meaning::tests::errors_after("backup-restore", find, replace)
     }
 
     #[test]

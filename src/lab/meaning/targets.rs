@@ -71,12 +71,18 @@ impl Meaning<'_> {
             StepAction::Dcs(step) => step.of.as_deref(),
             _ => None,
         };
-        let named = named.map(|cluster| ([action.kind(), "of"], None, cluster));
+        let named = named.map(|cluster| (vec![action.kind(), "of"], None, cluster));
+        let written = match action {
+            StepAction::Workload(WorkloadStep::Start(start)) => start.clusters.as_slice(),
+            _ => &[],
+        };
+        let written = written.iter().map(|cluster| (vec!["workload", "start", "clusters"], None, cluster.as_str()));
         let in_roles = targets(action).into_iter().filter_map(|(key, on)| match clusters::split(on) {
-            (role, Some(cluster)) => Some((key, Some(role), cluster)),
+            (role, Some(cluster)) => Some((key.to_vec(), Some(role), cluster)),
             _ => None,
         });
-        for ([kind, key], role, cluster) in named.into_iter().chain(in_roles) {
+        for (keys, role, cluster) in named.into_iter().chain(written).chain(in_roles) {
+            let (kind, path) = (action.kind(), [&[list, index], &keys[..]].concat());
             let is_known = |role: &str| clusters::ROLES.contains(&role) || role == clusters::ALL && kind == "fault";
             if let Some(role) = role.filter(|role| !expr::is_template(role) && !is_known(role)) {
                 let message = localized!(
@@ -89,7 +95,7 @@ impl Meaning<'_> {
                     listed(clusters::ROLES)
                 );
                 let finding = Diagnostic::error(Code::UnknownTarget, message);
-                self.in_check(source, &[list, index, kind, key], finding, &help);
+                self.in_check(source, &path, finding, &help);
             } else if !expr::is_template(cluster) && !clusters.iter().any(|known| known == cluster) {
                 let known = || clusters.iter().map(String::as_str);
                 let help = match nearest(cluster, known()) {
@@ -103,7 +109,7 @@ impl Meaning<'_> {
                 let message =
                     localized!("в этой лабораторной нет кластера `{cluster}`", "this lab has no cluster `{cluster}`");
                 let finding = Diagnostic::error(Code::UnknownTarget, message);
-                self.in_check(source, &[list, index, kind, key], finding, &help);
+                self.in_check(source, &path, finding, &help);
             }
         }
     }

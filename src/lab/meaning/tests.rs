@@ -177,3 +177,13 @@ fn haproxy_needs_servers_only_for_the_clusters_that_it_leads_to() {
     assert_eq!(about("{node: c}"), "");
     assert!(about("{node: a}, {node: c}").contains("HAProxy has no server for `b`"));
 }
+
+/// The errors of an included lab after a replacement.
+pub fn errors_after(lab: &str, find: &str, replace: &str) -> String {
+    let text = crate::library::builtin(&format!("labs/{lab}/lab.yaml")).unwrap();
+    assert!(text.contains(find), "{find}");
+    match crate::load_text("changed", &text.replacen(find, replace, 1)) {
+        Ok(_) => String::new(),
+        Err(error) => error.diagnostics.iter().map(|finding| format!("{}\n", finding.message)).collect(),
+    }
+}

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    ChaosStep, ClusterStep, DcsStep, Deadline, ExecStep, FaultStep, HaproxyStep, HttpStep, LogsStep, OperateStep,
-    SqlStep, Text, WaitStep, WorkloadStep,
+    ChaosStep, ClusterStep, DcsStep, Deadline, EditStep, ExecStep, FaultStep, HaproxyStep, HttpStep, LogsStep,
+    OperateStep, SqlStep, Text, WaitStep, WorkloadStep,
 };
 
 /// A file of `checks/`.
@@ -104,6 +104,8 @@ pub enum StepAction {
     Cluster(ClusterStep),
     /// Run a program on a node.
     Exec(ExecStep),
+    /// Change a node's configuration file.
+    Edit(EditStep),
     /// Read a node's log.
     Logs(LogsStep),
     /// Inject a fault or undo faults.
@@ -136,6 +138,7 @@ impl StepAction {
             StepAction::Haproxy(_) => "haproxy",
             StepAction::Cluster(_) => "cluster",
             StepAction::Exec(_) => "exec",
+            StepAction::Edit(_) => "edit",
             StepAction::Logs(_) => "logs",
             StepAction::Fault(_) => "fault",
             StepAction::Operate(_) => "operate",
@@ -152,14 +155,17 @@ impl StepAction {
             self,
             StepAction::Fault(_)
                 | StepAction::Operate(_)
+                | StepAction::Exec(ExecStep { once: true, .. })
+                | StepAction::Edit(_)
+                | StepAction::Dcs(DcsStep { delete: true, .. })
                 | StepAction::Chaos(_)
                 | StepAction::Workload(WorkloadStep::Start(_))
         )
     }
 
     /// Whether the action can be interrupted. A single fault is completed, so that it is known what to undo; a series
-    /// of faults can be interrupted.
+    /// of faults and a program can be interrupted.
     pub fn can_be_broken_off(&self) -> bool {
-        self.is_repeatable() || matches!(self, StepAction::Chaos(_))
+        self.is_repeatable() || matches!(self, StepAction::Chaos(_) | StepAction::Exec(_))
     }
 }

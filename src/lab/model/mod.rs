@@ -3,6 +3,7 @@
 //! These types define the format: serde parses them, and `labrun schema` derives the JSON Schema from them. They
 //! represent the file as written; [`crate::Lab`] is the validated lab.
 
+mod certificate;
 mod chaos;
 mod check;
 mod dcs;
@@ -15,7 +16,9 @@ mod pgbouncer;
 mod step;
 mod storage;
 mod topology;
+mod upgrade;
 
+pub use certificate::Certificate;
 pub use chaos::ChaosStep;
 pub use check::{CheckFile, Param, Step, StepAction, named_steps};
 pub use dcs::{
@@ -30,14 +33,15 @@ pub use labrun_locale::{Lang, Text};
 pub use operate::{OperateStep, Operation};
 pub use pgbouncer::{PgbouncerDefaults, PgbouncerNode, PgbouncerPublish, PgbouncerSettings, PoolMode};
 pub use step::{
-    ClusterStep, Condition, DcsStep, ExecStep, ExplainedCondition, HaproxyStep, HttpMethod, HttpStep, LogsStep,
-    SqlStep, WaitStep, WorkloadStart, WorkloadStep,
+    ClusterStep, Condition, DcsStep, EditStep, ExecStep, ExplainedCondition, HaproxyStep, HttpMethod, HttpStep,
+    LogsStep, SqlStep, WaitStep, WorkloadStart, WorkloadStep,
 };
 pub use storage::{Backups, DiskSize};
 pub use topology::{
     AgentKind, HaproxyCheck, HaproxyDefaults, HaproxyMode, HaproxyNode, HaproxyServer, HaproxySettings, NetworkKind,
     Node, NodeDefaults, PostgresDefaults, PostgresNode, PostgresPublish, Topology,
 };
+pub use upgrade::{PostgresVersion, Upgrade};
 
 /// The only format version that this labrun supports.
 pub const FORMAT: &str = "labrun/v1";

@@ -7,6 +7,7 @@
 use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::{Span, Text};
 
@@ -68,6 +69,9 @@ pub enum HttpMethod {
 pub struct DcsStep {
     /// The key, such as `leader`, `sync` or `members/NAME`; a template.
     pub get: String,
+    /// Whether to delete the key after reading it [default: false].
+    #[serde(default)]
+    pub delete: bool,
     /// The cluster (its `scope`) whose key is read; a template [default: the first one].
     #[serde(default)]
     pub of: Option<String>,
@@ -103,6 +107,19 @@ pub struct ExecStep {
     pub on: String,
     /// The program and its arguments. Each is a template. No shell is used.
     pub argv: Vec<String>,
+    /// Whether it runs only once, even if it fails. `within` is then only its time limit [default: false].
+    #[serde(default)]
+    pub once: bool,
+}
+
+/// Change the configuration file of an agent or of etcd. The change takes effect after a reload or a restart.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EditStep {
+    /// A role or a node. The node may be stopped.
+    pub on: String,
+    /// The settings to change. `null` removes a key. Strings are templates.
+    pub set: Map<String, Value>,
 }
 
 /// Read a node's log.
@@ -205,6 +222,10 @@ pub struct WorkloadStart {
     /// the node that accepts writes); `each` (to every PostgreSQL node, with separate clients; these paths have the nodes'
     /// names). Clients do not write on an entry point that also leads to standbys.
     pub paths: Vec<String>,
+    /// The clusters whose nodes the path `direct` tries, in this order. The table is created in the first of them
+    /// [default: the lab's first cluster].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clusters: Vec<String>,
     /// The number of writing clients per path [default: 1].
     #[serde(default = "one")]
     #[schemars(range(max = 1000))]

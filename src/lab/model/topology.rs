@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{
-    Backups, DcsKind, DiskSize, EtcdDefaults, EtcdNode, HaproxyPort, HaproxyPublish, HaproxyRoute, PgbouncerDefaults,
-    PgbouncerNode, ZookeeperDefaults, ZookeeperNode,
+    Backups, Certificate, DcsKind, DiskSize, EtcdDefaults, EtcdNode, HaproxyPort, HaproxyPublish, HaproxyRoute,
+    PgbouncerDefaults, PgbouncerNode, PostgresVersion, Upgrade, ZookeeperDefaults, ZookeeperNode,
 };
 
 /// The nodes of a lab.
@@ -26,6 +26,12 @@ pub struct Topology {
     /// A repository for backups that all PostgreSQL nodes reach [default: none].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<Backups>,
+    /// Certificates for the PostgreSQL and etcd nodes, by name. A node gets `NAME.crt`, `NAME.key` and `ca.crt`.
+    #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
+    pub certificates: IndexMap<String, Certificate>,
+    /// A second, newer version of PostgreSQL on all PostgreSQL nodes [default: none].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
     /// The nodes by name, which is also the host name, in the order for reports.
     pub nodes: IndexMap<String, Node>,
 }
@@ -137,6 +143,9 @@ pub struct PostgresNode {
     /// The HA agent of this node [default: the agent from `defaults`].
     #[serde(default)]
     pub agent: Option<AgentKind>,
+    /// The version of PostgreSQL with which it starts, in a lab with `upgrade` [default: old].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<PostgresVersion>,
     /// The size of the disk for the data directory [default: the size from `defaults`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskSize>,

@@ -41,6 +41,17 @@ pub fn member() -> Type {
     ])
 }
 
+/// `nodes`: what depends on the backend, by node.
+pub fn nodes() -> Type {
+    Type::map(Type::record([
+        field("address", Type::Text, "the IP address at which other nodes reach it"),
+        or_none("data_dir", Type::Text, "PostgreSQL's data directory"),
+        or_none("bin_dir", Type::Text, "the folder of the PostgreSQL programs with which it was deployed"),
+        or_none("new_bin_dir", Type::Text, "the same for the new version, in a lab with `upgrade`"),
+        or_none("certificates", Type::Text, "the folder of its certificates, in a lab with `certificates`"),
+    ]))
+}
+
 /// `proxy`.
 pub fn proxy() -> Type {
     let ports = field("ports", Type::map(Type::record(pool())), "the same for each other entry point, by name");

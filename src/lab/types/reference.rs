@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::language::{self, Filter, Function};
-use super::{Field, Presence, Type, config, evidence, report, results, workload};
+use super::{Field, Presence, Type, cluster, config, evidence, report, results, workload};
 
 const INTRODUCTION: &str = "\
 # Expressions and templates
@@ -59,6 +59,7 @@ impl Page {
             ("vars.NAME", "a value of the lab"),
             ("checks.ID.NAME", "a value captured by an earlier check"),
             ("run.id", "the id of the run"),
+            ("nodes.NAME", "the address and the folders of a node; a captured value named `nodes` hides it"),
             ("workload.NAME.PATH", "the counts of a workload so far"),
         ] {
             self.row(&[&format!("`{name}`"), about]);
@@ -68,6 +69,10 @@ impl Page {
             && let Type::Map(counts) = &*paths
         {
             self.table("", counts);
+        }
+        self.say("\n`nodes.NAME` has these fields:\n");
+        if let Type::Map(node) = cluster::nodes() {
+            self.table("", &node);
         }
     }
 

@@ -4,7 +4,7 @@ use super::{Type, cluster, field, optional, or_none, workload};
 use crate::model::{StepAction, WorkloadStart, WorkloadStep};
 
 /// The kinds of operations of `operate`.
-const OPERATIONS: &[&str] = &["switchover", "restart", "reinitialize", "configure"];
+const OPERATIONS: &[&str] = &["switchover", "restart", "reinitialize", "configure", "reload"];
 /// The kinds of faults.
 const FAULTS: &[&str] =
     &["stop", "kill", "start", "restart", "crash", "hang", "freeze", "pause", "isolate", "cut", "slow", "heal"];
@@ -18,6 +18,7 @@ pub fn of(action: &StepAction, workloads: &[&WorkloadStart]) -> Type {
         StepAction::Haproxy(_) => haproxy(),
         StepAction::Cluster(_) | StepAction::Wait(_) => whole_cluster(),
         StepAction::Exec(_) => exec(),
+        StepAction::Edit(_) => edit(),
         StepAction::Logs(_) => logs(),
         StepAction::Fault(_) => fault(),
         StepAction::Operate(_) => operate(),
@@ -49,6 +50,7 @@ pub fn all() -> Vec<StepResult> {
         of("`haproxy`", "/$defs/HaproxyStep", haproxy()),
         of("`cluster`, `wait`", "/$defs/ClusterStep", whole_cluster()),
         of("`exec`", "/$defs/ExecStep", exec()),
+        of("`edit`", "/$defs/EditStep", edit()),
         of("`logs`", "/$defs/LogsStep", logs()),
         of("`fault`", "/$defs/FaultStep", fault()),
         of("`operate`", "/$defs/OperateStep", operate()),
@@ -72,6 +74,14 @@ fn sql() -> Type {
         or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected the statement"),
         or_none("error", Type::Text, "the error, if there was one"),
         partial(),
+    ])
+}
+
+fn edit() -> Type {
+    Type::record([
+        field("node", Type::Text, "the node whose file was edited"),
+        field("file", Type::Text, "the name of the file"),
+        field("changed", Type::Bool, "whether the file had other settings before"),
     ])
 }
 

@@ -1,4 +1,4 @@
-//! Reads keys in etcd.
+//! Reads and deletes keys in etcd. It uses TLS if the server does.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -25,15 +25,20 @@ struct State {
 }
 
 /// A client that uses only this server: the addresses that the servers advertise cannot always be reached from here.
-fn client(server: SocketAddr) -> Arc<Client> {
-    let endpoint = Endpoint { host: server.ip().to_string(), port: server.port(), tls: false };
-    Arc::new(Client::without_tls(&Settings { endpoints: vec![endpoint], are_proxies: true, ..Settings::default() }))
+fn client(server: SocketAddr, tls: bool) -> Arc<Client> {
+    let endpoint = Endpoint { host: server.ip().to_string(), port: server.port(), tls };
+    let settings = Settings { endpoints: vec![endpoint], are_proxies: true, ..Settings::default() };
+    Arc::new(Client::lazy(&settings, |_| crate::tls::config()))
+}
+
+fn uses_tls(client: &Client) -> bool {
+    client.servers().iter().any(|server| server.tls)
 }
 
 impl Etcd {
     /// With a time limit for all servers together.
     pub fn new(servers: &[SocketAddr], limit: Duration) -> Etcd {
-        let clients = servers.iter().map(|server| (*server, client(*server))).collect();
+        let clients = servers.iter().map(|server| (*server, client(*server, false))).collect();
         let each = limit / u32::try_from(servers.len()).unwrap_or(1).max(1);
         Etcd { each, state: Mutex::new(State { clients, revisions: BTreeMap::new() }) }
     }
@@ -50,6 +55,12 @@ impl Etcd {
             .await?;
         self.state().revisions.insert(path.to_owned(), number(&answer["header"]["revision"]));
         Ok(found(path, &answer))
+    }
+
+    /// Deletes a key, if it exists.
+    pub async fn delete(&self, path: &str) -> Result<(), String> {
+        let key = &json!({"key": encoded(path)});
+        self.ask(|client| async move { client.call("kv/deleterange", key, Repeat::Always).await }).await.map(drop)
     }
 
     /// Reports every change since the key was read.
@@ -84,7 +95,7 @@ impl Etcd {
         let clients = self.state().clients.clone();
         let mut reasons = Vec::new();
         for (server, client) in clients {
-            match tokio::time::timeout(self.each, question(client)).await {
+            match tokio::time::timeout(self.each, self.ask_one(server, client, &question)).await {
                 Ok(Ok(answer)) => return Ok(answer),
                 Ok(Err(error)) => {
                     if matches!(error, Error::Expired) {
@@ -100,12 +111,35 @@ impl Etcd {
         Err(reasons.join("; "))
     }
 
+    /// Asks with or without TLS, as the last time. If this fails, it tries the other way.
+    async fn ask_one<T, F>(
+        &self,
+        server: SocketAddr,
+        usual: Arc<Client>,
+        question: &impl Fn(Arc<Client>) -> F,
+    ) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let is_encrypted = uses_tls(&usual);
+        let failure = match question(usual).await {
+            Err(error @ Error::Unavailable(_)) => error,
+            done => return done,
+        };
+        let other = client(server, !is_encrypted);
+        let answer = question(Arc::clone(&other)).await.map_err(|_| failure)?;
+        if let Some((_, kept)) = self.state().clients.iter_mut().find(|(known, _)| *known == server) {
+            *kept = other;
+        }
+        Ok(answer)
+    }
+
     /// Uses this server only if no other one answers, and with a new client: its data may have been replaced.
     fn replace(&self, server: SocketAddr) {
         let mut state = self.state();
         if let Some(place) = state.clients.iter().position(|(other, _)| *other == server) {
-            state.clients.remove(place);
-            state.clients.push((server, client(server)));
+            let (_, old) = state.clients.remove(place);
+            state.clients.push((server, client(server, uses_tls(&old))));
         }
     }
 

@@ -1,4 +1,4 @@
-//! Reads the cluster's keys in ZooKeeper or etcd, in Patroni's layout. It never writes.
+//! Reads the cluster's keys in ZooKeeper or etcd, in Patroni's layout. It deletes a key only if a step requests that.
 
 mod etcd;
 pub mod server;
@@ -148,6 +148,15 @@ impl Dcs {
         };
         names.sort();
         Ok((self.checked(&path, found)?, names))
+    }
+
+    /// Deletes a key, if it exists, but not the keys below it.
+    pub async fn delete(&self, key: &str) -> Result<(), ObserveError> {
+        let path = self.path(key);
+        match &self.store {
+            Store::ZooKeeper(store) => self.within(&path, store.delete(&path)).await,
+            Store::Etcd(store) => self.within(&path, store.delete(&path)).await,
+        }
     }
 
     /// Watches `key`, which does not need to exist.

@@ -1,4 +1,4 @@
-//! Reads keys in ZooKeeper.
+//! Reads and deletes keys in ZooKeeper.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -30,6 +30,17 @@ impl ZooKeeper {
                 }
                 Err(Error::NoNode) => Ok(None),
                 Err(error) => Err(error),
+            }
+        })
+        .await
+    }
+
+    /// Deletes a key, if it exists.
+    pub async fn delete(&self, path: &str) -> Result<(), String> {
+        self.ask(|client| async move {
+            match client.delete(path, None).await {
+                Err(Error::NoNode) => Ok(()),
+                done => done,
             }
         })
         .await

@@ -131,15 +131,14 @@ struct FastSampling<'a>(&'a ActiveRun<'a>);
 
 impl<'a> FastSampling<'a> {
     fn watch(run: &'a ActiveRun<'a>) -> Self {
-        run.watch.iter().for_each(|(pace, _)| pace.set_busy(true));
+        run.watch.iter().for_each(|(pace, _)| pace.set_checking(true));
         FastSampling(run)
     }
 }
 
 impl Drop for FastSampling<'_> {
     fn drop(&mut self) {
-        let still = !self.0.workloads.running().is_empty();
-        self.0.watch.iter().for_each(|(pace, _)| pace.set_busy(still));
+        self.0.watch.iter().for_each(|(pace, _)| pace.set_checking(false));
     }
 }
 
@@ -159,6 +158,7 @@ fn prepare<'a>(
         vars: run.lab.get().lab.file.vars.clone(),
         checks: before.iter().map(|other| (other.id.clone(), other.captures.clone())).collect(),
         run: run.id.clone(),
+        nodes: run.world.deployment().layout(),
         ..Scope::default()
     };
     let context = scope.context(&run.workloads.counts());

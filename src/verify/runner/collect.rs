@@ -33,7 +33,8 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
         questions.push((format!("{CLUSTER}-{cluster}"), StepAction::Cluster(step)));
     }
     for key in KEYS {
-        questions.push((format!("dcs-{key}"), StepAction::Dcs(DcsStep { get: key.to_owned(), of: None })));
+        questions
+            .push((format!("dcs-{key}"), StepAction::Dcs(DcsStep { get: key.to_owned(), delete: false, of: None })));
     }
     for node in nodes {
         questions.extend(of_node(node));

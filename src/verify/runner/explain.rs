@@ -49,7 +49,8 @@ impl Explain for Explainer<'_> {
 pub async fn first(loaded: &Loaded, world: &dyn World) -> Option<Explained> {
     let part = loaded.lab.parts.first()?;
     let check = part.checks.first()?;
-    let mut scope = Scope { vars: loaded.lab.file.vars.clone(), ..Scope::default() };
+    let mut scope =
+        Scope { vars: loaded.lab.file.vars.clone(), nodes: world.deployment().layout(), ..Scope::default() };
     for (name, value) in &check.params {
         // If a parameter has no value, the step itself reports this.
         scope.params.extend(expr::eval_all(value, &scope.context(&json!({}))).map(|value| (name.clone(), value)));
@@ -106,6 +107,7 @@ fn selectors(action: &StepAction) -> Vec<String> {
         StepAction::Http(step) => vec![step.on.clone()],
         StepAction::Haproxy(step) => vec![step.on.clone()],
         StepAction::Exec(step) => vec![step.on.clone()],
+        StepAction::Edit(step) => vec![step.on.clone()],
         StepAction::Logs(step) => vec![step.on.clone()],
         StepAction::Fault(FaultStep { on, to, .. }) => [on.clone()].into_iter().chain(to.clone()).collect(),
         StepAction::Operate(OperateStep { on, to, .. }) => [on.clone()].into_iter().chain(to.clone()).collect(),
@@ -141,6 +143,8 @@ fn explained_action(action: &StepAction, fill: &dyn Fn(&str) -> String) -> Expla
             let method = method.as_ref().and_then(Value::as_str).unwrap_or("GET").to_owned();
             ExplainedAction::Http { method, path: fill(&http.path) }
         }
+        StepAction::Edit(edit) => ExplainedAction::Edit { set: fill(&labrun_topology::edit::shown(&edit.set)) },
+        StepAction::Dcs(dcs) if dcs.delete => ExplainedAction::Delete { key: fill(&dcs.get) },
         StepAction::Dcs(dcs) => ExplainedAction::Dcs { key: fill(&dcs.get) },
         StepAction::Haproxy(_) => ExplainedAction::Haproxy,
         StepAction::Cluster(_) => ExplainedAction::Cluster,

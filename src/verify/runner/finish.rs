@@ -1,6 +1,6 @@
 //! Calculates the result of the whole run: verdict, points, facts, timeline, outages, and the versions of the programs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::ActiveRun;
@@ -20,7 +20,7 @@ use labrun_record::run::Outage;
 use labrun_record::{Run, Verdict};
 use labrun_topology::Service;
 
-/// If there was no fault, a shorter gap than this is normal and not an outage.
+/// Without a fault or a move to another cluster, a shorter gap than this is normal and not an outage.
 const NOTICED_US: u64 = 1_000_000;
 /// The time limit for querying a version.
 const LIMIT: Duration = Duration::from_secs(2);
@@ -49,7 +49,10 @@ fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
         name => name.starts_with("proxy:") && path.acked > 0,
     });
     let of_path = paths.filter_map(|(name, path)| {
-        let gap: Gap = path.gap.filter(|gap| judged.fault_us.is_some() || gap.len_us() >= NOTICED_US)?;
+        let clusters: BTreeSet<_> =
+            path.acked_by.keys().map(|node| active_run.world.deployment().cluster_of(node)).collect();
+        let has_cause = judged.fault_us.is_some() || clusters.len() > 1;
+        let gap: Gap = path.gap.filter(|gap| has_cause || gap.len_us() >= NOTICED_US)?;
         let outage = Outage {
             workload: judged.name.clone(),
             path: name.clone(),
@@ -120,12 +123,12 @@ fn moves(active_run: &ActiveRun<'_>, fault_us: u64, gap: Gap) -> bool {
 
 /// The versions that the programs report. Programs that do not answer are left out.
 pub async fn versions(world: &dyn World) -> BTreeMap<String, String> {
-    let mut versions = BTreeMap::new();
+    let mut reported = BTreeSet::new();
     for node in &world.deployment().nodes {
         let found = match node.service {
             Service::Postgres { .. } => {
                 let agent = agent_version(world, &node.name).await;
-                versions.extend(agent);
+                reported.extend(agent);
                 postgres_version(world, &node.name).await.map(|version| ("postgres", version))
             }
             Service::Haproxy { .. } => haproxy_version(world, &node.name).await.map(|version| ("haproxy", version)),
@@ -137,7 +140,12 @@ pub async fn versions(world: &dyn World) -> BTreeMap<String, String> {
                 state.and_then(|state| state.version).map(|version| (node.service.kind(), version))
             }
         };
-        versions.extend(found.map(|(name, version)| (name.to_owned(), version)));
+        reported.extend(found.map(|(name, version)| (name.to_owned(), version)));
+    }
+    let mut versions = BTreeMap::<String, String>::new();
+    for (name, version) in reported {
+        // Nodes can run different versions of a program.
+        versions.entry(name).and_modify(|known| *known = format!("{known}, {version}")).or_insert(version);
     }
     versions
 }

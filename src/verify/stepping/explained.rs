@@ -102,6 +102,16 @@ pub enum ExplainedAction {
         /// The key.
         key: String,
     },
+    /// Delete a key of the DCS.
+    Delete {
+        /// The key.
+        key: String,
+    },
+    /// Change a configuration file.
+    Edit {
+        /// The new settings, as YAML.
+        set: String,
+    },
     /// Read HAProxy's statistics.
     Haproxy,
     /// Query the state of the whole cluster.

@@ -98,6 +98,12 @@ fn describe_action(action: &ExplainedAction, lang: Lang) -> String {
         ExplainedAction::Dcs { key } => {
             (format!("читает в DCS ключ `{key}`"), format!("reads the key `{key}` from the DCS"))
         }
+        ExplainedAction::Delete { key } => {
+            (format!("удаляет из DCS ключ `{key}`"), format!("deletes the key `{key}` from the DCS"))
+        }
+        ExplainedAction::Edit { .. } => {
+            ("меняет файл конфигурации".to_owned(), "changes the configuration file".to_owned())
+        }
         ExplainedAction::Haproxy => ("читает статистику HAProxy".to_owned(), "reads HAProxy's statistics".to_owned()),
         ExplainedAction::Cluster => (
             "запрашивает состояние всего кластера: DCS, REST, pg_stat_replication, HAProxy".to_owned(),
@@ -164,6 +170,7 @@ fn code(action: &ExplainedAction) -> Option<String> {
             let set = set.as_ref().map(|set| format!(" {set}")).unwrap_or_default();
             Some(format!("{method} {path}{set}"))
         }
+        ExplainedAction::Edit { set } => Some(set.clone()),
         ExplainedAction::Exec { argv } => Some(argv.join(" ")),
         ExplainedAction::Logs { matches } => matches.clone(),
         _ => None,

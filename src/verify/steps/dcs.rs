@@ -1,4 +1,4 @@
-//! Reads a key of the DCS below the cluster's path.
+//! Reads a key of the DCS below the cluster's path, and deletes it on request.
 
 use serde_json::{Value, json};
 
@@ -19,7 +19,11 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
     let of = cluster::of(step.of.as_deref(), env)?;
     let scope = target::scope(of.as_deref(), env.world)?;
     let path = format!("{}/{}", env.world.deployment().dcs_base_of(scope), key.trim_matches('/'));
-    let answer = env.world.dcs(scope, &key).await;
+    let path = path.trim_end_matches('/').to_owned();
+    let mut answer = env.world.dcs(scope, &key).await;
+    if step.delete && answer.is_ok() {
+        answer = env.world.delete_key(scope, &key).await.and(answer);
+    }
     Ok(ActionResult {
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: Observation {
@@ -27,7 +31,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
             value: value(&answer),
             node: Some(target.node),
             role: None,
-            source: Source::Dcs { path: path.trim_end_matches('/').to_owned() },
+            source: if step.delete { Source::Deletion { path } } else { Source::Dcs { path } },
         },
     })
 }

@@ -21,9 +21,8 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     let selector = expr::render(&step.on, &context)?;
     let path = expr::render(&step.path, &context)?;
     let target = target::resolve(&selector, env.world).await?;
-    let side = env.world.deployment().node(&target.node).and_then(|node| node.side);
-    let url = format!("http://{}{path}", side.map_or_else(|| target.node.clone(), |side| side.to_string()));
     let answer = env.world.http(&target.node, step.method, &path).await;
+    let url = url(&target.node, &path, env);
     Ok(ActionResult {
         unmet: unmet(step.expect_status, asked, &answer).map(Unmet::from),
         observation: Observation {
@@ -34,6 +33,12 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
             source: Source::Http { method: word(step.method).to_owned(), url },
         },
     })
+}
+
+/// The URL of a request that was just sent to a node. Only then is it known whether the node uses TLS.
+pub(super) fn url(node: &str, path: &str, env: &StepEnv<'_>) -> String {
+    let side = env.world.deployment().node(node).and_then(|node| node.side);
+    side.map_or_else(|| format!("http://{node}{path}"), |side| labrun_observe::http::url(side, path))
 }
 
 fn word(method: HttpMethod) -> &'static str {

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod dcs;
+mod edit;
 mod exec;
 mod haproxy;
 mod http;
@@ -123,6 +124,7 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: Duration) -> Attempt
         StepAction::Haproxy(haproxy) => haproxy::run(haproxy, env).await,
         StepAction::Cluster(step) => cluster::run(step, env).await,
         StepAction::Exec(exec) => exec::run(exec, &asked, env, limit).await,
+        StepAction::Edit(edit) => edit::run(edit, env).await,
         StepAction::Logs(logs) => logs::run(logs, env).await,
         StepAction::Fault(fault) => env.faults.inject(fault, env).await,
         StepAction::Operate(operate) => operate::run(operate, &asked, env, limit).await,

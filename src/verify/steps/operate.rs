@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 
-use super::http::{output, unmet, value};
+use super::http::{output, unmet, url, value};
 use super::target::{self, Target};
 use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet, bounded};
 use crate::Observation;
@@ -33,13 +33,12 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
     let set = step.set.as_ref().map(|set| expr::eval_all(&Value::Object(set.clone()), &context)).transpose()?;
     let body = body(step.operation, &target, to.as_ref(), set);
     let (method, path) = step.operation.call();
-    let side = env.world.deployment().node(&target.node).and_then(|node| node.side);
-    let url = format!("http://{}{path}", side.map_or_else(|| target.node.clone(), |side| side.to_string()));
     let at_us = env.recorder.now_us();
     if takes_the_leader_away(step.operation, &target) {
         env.faults.mark(step.operation.word(), &target.node, at_us, env.workloads);
     }
     let answer = env.world.operate(&target.node, step.operation, &body, limit).await;
+    let url = url(&target.node, path, env);
     let took_ms = (env.recorder.now_us() - at_us) / 1000;
     let mut value = value(&target.node, &answer);
     let more = json!({

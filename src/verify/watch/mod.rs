@@ -87,28 +87,36 @@ impl Samples {
     }
 }
 
-/// The sampling rate: higher while a workload runs.
+/// The sampling rate: higher while a workload runs, or a check that can change roles.
 #[derive(Clone, Default)]
-pub struct Pace(Arc<AtomicBool>);
+pub struct Pace {
+    workload: Arc<AtomicBool>,
+    check: Arc<AtomicBool>,
+}
 
 impl Pace {
-    /// Sets the higher or the lower rate.
+    /// Records whether a workload is running.
     pub fn set_busy(&self, busy: bool) {
-        self.0.store(busy, Ordering::Relaxed);
+        self.workload.store(busy, Ordering::Relaxed);
+    }
+
+    /// Records whether such a check is running.
+    pub fn set_checking(&self, checking: bool) {
+        self.check.store(checking, Ordering::Relaxed);
     }
 
     /// Whether the higher rate is set.
     pub fn is_busy(&self) -> bool {
-        self.0.load(Ordering::Relaxed)
+        self.workload.load(Ordering::Relaxed) || self.check.load(Ordering::Relaxed)
     }
 
     async fn rest(&self, stop: &Cancel) {
-        let calm = !self.0.load(Ordering::Relaxed);
+        let calm = !self.is_busy();
         let until = tokio::time::Instant::now() + if calm { CALM } else { BUSY };
         // A long pause ends early when a workload starts, so that no part of a fault is missed.
         while tokio::time::Instant::now() < until && !stop.is_cancelled() {
             tokio::time::sleep(BUSY).await;
-            if calm && self.0.load(Ordering::Relaxed) {
+            if calm && self.is_busy() {
                 return;
             }
         }
@@ -150,5 +158,20 @@ impl Drop for Watcher {
     fn drop(&mut self) {
         self.stop.cancel();
         self.tasks.iter().for_each(JoinHandle::abort);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_stays_high_if_a_workload_ends_before_its_check() {
+        let pace = Pace::default();
+        pace.set_checking(true);
+        pace.set_busy(false);
+        assert!(pace.is_busy());
+        pace.set_checking(false);
+        assert!(!pace.is_busy());
     }
 }

@@ -108,7 +108,10 @@ impl Workloads {
         let table = expr::render(&start.table, &env.context())?;
         self.check(start, &table)?;
         let resolved = resolve(start, env.world.deployment())?;
-        let leader = writable(env.world).await?;
+        let leader = match start.clusters.first() {
+            Some(cluster) => target::resolve(&format!("leader@{cluster}"), env.world).await?,
+            None => writable(env.world).await?,
+        };
         let session = env.world.dial().open(&leader.node, TABLE_LIMIT).await;
         let session = session.map_err(|error| Trouble::NotThere(displayed(error)))?;
         let made = session.run(&statement::prepare(&table, start.registers())).await;

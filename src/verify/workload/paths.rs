@@ -20,12 +20,14 @@ pub(super) struct WorkloadPath {
 /// The paths of `start` in `deployment`.
 pub(super) fn resolve(start: &WorkloadStart, deployment: &Deployment) -> Result<Vec<WorkloadPath>, Trouble> {
     let postgres = || deployment.postgres_nodes().map(|node| node.name.clone());
-    let main = || deployment.main_members().map(|node| node.name.clone());
+    let clusters =
+        if start.clusters.is_empty() { std::slice::from_ref(&deployment.plan.scope) } else { &start.clusters };
+    let members = || clusters.iter().flat_map(|scope| deployment.members_of(scope)).map(|node| node.name.clone());
     let direct = |name: &str, nodes: Vec<String>| WorkloadPath { name: name.to_owned(), nodes, is_read_only: false };
     let mut resolved = Vec::new();
     for path in &start.paths {
         match (path.as_str(), split(path)) {
-            ("direct", _) => resolved.push(direct(path, main().collect())),
+            ("direct", _) => resolved.push(direct(path, members().collect())),
             ("each", _) => resolved.extend(postgres().map(|node| direct(&node, vec![node.clone()]))),
             (pooler::ROLE, _) => {
                 resolved.push(direct(path, vec![deployment.pooler().ok_or_else(no_pooler)?.name.clone()]))

@@ -114,6 +114,18 @@ impl World for Live<'_> {
         }
     }
 
+    async fn delete_key(&self, scope: &str, key: &str) -> Result<(), ObserveError> {
+        self.deployment.dcs_reader_of(scope, QUESTION_LIMIT).delete(key).await
+    }
+
+    async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {
+        self.backend.read_config(self.deployment, node, file).await
+    }
+
+    async fn write_config(&self, node: &str, file: &str, text: &str) -> Result<(), DeployError> {
+        self.backend.write_config(self.deployment, node, file, text).await
+    }
+
     async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
         self.backend.exec(self.deployment, node, argv, limit).await
     }

@@ -66,6 +66,12 @@ pub trait World: Send + Sync {
     ) -> Result<Answer, ObserveError>;
     /// A key below the path of the cluster with this scope, and the names of the keys below it.
     async fn dcs(&self, scope: &str, key: &str) -> Result<(Option<DcsKey>, Vec<String>), ObserveError>;
+    /// Deletes such a key.
+    async fn delete_key(&self, scope: &str, key: &str) -> Result<(), ObserveError>;
+    /// Reads a node's configuration file.
+    async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError>;
+    /// Replaces this file.
+    async fn write_config(&self, node: &str, file: &str, text: &str) -> Result<(), DeployError>;
     /// Runs a program on a node.
     async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError>;
     /// Passes a part of a node's log to `take`, and returns the position from which to continue later.

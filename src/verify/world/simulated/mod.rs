@@ -115,7 +115,11 @@ fn deployment(loaded: &Loaded, dir: &Path) -> Deployment {
     let options = PlanOptions {
         deployment: "simulated".to_owned(),
         block: Ipv4Addr::new(127, 60, 1, 0),
-        place: PlanPlace::Local { nodes_dir: "/srv/nodes".into(), postgres_bin: "/usr/bin".into() },
+        place: PlanPlace::Local {
+            nodes_dir: "/srv/nodes".into(),
+            postgres_bin: "/usr/bin".into(),
+            new_postgres_bin: "/usr/lib/postgresql/16/bin".into(),
+        },
         port_offset: 0,
         publish: false,
     };
@@ -276,6 +280,18 @@ impl World for Simulated {
 
     async fn dcs(&self, _: &str, key: &str) -> Result<(Option<DcsKey>, Vec<String>), ObserveError> {
         Ok((self.cluster_now().key(key), vec![]))
+    }
+
+    async fn delete_key(&self, _: &str, _: &str) -> Result<(), ObserveError> {
+        panic!("only tests on real servers use this")
+    }
+
+    async fn read_config(&self, _: &str, _: &str) -> Result<String, DeployError> {
+        panic!("only tests on real servers use this")
+    }
+
+    async fn write_config(&self, _: &str, _: &str, _: &str) -> Result<(), DeployError> {
+        panic!("only tests on real servers use this")
     }
 
     async fn exec(&self, _: &str, argv: &[String], _: Duration) -> Result<ExecOutput, DeployError> {

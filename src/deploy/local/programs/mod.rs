@@ -1,6 +1,8 @@
 //! Finds the programs that the nodes run: where Debian's and Ubuntu's packages install them, or where `LABRUN_*`
 //! variables point.
 
+mod upgrade;
+
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -15,6 +17,8 @@ pub const OLDEST_POSTGRES: u32 = 13;
 /// The programs of PostgreSQL that the agent uses.
 pub const POSTGRES_TOOLS: [&str; 6] = ["postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata", "pg_ctl"];
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// The folder in which packages install the versions of PostgreSQL.
+const PACKAGED: &str = "/usr/lib/postgresql";
 const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
 const DEBIAN_ENV: &str = "/usr/share/zookeeper/bin/zkEnv.sh";
 /// Writes ZooKeeper's log to stderr. It comes first on the class path, because the first binding is used.
@@ -89,6 +93,10 @@ impl Search {
                 Service::Haproxy { .. } => found.haproxy = Some(self.haproxy()?),
                 Service::Pgbouncer { .. } => found.pgbouncer = Some(self.pgbouncer()?),
             }
+        }
+        if plan.new_bin_dir.is_some() {
+            let [old, new] = self.two_versions()?;
+            (found.postgres_bin, found.new_postgres_bin) = (Some(old), Some(new));
         }
         Ok(found)
     }
@@ -217,7 +225,7 @@ impl Search {
                 folder.display()
             )));
         }
-        let packaged = || newest(versions_below(Path::new("/usr/lib/postgresql")));
+        let packaged = || newest(versions_below(Path::new(PACKAGED)));
         let in_path = || self.in_path("initdb").and_then(|tool| Some(tool.canonicalize().ok()?.parent()?.to_owned()));
         let found = chosen.or_else(packaged).or_else(in_path).filter(|folder| lacks(folder).is_none());
         let folder = found.ok_or_else(|| {

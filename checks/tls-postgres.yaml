@@ -1,0 +1,285 @@
+# yaml-language-server: $schema=../schema/check.schema.json
+check: labrun/v1
+name: tls-postgres
+title:
+  ru: TLS для клиентов и репликации
+  en: TLS for clients and replication
+proves:
+  ru: >-
+    TLS включён без перезапуска и без ошибок у клиентов. Реплика проверяет сертификат лидера, а новые соединения без TLS
+    отвергаются.
+  en: >-
+    TLS was enabled without a restart and without errors for clients. The standby verifies the certificate of the leader, and
+    new connections without TLS are refused.
+
+steps:
+  - id: before
+    title:
+      ru: Лидер и синхронная реплика работают
+      en: The leader and a synchronous standby are running
+    cluster: {}
+    within: rejoin
+    require:
+      - cluster.leader is not none
+      - cluster.sync_standbys | length == 1
+    capture:
+      leader: cluster.leader
+      standby: cluster.sync_standbys | first
+
+  - id: plain
+    title:
+      ru: Репликация ещё не зашифрована
+      en: Replication is not encrypted yet
+    sql:
+      on: "{{ leader }}"
+      run: SELECT ssl, version, application_name, state FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)
+    require:
+      - first == 'f'
+    hint:
+      ru: "TLS уже включён; чтобы повторить работу, сначала удалите кластер: labrun destroy"
+      en: "TLS is already enabled; to repeat the lab, remove the cluster first: labrun destroy"
+
+  - id: writers
+    title:
+      ru: Клиенты пишут через HAProxy
+      en: Clients write through HAProxy
+    workload:
+      start: {name: plain, paths: [proxy], clients: 2, connect: 10s, give_up: 10s}
+
+  - id: acks-before
+    title:
+      ru: Записи подтверждаются
+      en: Writes are acknowledged
+    cluster: {}
+    within: 20s
+    require:
+      - workload.plain.proxy.acked >= 20
+
+  - id: edit-standby
+    title:
+      ru: Сертификат для реплики
+      en: A certificate for the standby
+    edit:
+      on: "{{ standby }}"
+      set:
+        postgresql:
+          parameters:
+            ssl_cert_file: "{{ nodes[standby].certificates }}/server.crt"
+            ssl_key_file: "{{ nodes[standby].certificates }}/server.key"
+            ssl: "on"
+
+  - id: reload-standby
+    title:
+      ru: Агент перечитывает настройки
+      en: The agent reloads its settings
+    operate: {do: reload, on: "{{ standby }}", expect_status: 202}
+
+  - id: edit-leader
+    title:
+      ru: Сертификат для лидера
+      en: A certificate for the leader
+    edit:
+      on: "{{ leader }}"
+      set:
+        postgresql:
+          parameters:
+            ssl_cert_file: "{{ nodes[leader].certificates }}/server.crt"
+            ssl_key_file: "{{ nodes[leader].certificates }}/server.key"
+            ssl: "on"
+
+  - id: reload-leader
+    title:
+      ru: Агент перечитывает настройки
+      en: The agent reloads its settings
+    operate: {do: reload, on: "{{ leader }}", expect_status: 202}
+
+  - id: verified
+    title:
+      ru: Клиент проверяет сертификат лидера
+      en: A client verifies the leader's certificate
+    exec:
+      on: "{{ standby }}"
+      argv:
+        - psql
+        - host={{ nodes[leader].address }} sslmode=verify-full sslrootcert='{{ nodes[standby].certificates }}/ca.crt'
+        - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
+    within: 10s
+    expect:
+      - "'TLSv1' in stdout"
+    credit: 30
+    hint:
+      ru: клиент не принимает сертификат
+      en: the client does not accept the certificate
+
+  - id: verified-standby
+    title:
+      ru: Клиент проверяет сертификат реплики
+      en: A client verifies the standby's certificate
+    exec:
+      on: "{{ leader }}"
+      argv:
+        - psql
+        - host={{ nodes[standby].address }} sslmode=verify-full sslrootcert='{{ nodes[leader].certificates }}/ca.crt'
+        - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
+    within: 10s
+    expect:
+      - "'TLSv1' in stdout"
+
+  - id: edit-replication-standby
+    title:
+      ru: Настройки репликации для реплики
+      en: Replication settings for the standby
+    edit:
+      on: "{{ standby }}"
+      set:
+        postgresql:
+          authentication:
+            replication:
+              sslmode: verify-full
+              sslrootcert: "{{ nodes[standby].certificates }}/ca.crt"
+
+  - id: reload-replication-standby
+    title:
+      ru: Агент перечитывает настройки
+      en: The agent reloads its settings
+    operate: {do: reload, on: "{{ standby }}", expect_status: 202}
+
+  - id: edit-replication-leader
+    title:
+      ru: Настройки репликации для лидера
+      en: Replication settings for the leader
+    edit:
+      on: "{{ leader }}"
+      set:
+        postgresql:
+          authentication:
+            replication:
+              sslmode: verify-full
+              sslrootcert: "{{ nodes[leader].certificates }}/ca.crt"
+
+  - id: reload-replication-leader
+    title:
+      ru: Агент перечитывает настройки
+      en: The agent reloads its settings
+    operate: {do: reload, on: "{{ leader }}", expect_status: 202}
+
+  - id: replication
+    title:
+      ru: Репликация зашифрована
+      en: Replication is encrypted
+    sql:
+      on: "{{ leader }}"
+      run: SELECT ssl, version, application_name, state FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)
+    within: 20s
+    expect:
+      - count == 1 and first == 't' and rows[0][3] == 'streaming'
+    credit: 30
+
+  - id: mode
+    title:
+      ru: Реплика проверяет, к кому подключается
+      en: The standby verifies the server that it connects to
+    sql:
+      on: "{{ standby }}"
+      run: SELECT substring(conninfo FROM 'sslmode=([a-z-]+)') AS sslmode FROM pg_stat_wal_receiver
+    expect:
+      - first == 'verify-full'
+
+  - id: enforce
+    title:
+      ru: pg_hba.conf требует TLS
+      en: pg_hba.conf requires TLS
+    operate:
+      do: configure
+      on: leader
+      set:
+        postgresql:
+          pg_hba:
+            - hostssl replication all all md5
+            - hostssl all all all md5
+      expect_status: 200
+
+  - id: refused
+    title:
+      ru: Соединение без TLS отвергается
+      en: A connection without TLS is refused
+    exec:
+      on: "{{ standby }}"
+      argv:
+        - psql
+        - host={{ nodes[leader].address }} sslmode=disable
+        - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
+    within: 10s
+    expect:
+      - code == 2
+      - "'no pg_hba.conf entry' in stderr"
+    hint:
+      ru: лидер по-прежнему принимает соединения без TLS
+      en: the leader still accepts connections without TLS
+
+  - id: new-writers
+    title:
+      ru: Подключаются новые клиенты
+      en: New clients connect
+    workload:
+      start: {name: encrypted, table: labrun_encrypted, paths: [proxy], clients: 2, connect: 10s, give_up: 10s}
+
+  - id: sessions
+    title:
+      ru: Зашифрованы только новые сеансы
+      en: Only the new sessions are encrypted
+    sql:
+      on: "{{ leader }}"
+      run: >-
+        SELECT ssl, count(*) AS sessions FROM pg_stat_activity JOIN pg_stat_ssl USING (pid)
+        WHERE query LIKE 'INSERT INTO labrun%' GROUP BY ssl ORDER BY ssl
+    within: 10s
+    expect:
+      - rows == [['f', 2], ['t', 2]]
+    capture:
+      acks_then: workload.plain.proxy.acked
+
+  - id: acks-after
+    title:
+      ru: Записи по-прежнему подтверждаются
+      en: Writes are still acknowledged
+    cluster: {}
+    within: 20s
+    expect:
+      - workload.plain.proxy.acked >= acks_then + 20
+
+  - id: judge
+    title:
+      ru: Ни одна запись не завершилась ошибкой и не потеряна
+      en: No write failed or was lost
+    workload:
+      stop: plain
+    expect:
+      - paths.proxy.rejected == 0
+      - paths.proxy.indeterminate == 0
+      - lost == []
+      - duplicated == []
+
+  - id: all-encrypted
+    title:
+      ru: Старые клиенты остановлены, и остались только сеансы с TLS
+      en: The old clients have stopped, and only sessions with TLS remain
+    sql:
+      on: "{{ leader }}"
+      run: >-
+        SELECT ssl, count(*) AS sessions FROM pg_stat_activity JOIN pg_stat_ssl USING (pid)
+        WHERE query LIKE 'INSERT INTO labrun%' GROUP BY ssl ORDER BY ssl
+    within: 10s
+    expect:
+      - rows == [['t', 2]]
+
+  - id: judge-new
+    title:
+      ru: У новых клиентов тоже не было ошибок
+      en: The new clients had no errors, either
+    workload:
+      stop: encrypted
+    expect:
+      - acked > 0
+      - paths.proxy.rejected + paths.proxy.indeterminate == 0
+      - lost == []

@@ -1,0 +1,50 @@
+//! Reads and replaces a configuration file in a node's folder. The node can write to this folder, so links are not followed.
+
+use std::fs::OpenOptions;
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::path::Path;
+
+use nix::fcntl::OFlag;
+
+/// The largest file that is read, in bytes.
+const LARGEST: u64 = 1 << 20;
+
+pub fn read(path: &Path) -> io::Result<String> {
+    let file = OpenOptions::new().read(true).custom_flags((OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK).bits()).open(path)?;
+    let mut text = String::new();
+    match file.take(LARGEST + 1).read_to_string(&mut text)? as u64 > LARGEST {
+        true => Err(io::ErrorKind::FileTooLarge.into()),
+        false => Ok(text),
+    }
+}
+
+/// The new file has the same owner. If it cannot be written, the old one remains.
+pub fn replace(path: &Path, text: &str) -> io::Result<()> {
+    let (old, new) = (path.symlink_metadata()?, path.with_extension("new"));
+    // A labrun that was killed may have left it.
+    let _ = std::fs::remove_file(&new);
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
+    fchown(&file, Some(old.uid()), Some(old.gid()))?;
+    file.write_all(text.as_bytes())?;
+    std::fs::rename(new, path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_are_not_followed_and_the_new_file_is_private() {
+        let dir = tempfile::tempdir().unwrap();
+        let (other, config) = (dir.path().join("other"), dir.path().join("a.yml"));
+        std::fs::write(&other, "other").unwrap();
+        for link in [&config, &config.with_extension("new")] {
+            std::os::unix::fs::symlink(&other, link).unwrap();
+        }
+        assert!(read(&config).is_err());
+        replace(&config, "new").unwrap();
+        assert_eq!([&config, &other].map(|path| read(path).unwrap()), ["new", "other"]);
+        assert_eq!(config.metadata().unwrap().mode() & 0o777, 0o600);
+    }
+}

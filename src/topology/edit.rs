@@ -1,0 +1,58 @@
+//! Changes settings in a rendered YAML file.
+
+use serde_json::{Map, Value};
+
+use super::render::yaml;
+use crate::lab::localized;
+use crate::lab::settings::merge;
+
+/// The text with the settings in `set`; `null` removes a key. `None` if it already has these settings.
+pub fn apply(text: &str, set: &Map<String, Value>) -> Result<Option<String>, String> {
+    // The parser's message would quote lines of the file, which contains passwords.
+    let invalid = |_| localized!("файл не является словарём YAML", "the file is not a YAML mapping");
+    let old: Map<String, Value> = serde_saphyr::from_str(text).map_err(invalid)?;
+    let mut new = old.clone();
+    merge(&mut new, set);
+    if new == old {
+        return Ok(None);
+    }
+    yaml(&new).map(|text| Some(text + "\n")).map_err(|error| error.to_string())
+}
+
+/// The settings as YAML, without passwords.
+pub fn shown(set: &Map<String, Value>) -> String {
+    yaml(&masked(set)).unwrap_or_default()
+}
+
+fn masked(map: &Map<String, Value>) -> Value {
+    let entries = map.iter().map(|(key, value)| match value {
+        _ if key.ends_with("password") || key == "auth_data" => (key.clone(), "********".into()),
+        Value::Object(below) => (key.clone(), masked(below)),
+        other => (key.clone(), other.clone()),
+    });
+    entries.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn set(text: &str) -> Map<String, Value> {
+        serde_saphyr::from_str(text).unwrap()
+    }
+
+    #[test]
+    fn other_settings_keep_their_order_and_their_types() {
+        let change = set("{b: {ssl: 'on', gone: null}}");
+        let new = apply("z: '007'\nb: {gone: 1, kept: 2}\n", &change).unwrap().unwrap();
+        assert_eq!(new, "z: \"007\"\nb:\n  kept: 2\n  ssl: \"on\"\n");
+        assert_eq!(apply(&new, &change), Ok(None));
+    }
+
+    #[test]
+    fn passwords_are_not_shown() {
+        let text = shown(&set("{etcd3: {username: anna, password: hunter2}}"));
+        assert!(text.contains("anna") && !text.contains("hunter2"), "{text}");
+        assert!(!apply("password: [hunter2", &Map::new()).unwrap_err().contains("hunter2"));
+    }
+}

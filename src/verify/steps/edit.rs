@@ -1,0 +1,40 @@
+//! Changes a node's configuration file.
+
+use serde_json::{Value, json};
+
+use super::{ActionResult, Attempt, StepEnv, Trouble, target};
+use crate::Observation;
+use labrun_deploy::BackendKind;
+use labrun_lab::model::EditStep;
+use labrun_lab::{expr, localized};
+use labrun_record::Source;
+use labrun_topology::edit;
+
+pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
+    let (context, deployment) = (env.context(), env.world.deployment());
+    let target = target::resolve(&expr::render(&step.on, &context)?, env.world).await?;
+    let node = target.node;
+    let set = expr::eval_all(&Value::Object(step.set.clone()), &context)?.as_object().cloned().unwrap_or_default();
+    let plan =
+        deployment.plan.nodes.iter().find(|plan| plan.name == node && deployment.kind() != BackendKind::Attached);
+    let Some(file) = plan.and_then(|plan| Some(plan.config()?.path.clone())) else {
+        return Err(Trouble::NoValue(localized!(
+            "`edit` меняет только файлы агентов и etcd, которые создал labrun; у {node} такого файла нет",
+            "`edit` changes only the files that labrun created for agents and etcd; {node} has no such file"
+        )));
+    };
+    let failed = |why: String| Trouble::Infra(format!("{file} on {node}: {why}"));
+    let old = env.world.read_config(&node, &file).await.map_err(|error| failed(error.to_string()))?;
+    let new = edit::apply(&old, &set).map_err(failed)?;
+    if let Some(new) = &new {
+        env.world.write_config(&node, &file, new).await.map_err(|error| failed(error.to_string()))?;
+    }
+    let observation = Observation {
+        output: edit::shown(&set),
+        value: json!({"node": node, "file": file, "changed": new.is_some()}),
+        node: Some(node),
+        role: target.role,
+        source: Source::Edit { file },
+    };
+    Ok(ActionResult { observation, unmet: None })
+}
