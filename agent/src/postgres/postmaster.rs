@@ -119,7 +119,7 @@ fn is_postgres(pid: i32) -> bool {
 /// the same place as the agent.
 pub fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Postmaster, Error> {
     use std::os::unix::process::CommandExt;
-    remove_stale_locks(&config.data_dir, settings);
+    remove_stale_locks(&config.data_dir);
     let program = config.program("postgres");
     let mut command = Command::new(&program);
     for (name, _) in std::env::vars_os() {
@@ -141,15 +141,11 @@ pub fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Po
 /// If the socket is in the data directory, PostgreSQL creates a lock file there, which pg_basebackup and pg_rewind
 /// copy. It contains the pid of a process on another node and would prevent the start. No other server can own a lock
 /// in this directory.
-fn remove_stale_locks(data_dir: &Path, settings: &Settings) {
+fn remove_stale_locks(data_dir: &Path) {
     if running(data_dir).is_some() {
         return;
     }
     let _ = std::fs::remove_file(data_dir.join("postmaster.pid"));
-    let sockets = settings.parameters.get("unix_socket_directories").map(String::as_str).unwrap_or_default();
-    if !sockets.split(',').any(|dir| data_dir.join(dir.trim()).canonicalize().ok() == data_dir.canonicalize().ok()) {
-        return;
-    }
     for entry in std::fs::read_dir(data_dir).into_iter().flatten().flatten() {
         if entry.file_name().to_string_lossy().starts_with(".s.PGSQL.") {
             let _ = std::fs::remove_file(entry.path());
@@ -199,5 +195,14 @@ mod tests {
         postmaster.ended().await;
         child.wait().unwrap();
         assert!(!is_alive(pid));
+    }
+
+    #[test]
+    fn a_copied_lock_of_a_socket_is_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = [".s.PGSQL.5432.lock", "PG_VERSION"].map(|name| dir.path().join(name));
+        files.iter().for_each(|file| std::fs::write(file, "1").unwrap());
+        remove_stale_locks(dir.path());
+        assert_eq!(files.map(|file| file.exists()), [false, true]);
     }
 }
