@@ -106,7 +106,7 @@ steps:
     within: 10s
     expect:
       - cluster.sync_standbys == [standby]
-      - proxy.up | length == 1
+      - proxy.up == [leader]
     credit: 40
 
   - id: disconnect

@@ -137,6 +137,8 @@ steps:
             replication:
               sslmode: verify-full
               sslrootcert: "{{ nodes[standby].certificates }}/ca.crt"
+            superuser:
+              sslmode: require
 
   - id: reload-replication-standby
     title:
@@ -156,6 +158,8 @@ steps:
             replication:
               sslmode: verify-full
               sslrootcert: "{{ nodes[leader].certificates }}/ca.crt"
+            superuser:
+              sslmode: require
 
   - id: reload-replication-leader
     title:

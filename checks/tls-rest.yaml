@@ -111,7 +111,7 @@ steps:
     haproxy: {}
     within: 15s
     expect:
-      - up == [leader ~ '-tls']
+      - servers | rejectattr('status', 'equalto', 'DOWN') | map(attribute='name') | list == [leader ~ '-tls']
     credit: 40
     capture:
       acks_then: workload.rest.proxy.acked
@@ -160,4 +160,4 @@ steps:
     within: rejoin
     expect:
       - cluster.sync_standbys == [leader]
-      - proxy.up == [standby ~ '-tls']
+      - proxy.up == [standby]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::settled::proxy::ProxyConfig;
 use super::{Deployment, Placement};
 use labrun_lab::entry_points::takes_writes;
 use labrun_observe::haproxy::{Page, Selects};
@@ -37,6 +38,7 @@ impl Deployment {
         let nodes = self.plan.nodes.iter().rev();
         let others = nodes.flat_map(|node| node.entry_points.iter().skip(1));
         page.ports = others.map(|point| (point.name.clone(), selects(point))).collect();
+        page.second_servers = ProxyConfig::written(self).map(|config| config.second_servers()).unwrap_or_default();
         page
     }
 

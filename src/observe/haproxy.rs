@@ -79,6 +79,15 @@ impl PoolView {
         if server.is_up() { &mut self.up } else { &mut self.down }.push(server.name.clone());
         self.servers.push(server);
     }
+
+    /// Counts a second server as its node, which is up if one of its servers is.
+    fn combine(&mut self, second: &str, node: &str) {
+        if self.up.iter().any(|name| name == second) {
+            self.up.extend(self.down.extract_if(.., |name| name == node));
+        }
+        self.up.retain(|name| name != second);
+        self.down.retain(|name| name != second);
+    }
 }
 
 /// How to request a statistics page and interpret its servers. For labrun's own configurations, the defaults are right.
@@ -92,6 +101,9 @@ pub struct Page {
     pub section: Option<String>,
     /// Maps server names in haproxy.cfg to nodes, if the names differ.
     pub servers: BTreeMap<String, String>,
+    /// Additional servers of nodes behind the main entry point, with their nodes. They have other health checks.
+    #[serde(skip)]
+    pub second_servers: Vec<(String, String)>,
     /// Which nodes should be up behind the main entry point.
     #[serde(default)]
     pub selects: Selects,
@@ -120,6 +132,7 @@ impl Default for Page {
             login: None,
             section: None,
             servers: BTreeMap::new(),
+            second_servers: Vec::new(),
             selects: Selects::Leader,
             ports: BTreeMap::new(),
         }
@@ -147,6 +160,7 @@ impl Page {
                 None => {}
             }
         }
+        self.second_servers.iter().for_each(|(second, node)| main.combine(second, node));
         let PoolView { servers, up, down } = main;
         ProxyView { servers, up, down, ports }
     }

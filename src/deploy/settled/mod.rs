@@ -3,7 +3,7 @@
 
 mod cause;
 mod complaint;
-mod proxy;
+pub(crate) mod proxy;
 mod rejected;
 mod still;
 

@@ -47,6 +47,12 @@ pub fn proxy_mistake(deployment: &Deployment) -> Option<Text> {
 impl ProxyConfig {
     /// The configuration that labrun wrote. `None` for a cluster that labrun did not create.
     pub fn of(deployment: &Deployment) -> Option<ProxyConfig> {
+        let is_for_readers = deployment.reads_only("proxy").is_some();
+        Some(ProxyConfig { is_for_readers, ..ProxyConfig::written(deployment)? })
+    }
+
+    /// The same without the purpose of the entry point, which the file does not contain.
+    pub fn written(deployment: &Deployment) -> Option<ProxyConfig> {
         let is_own = deployment.kind() != BackendKind::Attached;
         let file = deployment.plan.project.iter().find(|file| is_own && file.path.ends_with(".cfg"))?;
         let nodes = deployment.main_members().filter_map(|node| match node.service {
@@ -55,10 +61,9 @@ impl ProxyConfig {
             }
             _ => None,
         });
-        let others = deployment.statistics_page().ports;
-        let read = ProxyConfig::read(&file.content, |section| others.contains_key(section));
-        let is_for_readers = deployment.reads_only("proxy").is_some();
-        Some(ProxyConfig { nodes: nodes.collect(), is_for_readers, ..read })
+        let others = || deployment.plan.nodes.iter().flat_map(|node| node.entry_points.iter().skip(1));
+        let read = ProxyConfig::read(&file.content, |section| others().any(|point| point.name == section));
+        Some(ProxyConfig { nodes: nodes.collect(), ..read })
     }
 
     /// Reads the main entry point. `is_other` says whether a section belongs to another one.
@@ -87,6 +92,12 @@ impl ProxyConfig {
         read
     }
 
+    /// The names of the additional servers, each with its node.
+    pub fn second_servers(&self) -> Vec<(String, String)> {
+        let second = self.servers.iter().filter(|server| self.node_of(&server.name) != server.name);
+        second.map(|server| (server.name.clone(), server.node.clone())).collect()
+    }
+
     /// The node that a server's name means. A node's second server, such as one with another health check, has its own name.
     fn node_of<'a>(&'a self, name: &'a str) -> &'a str {
         let named = |name: &str| self.servers.iter().find(|server| server.name == name);
@@ -99,8 +110,7 @@ impl ProxyConfig {
         if self.is_for_readers {
             return None;
         }
-        let others: Vec<&str> =
-            view.up.iter().map(String::as_str).filter(|name| self.node_of(name) != leader).collect();
+        let others: Vec<&str> = view.up.iter().map(String::as_str).filter(|node| *node != leader).collect();
         if !others.is_empty() {
             let is_unchecked =
                 |node: &&str| self.servers.iter().any(|server| server.name == **node && server.check_port.is_none());
@@ -129,7 +139,7 @@ impl ProxyConfig {
                 format!("HAProxy sends some writes to {list}, which is read-only: {why_en}"),
             ));
         }
-        if view.up.iter().any(|name| self.node_of(name) == leader) {
+        if view.up.iter().any(|node| node == leader) {
             return None;
         }
         let Some(server) = view.servers.iter().find(|server| server.name == leader) else {
@@ -256,7 +266,7 @@ mod tests {
     fn a_second_server_for_a_node_is_no_mistake() {
         let second = " server a-tls a:5432 check port 8008 check-ssl\n server b";
         assert_eq!(read(&RIGHT.replace(" server b", second)).mistake(), None);
-        assert_eq!(why(&["a-tls"], " server b", second), "");
+        assert_eq!(read(&RIGHT.replace(" server b", second)).second_servers(), [("a-tls".into(), "a".into())]);
     }
 
     #[test]

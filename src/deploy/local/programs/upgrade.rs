@@ -15,13 +15,11 @@ impl Search {
 
     fn two_of(&self, mut installed: Vec<(u32, PathBuf)>) -> Result<[PathBuf; 2], Missing> {
         let missing = |looked| Missing {
-            program: "PostgreSQL",
+            program: "PostgreSQL N+1",
             looked,
             install: localized!(
-                "запустите лабораторную с --backend docker, или установите вторую версию с apt.postgresql.org, или укажите \
-                 папку с программами новой версии в {NEW}",
-                "run the lab with --backend docker, or install a second version from apt.postgresql.org, or set {NEW} to \
-                 the folder with the programs of a newer version"
+                "с apt.postgresql.org, или укажите папку с её программами в {NEW}; без неё лабораторная работает с --backend docker",
+                "from apt.postgresql.org, or set {NEW} to the folder with its programs; without it, the lab runs with --backend docker"
             ),
         };
         let new =
@@ -39,8 +37,8 @@ impl Search {
         match postgres_version(&old).is_some_and(|old| old < version) {
             true => Ok([old, new]),
             false => Err(missing(localized!(
-                "лабораторной нужны две основные версии; найдена {version}, а более старой нет",
-                "the lab needs two major versions; found {version}, but no older one"
+                "лабораторной нужны две основные версии; самая новая — {version}, а более старой нет",
+                "the lab needs two major versions; the newest is {version}, and there is no older one"
             ))),
         }
     }
