@@ -19,9 +19,11 @@ pub use super::context::pack;
 
 /// The number of output lines that are kept to explain a failed build.
 const KEPT: usize = 25;
+/// How often a build is repeated if it loses a cached layer.
+const REPEATS: usize = 2;
 
 /// What to build.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Recipe<'a> {
     /// The image's name.
     pub tag: &'a str,
@@ -39,6 +41,29 @@ pub struct Recipe<'a> {
 
 /// Builds it and reports every line of output.
 pub async fn run(
+    engine: &Engine,
+    recipe: Recipe<'_>,
+    tell: &mut (dyn FnMut(&str) + Send),
+) -> Result<Steps, DeployError> {
+    for _ in 0..REPEATS {
+        match attempt(engine, recipe.clone(), tell).await {
+            Err(error) if has_lost_layer(&error) => tell(&localized!(
+                "слой из кеша удалён; сборка повторяется",
+                "a cached layer was removed; building again"
+            )),
+            done => return done,
+        }
+    }
+    attempt(engine, recipe, tell).await
+}
+
+/// Deployments share layers. When one is removed, Docker also removes layers that a running build took from the cache.
+fn has_lost_layer(error: &DeployError) -> bool {
+    let message = error.to_string();
+    ["unknown parent image ID", "No such image: sha256:"].iter().any(|words| message.contains(words))
+}
+
+async fn attempt(
     engine: &Engine,
     recipe: Recipe<'_>,
     tell: &mut (dyn FnMut(&str) + Send),
@@ -115,6 +140,15 @@ mod tests {
         assert_eq!(counted(&docker), (3, 1));
         let podman = ["STEP 1/2: FROM x", "STEP 2/2: COPY a /", "--> Using cache 9c", "COMMIT z"];
         assert_eq!(counted(&podman), (2, 1));
+    }
+
+    #[test]
+    fn a_lost_layer_is_distinguished_from_a_failed_step() {
+        let is_lost = |why: &str| has_lost_layer(&failed("x".into(), why.into(), VecDeque::new(), None).into());
+        assert!(is_lost(
+            "failed to export image: failed to set parent sha256:85ee: unknown parent image ID sha256:85ee"
+        ));
+        assert!(!is_lost("The command '/bin/sh -c false' returned a non-zero code: 1"));
     }
 
     #[test]
