@@ -19,7 +19,7 @@ goal:
 
 about:
   audience: {ru: администраторы, en: administrators}
-  takes: 30s
+  takes: 34s
   after: [maintenance]
   learn:
     - {ru: обновлять кластер с pg_upgrade и с логической репликацией, en: upgrade a cluster with pg_upgrade and with logical replication}
