@@ -189,6 +189,9 @@ impl Evidence {
         };
         let marks: serde_json::Map<String, Value> =
             outage.marks.iter().map(|(name, at)| (name.clone(), json!(at))).collect();
+        let dominant = outage::dominant(&phases);
+        // A stored run can have advice for another phase, if the version that wrote it divided the gap differently.
+        let is_outdated = dominant.zip(outage.dominant.as_ref()).is_some_and(|(now, stored)| now.name != *stored);
         let value = json!({
             "workload": outage.workload,
             "path": outage.path,
@@ -202,8 +205,8 @@ impl Evidence {
             "fault_at_ms": outage.fault_at_ms,
             "marks": marks,
             "phases": phases.iter().map(phase).collect::<Vec<_>>(),
-            "dominant": outage::dominant(&phases).map(phase),
-            "advice": outage.advice,
+            "dominant": dominant.map(phase),
+            "advice": outage.advice.as_ref().filter(|_| !is_outdated),
             "no_election": outage.no_election,
             "acked": outage.counts.0,
             "rejected": outage.counts.1,

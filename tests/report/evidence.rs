@@ -183,3 +183,11 @@ fn a_log_without_a_leader_does_not_prove_one() {
     assert!(part(&fixture::passed()).contains("shows how it created the cluster and acquired the leader key"));
     assert!(!part(&other).contains("acquired the leader key"));
 }
+
+#[test]
+fn stored_advice_is_shown_only_if_it_is_about_the_longest_phase() {
+    for (phase, is_shown) in [("proxy_up", true), ("first_ack", false)] {
+        let run = with(|run| run.outages[0].dominant = Some(phase.to_owned()));
+        assert_eq!(report(&run, Lang::En).markdown.contains("a smaller inter"), is_shown, "{phase}");
+    }
+}

@@ -30,10 +30,14 @@ pub fn phases(outage: &Outage) -> Vec<Phase> {
     let (start, end) = (outage.gap.0, outage.gap.1.max(outage.gap.0));
     let fault = outage.fault_at_ms.map(|at| ("fault", at));
     let marks = outage.marks.iter().map(|(name, at)| (name.as_str(), *at));
+    // A write can be acknowledged before a sampler sees the promotion or HAProxy's change. Such an event has the time of
+    // that write. It ends the last phase, because the clients waited for it.
+    let is_elected = marks.clone().any(|(name, at)| name == "lock_taken" && at < end);
+    let is_within = |at: u64| (start..end).contains(&at) || (at == end && outage.closed && is_elected);
     let mut cuts: Vec<(&str, u64)> = fault
         .into_iter()
         .chain(marks.filter(|(name, _)| !matches!(*name, "fault" | "first_ack")))
-        .filter(|(_, at)| (start..end).contains(at))
+        .filter(|(_, at)| is_within(*at))
         .collect();
     cuts.sort_by_key(|(_, at)| *at);
     cuts.push((if outage.closed { "first_ack" } else { "unacknowledged" }, end));
@@ -67,6 +71,15 @@ mod tests {
         let found: Vec<_> = cut.iter().map(|phase| (phase.name.as_str(), phase.took())).collect();
         assert_eq!(found, [("fault", 20), ("lock_taken", 180), ("promoted", 100), ("first_ack", 500)]);
         assert_eq!(dominant(&cut).map(|phase| phase.name.as_str()), Some("first_ack"));
+    }
+
+    #[test]
+    fn an_event_at_the_time_of_the_first_write_ends_the_last_phase() {
+        let last = |marks: &[(&str, u64)]| phases(&outage((100, 900), None, marks)).pop().unwrap().name;
+        assert_eq!(last(&[("lock_taken", 300), ("promoted", 900), ("first_ack", 900)]), "promoted");
+        assert_eq!(last(&[("lock_taken", 300), ("promoted", 400), ("proxy_up", 900)]), "proxy_up");
+        assert_eq!(last(&[("lock_taken", 300), ("promoted", 900), ("proxy_up", 900)]), "promoted");
+        assert_eq!(last(&[("lock_taken", 900), ("promoted", 900)]), "first_ack", "no election was seen in the gap");
     }
 
     #[test]
