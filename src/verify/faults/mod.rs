@@ -205,6 +205,13 @@ impl Faults {
         injected.or_else(|| marked.iter().find(|disruption| disruption.at_us == at_us).cloned())
     }
 
+    /// The time of the first disruption after `since_us`.
+    pub fn first_after(&self, since_us: u64) -> Option<u64> {
+        let injected = self.injected().into_iter().filter(|fault| fault.spec().kind.hits()).map(|fault| fault.at_us);
+        let marked = self.marked.lock().unwrap_or_else(PoisonError::into_inner);
+        injected.chain(marked.iter().map(|disruption| disruption.at_us)).filter(|at_us| *at_us > since_us).min()
+    }
+
     /// Undoes all active faults, the newest first, and returns the result for each.
     pub async fn undo_all(&self, world: &dyn World) -> Vec<(Injected, Result<(), String>)> {
         let mut undone = Vec::new();

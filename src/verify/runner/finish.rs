@@ -82,6 +82,9 @@ fn explained(
     if !gap.closed {
         // Later events, such as an election after the fault was undone, did not end the gap.
         all.retain(|sample| sample.at_us <= gap.to_us);
+    } else if let Some(next_us) = active_run.faults.first_after(gap.to_us.max(fault_us)) {
+        // Samplers can be late, but an election after the next fault belongs to that fault.
+        all.retain(|sample| sample.at_us < next_us);
     }
     let observed = Observed { samples: &all, members: samples.members(), dcs: active_run.world.deployment().dcs() };
     let disruption = active_run.faults.at(fault_us);
