@@ -272,7 +272,14 @@ impl CheckRun<'_> {
 /// The condition that was not met in the last attempt.
 fn words_of(last: &Mutex<Option<Try>>) -> Text {
     let last = last.lock().unwrap_or_else(PoisonError::into_inner);
-    last.as_ref().map(|tried| tried.ruling.words.clone()).unwrap_or_default()
+    match last.as_ref().map(|tried| &tried.ruling) {
+        // Only `stable_for` keeps a step waiting after it has passed.
+        Some(ruling) if ruling.verdict == Verdict::Pass => texts::both(
+            "условие выполняется, но пока недостаточно долго",
+            "the condition is true, but not yet for long enough",
+        ),
+        ruling => ruling.map(|ruling| ruling.words.clone()).unwrap_or_default(),
+    }
 }
 
 pub(super) fn keep(last: &Mutex<Option<Try>>, tried: Try) {

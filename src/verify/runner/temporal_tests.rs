@@ -1,15 +1,15 @@
 //! Tests of `during`, `stable_for` and `credit` in the simulated environment, with a paused clock.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use serde_json::{Value, json};
 
-use super::tests::{reference, texts, verify};
-use crate::Cancel;
+use super::tests::{reference, texts, verify, verify_with_events};
 use crate::entry::unread;
 use crate::world::simulated::{Quirk, Simulated};
+use crate::{Cancel, Consumer};
 use labrun_lab::model::{Lang, Step};
-use labrun_record::{Run, Verdict};
+use labrun_record::{Event, Run, Stamped, Verdict};
 
 /// Runs the reference lab with these steps in its first check, just after `node` was stopped.
 async fn after_a_stop_of(node: &str, steps: Value) -> Run {
@@ -126,4 +126,27 @@ async fn a_mistake_in_haproxys_configuration_explains_a_failed_check() {
         reason.contains("HAProxy connects to pg-slave on port 5433, but PostgreSQL listens on 5432 there: "),
         "{reason}"
     );
+}
+
+/// Passes on what steps are waiting for.
+struct Waits(mpsc::Sender<String>);
+
+impl Consumer for Waits {
+    fn receive(&mut self, event: &Stamped) -> std::io::Result<()> {
+        if let Event::Waiting { not_yet, .. } = &event.event {
+            self.0.send(not_yet.get(Lang::En).to_owned()).unwrap();
+        }
+        Ok(())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stable_for_reports_what_it_is_waiting_for() {
+    let (mut loaded, folder) = (reference(), tempfile::tempdir().unwrap());
+    let steps = json!([{"cluster": {}, "stable_for": "3s", "within": "10s", "expect": ["cluster.leader is not none"]}]);
+    Arc::make_mut(&mut loaded.lab.parts[0].checks[0].check).steps = serde_json::from_value(steps).unwrap();
+    let world = Simulated::new(&loaded, folder.path(), &[]);
+    let (sender, messages) = mpsc::channel();
+    verify_with_events(&world, &loaded, Some("setup"), Cancel::never(), vec![Box::new(Waits(sender))]).await;
+    assert_eq!(messages.try_recv().unwrap(), "the condition is true, but not yet for long enough");
 }
