@@ -90,7 +90,11 @@ fn schemas_are_printed_as_committed() {
     for of in ["lab", "check", "mutant", "endpoints", "run", "event", "series"] {
         let printed = labrun(&["schema", of], Path::new("."));
         let committed = format!("{}/schema/{of}.schema.json", env!("CARGO_MANIFEST_DIR"));
-        assert_eq!(out(&printed), std::fs::read_to_string(committed).expect("committed"));
+        if std::env::var_os("LABRUN_WRITE_SCHEMA").is_some() {
+            std::fs::write(&committed, out(&printed)).expect("write");
+        }
+        let is_current = out(&printed) == std::fs::read_to_string(&committed).expect("committed");
+        assert!(is_current, "{committed} is not current: run `LABRUN_WRITE_SCHEMA=1 cargo test schema`");
     }
 }
 
