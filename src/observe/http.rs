@@ -1,8 +1,6 @@
 //! A small HTTP/1 client with one request per connection, a time limit and a size limit. It uses TLS if the server does.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -83,23 +81,16 @@ pub async fn get(address: SocketAddr, path: &str, limit: Duration) -> Result<Ans
     request(Method::GET, address, path, limit).await
 }
 
-/// The REST APIs that were last reached with TLS. A node can change this while it runs.
-static WITH_TLS: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
-
 /// The URL of a path, with the scheme that worked the last time.
 pub fn url(address: SocketAddr, path: &str) -> String {
-    let scheme = if uses_tls().contains(&address) { "https" } else { "http" };
+    let scheme = if tls::uses_tls(address) { "https" } else { "http" };
     format!("{scheme}://{address}{path}")
-}
-
-fn uses_tls() -> MutexGuard<'static, BTreeSet<SocketAddr>> {
-    WITH_TLS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Sends the request with or without TLS, as the last time, and if this fails, the other way. A server that expects TLS
 /// cannot read a request without it, and the reverse, so no request is carried out twice.
 async fn exchange(what: &str, address: SocketAddr, request: Request<Full<Bytes>>) -> Result<Answer, ObserveError> {
-    let encrypted = uses_tls().contains(&address);
+    let encrypted = tls::uses_tls(address);
     let stream = connect(what, address).await?;
     let failure = match converse(what, stream, encrypted, request.clone()).await {
         Err(error @ ObserveError::Unreachable { .. }) => error,
@@ -107,10 +98,7 @@ async fn exchange(what: &str, address: SocketAddr, request: Request<Full<Bytes>>
     };
     let Ok(stream) = connect(what, address).await else { return Err(failure) };
     let Ok(answer) = converse(what, stream, !encrypted, request).await else { return Err(failure) };
-    match encrypted {
-        true => uses_tls().remove(&address),
-        false => uses_tls().insert(address),
-    };
+    tls::remember(address, !encrypted);
     Ok(answer)
 }
 

@@ -21,3 +21,4 @@ pub use haproxy::{PoolView, ProxyView, ServerView};
 pub use observer::Observer;
 pub use ready::{Accused, NotReady, not_ready};
 pub use sql::{Piece, Room, Sql, SqlError, SqlOutput};
+pub use tls::uses_tls;

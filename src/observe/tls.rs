@@ -1,9 +1,10 @@
 //! Encrypted connections to the nodes. labrun uses TLS wherever a server offers it, so it can observe such clusters without
 //! further settings. Like libpq with `sslmode=prefer`, it does not verify the certificates; that is up to the lab's checks.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, aws_lc_rs, verify_tls12_signature, verify_tls13_signature};
@@ -24,6 +25,23 @@ static CONFIG: LazyLock<Result<Arc<ClientConfig>, Error>> = LazyLock::new(|| {
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(AcceptAll(provider)));
     Ok(Arc::new(builder.with_no_client_auth()))
 });
+
+/// The REST APIs and etcd servers that were last reached with TLS. A node can change this while it runs.
+static WITH_TLS: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
+
+/// Whether the REST API or etcd server at this address was last reached with TLS.
+pub fn uses_tls(address: SocketAddr) -> bool {
+    WITH_TLS.lock().unwrap_or_else(PoisonError::into_inner).contains(&address)
+}
+
+/// Records how the server at this address was reached.
+pub fn remember(address: SocketAddr, is_encrypted: bool) {
+    let mut known = WITH_TLS.lock().unwrap_or_else(PoisonError::into_inner);
+    match is_encrypted {
+        true => known.insert(address),
+        false => known.remove(&address),
+    };
+}
 
 /// The configuration for clients that open their connections themselves.
 pub fn config() -> Result<Arc<ClientConfig>, String> {

@@ -49,11 +49,17 @@ pub enum Source {
     Dcs {
         /// The key's full path.
         path: String,
+        /// Whether the server used TLS.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        tls: bool,
     },
     /// A key that was deleted from the DCS.
     Deletion {
         /// The key's full path.
         path: String,
+        /// Whether the server used TLS.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        tls: bool,
     },
     /// A change of a node's configuration file.
     Edit {

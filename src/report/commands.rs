@@ -35,13 +35,13 @@ pub fn of(fact: &Fact, run: &Run, project: &Project) -> Command {
         Source::Haproxy { url } => {
             let node = fact.node.as_deref().or_else(|| proxy(run));
             let by_hand = node.and_then(|node| published_url(run, project, node, url));
-            let fetch = |url: &str| format!("curl -s {}", quoted(url));
+            let fetch = |url: &str| format!("curl -s {}", curl_url(url));
             Command { labrun: Some(fetch(url)), by_hand: by_hand.map(|url| fetch(&url)) }
         }
-        Source::Dcs { path } => on_key(run, project, "get", path),
-        Source::Deletion { path } => {
+        Source::Dcs { path, tls } => on_key(run, project, "get", path, *tls),
+        Source::Deletion { path, tls } => {
             let is_etcd = matches!(store(run), Some((DcsKind::Etcd, ..)));
-            on_key(run, project, if is_etcd { "del" } else { "delete" }, path)
+            on_key(run, project, if is_etcd { "del" } else { "delete" }, path, *tls)
         }
         Source::Edit { file } => Command { labrun: Some(format!("$EDITOR {}", quoted(file))), by_hand: None },
         Source::Cluster => Command { labrun: Some("labrun status".to_owned()), by_hand: patronictl(run, project) },
@@ -64,7 +64,7 @@ pub fn of(fact: &Fact, run: &Run, project: &Project) -> Command {
             }),
         },
         Source::Operation { method, url, body, .. } => {
-            let send = |url: &str| format!("curl -s -X {method} {} -d {}", quoted(url), quoted(body));
+            let send = |url: &str| format!("curl -s -X {method} {} -d {}", curl_url(url), quoted(body));
             let published = fact.node.as_deref().and_then(|node| published_url(run, project, node, url));
             Command { labrun: Some(send(url)), by_hand: published.map(|url| send(&url)) }
         }
@@ -134,7 +134,23 @@ fn curl(method: &str, url: &str) -> String {
         "HEAD" => "-sI".to_owned(),
         other => format!("-si -X {other}"),
     };
-    format!("curl {flags} {}", quoted(url))
+    format!("curl {flags} {}", curl_url(url))
+}
+
+/// The arguments of `curl` for a URL. labrun does not verify certificates, so the same request needs `--insecure`.
+fn curl_url(url: &str) -> String {
+    let flag = if url.starts_with("https://") { "--insecure " } else { "" };
+    format!("{flag}{}", quoted(url))
+}
+
+/// `etcdctl` for one server. Like labrun, it does not verify the certificate.
+fn etcdctl(host: &str, port: u16, tls: bool) -> String {
+    match tls {
+        true => {
+            format!("etcdctl --endpoints=https://{host}:{port} --insecure-transport=false --insecure-skip-tls-verify")
+        }
+        false => format!("etcdctl --endpoints={host}:{port}"),
+    }
 }
 
 /// The first server of the DCS: its kind, name, address and client port.
@@ -146,25 +162,26 @@ fn store(run: &Run) -> Option<(DcsKind, &str, &str, u16)> {
 }
 
 /// A command for a key of the DCS, such as `get`.
-fn on_key(run: &Run, project: &Project, verb: &str, path: &str) -> Command {
-    Command { labrun: key_command(run, verb, path), by_hand: key_command_by_hand(run, project, verb, path) }
+fn on_key(run: &Run, project: &Project, verb: &str, path: &str, tls: bool) -> Command {
+    Command { labrun: key_command(run, verb, path, tls), by_hand: key_command_by_hand(run, project, verb, path, tls) }
 }
 
-fn key_command(run: &Run, verb: &str, path: &str) -> Option<String> {
+fn key_command(run: &Run, verb: &str, path: &str, tls: bool) -> Option<String> {
     let (dcs, _, address, port) = store(run)?;
     let path = quoted(path);
     Some(match dcs {
         DcsKind::Zookeeper => format!("zkCli.sh -server {address}:{port} {verb} {path}"),
-        DcsKind::Etcd => format!("etcdctl --endpoints={address}:{port} {verb} {path}"),
+        DcsKind::Etcd => format!("{} {verb} {path}", etcdctl(address, port, tls)),
     })
 }
 
 /// Confluent's image has its own name for ZooKeeper's shell.
-fn key_command_by_hand(run: &Run, project: &Project, verb: &str, path: &str) -> Option<String> {
+fn key_command_by_hand(run: &Run, project: &Project, verb: &str, path: &str, tls: bool) -> Option<String> {
     let (dcs, name, _, port) = store(run)?;
     let service = project.service(name)?;
     let container = container(project, name)?;
     let shell = match (dcs, service.image.as_deref()) {
+        (DcsKind::Etcd, _) if tls => etcdctl(name, port, tls),
         (DcsKind::Etcd, _) => "etcdctl".to_owned(),
         (_, Some(image)) if image.contains("cp-zookeeper") => format!("zookeeper-shell localhost:{port}"),
         _ => format!("zkCli.sh -server localhost:{port}"),

@@ -33,6 +33,8 @@ fn source() -> Type {
         optional("url", Type::Text, "its URL"),
         optional("body", Type::Text, "its body"),
         optional("path", Type::Text, "the path of a key in the DCS, or of a log"),
+        optional("tls", Type::Bool, "true if the DCS used TLS"),
+        optional("file", Type::Text, "the configuration file that was edited"),
         optional("argv", Type::list(Type::Text), "a program with its arguments"),
         optional("fault", Type::Text, "a fault"),
         optional("operation", Type::Text, "an operation"),

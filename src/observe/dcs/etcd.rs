@@ -128,6 +128,7 @@ impl Etcd {
         };
         let other = client(server, !is_encrypted);
         let answer = question(Arc::clone(&other)).await.map_err(|_| failure)?;
+        crate::tls::remember(server, !is_encrypted);
         if let Some((_, kept)) = self.state().clients.iter_mut().find(|(known, _)| *known == server) {
             *kept = other;
         }

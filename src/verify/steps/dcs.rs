@@ -24,6 +24,8 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
     if step.delete && answer.is_ok() {
         answer = env.world.delete_key(scope, &key).await.and(answer);
     }
+    let mut servers = env.world.deployment().nodes.iter().filter(|node| node.service.dcs().is_some());
+    let tls = servers.any(|node| labrun_observe::uses_tls(node.main));
     Ok(ActionResult {
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: Observation {
@@ -31,7 +33,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
             value: value(&answer),
             node: Some(target.node),
             role: None,
-            source: if step.delete { Source::Deletion { path } } else { Source::Dcs { path } },
+            source: if step.delete { Source::Deletion { path, tls } } else { Source::Dcs { path, tls } },
         },
     })
 }
