@@ -34,7 +34,7 @@ page=docs/compare.md
     cat <<END
 
 \`make compare\` runs five faults of the leader with each agent, $rounds times, with ttl 30, loop_wait 10, retry_timeout 10, synchronous mode
-and HAProxy with inter 3s, fall 3, rise 2. Machine: $(nproc) cores, $(uname -sr). Each cell has the median of all rounds, and the minimum and
+and HAProxy with inter 3s, fall 3, rise 2. Machine: $(nproc) cores, $(uname -s). Each cell has the median of all rounds, and the minimum and
 maximum in parentheses. A round passes only if no acknowledged write was lost and never two nodes accepted writes at the same time.
 
 | check | fault |
