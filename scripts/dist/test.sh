@@ -63,6 +63,11 @@ test_image() {
     docker run --rm --cap-add SYS_ADMIN --cap-add NET_ADMIN labrun doctor partition >"$work/doctor" || true
     grep -q 'the nodes have their own network' "$work/doctor" || fail "network faults do not work: $(cat "$work/doctor")"
 
+    # These labs need etcd, PgBouncer and pgBackRest.
+    for lab in tls pgbouncer backup-restore; do
+        show "$work/$lab" docker run --rm labrun run "$lab" --lang en
+    done
+
     status=0
     docker run --rm labrun validate /nonexistent 2>/dev/null || status=$?
     [ "$status" = 2 ] || fail "an invalid command line ends with $status instead of 2"
