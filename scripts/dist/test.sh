@@ -2,7 +2,7 @@
 # Installs what `make dist` has built as a user would, each in a clean Debian 12 container, and runs the reference lab
 # with it: `make dist-test`. It takes about ten minutes, most of them for the installation of packages.
 #   LABRUN_DIST_BASE   the image of the containers (debian:12-slim)
-# usage: test.sh [tarball|labrun|agent|image]...
+# usage: test.sh [tarball|labrun|agent|course|image]...
 set -eu
 cd "$(dirname "$0")/../.."
 dist=$(realpath "${CARGO_TARGET_DIR:-target}/dist")
@@ -48,6 +48,10 @@ test_agent() {
     in_clean_debian agent
 }
 
+test_course() {
+    in_clean_debian course
+}
+
 test_image() {
     docker load --quiet --input "$(ls "$dist"/labrun-*-image-*.tar.gz)"
     mkdir "$work/output"
@@ -84,7 +88,7 @@ test_image() {
 }
 
 (cd "$dist" && sha256sum --check --quiet SHA256SUMS)
-[ "$#" -gt 0 ] || set -- tarball labrun agent image
+[ "$#" -gt 0 ] || set -- tarball labrun agent course image
 for what; do
     printf '\n== %s ==\n' "$what"
     "test_$what"
