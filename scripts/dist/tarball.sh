@@ -11,7 +11,7 @@ mkdir -p "$work/$name/bin" "$work/$name/share/doc/labrun"
 cp "$programs/labrun" "$programs/labrun-agent" "$work/$name/bin"
 "$programs/labrun" package-files labrun "$work/$name/share"
 "$programs/labrun" package-files labrun-agent "$work/$name/share"
-cp LICENSE-APACHE LICENSE-MIT CHANGELOG.md docs/install.md scripts/dist/labrun-agent/config.yml \
+cp LICENSE-APACHE LICENSE-MIT CHANGELOG.md docs/operators/install.md scripts/dist/labrun-agent/config.yml \
     "$programs/THIRD-PARTY-LICENCES" "$work/$name/share/doc/labrun"
 sed 's|=/usr/bin/labrun-agent|=/usr/local/bin/labrun-agent|' scripts/dist/labrun-agent/labrun-agent.service \
     >"$work/$name/share/doc/labrun/labrun-agent.service"

@@ -82,8 +82,8 @@ pub enum AttachError {
     },
     /// A file of endpoints is not valid.
     #[error("{}: {why}", path.display())]
-    #[diagnostic(code(LR0866), help("{}", localized!("формат описан в `labrun schema endpoints` и в docs/attach.md", 
-        "the format is described by `labrun schema endpoints` and docs/attach.md")))]
+    #[diagnostic(code(LR0866), help("{}", localized!("формат описан в `labrun schema endpoints` и в docs/operators/attach.md", 
+        "the format is described by `labrun schema endpoints` and docs/operators/attach.md")))]
     BadEndpoints {
         /// The file.
         path: PathBuf,

@@ -21,7 +21,7 @@ pub struct Target {
     /// The lab that contains the checks [default: the deployed lab; with --attach the reference lab]
     pub lab: Option<String>,
     /// Use a cluster that labrun did not start: compose:DIR, docker:PROJECT, or a file of endpoints (see
-    /// docs/attach.md).
+    /// docs/operators/attach.md).
     #[arg(long, value_name = "SOURCE")]
     pub attach: Option<Source>,
 }

@@ -109,7 +109,7 @@ mod tests {
     /// `LABRUN_WRITE_DOCS=1 cargo test catalogue` updates the page.
     #[test]
     fn the_catalogue_in_the_docs_is_current() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/labs.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/students/labs.md");
         let page = fs::read_to_string(&path).expect("the page");
         let (before, rest) = page.split_once(START).expect("the start of the table");
         let (_, after) = rest.split_once(END).expect("the end of the table");
@@ -117,7 +117,10 @@ mod tests {
         if env::var_os("LABRUN_WRITE_DOCS").is_some() {
             fs::write(&path, &current).expect("written");
         } else {
-            assert!(page == current, "docs/labs.md is not current: run `LABRUN_WRITE_DOCS=1 cargo test catalogue`");
+            assert!(
+                page == current,
+                "docs/students/labs.md is not current: run `LABRUN_WRITE_DOCS=1 cargo test catalogue`"
+            );
         }
     }
 

@@ -261,7 +261,7 @@ questions:
 
     #[test]
     fn the_lab_in_the_documentation_is_valid() {
-        let page = include_str!("../../docs/authors.md");
+        let page = include_str!("../../docs/instructors/authors.md");
         let examples: Vec<&str> = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         let dir = tempfile::tempdir().expect("a folder");
         let lab =

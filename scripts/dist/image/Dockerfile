@@ -18,7 +18,7 @@ RUN printf 'path-exclude=%s\n' '/usr/lib/*/libLLVM*' '/usr/lib/*/libz3*' '/usr/l
 COPY labrun labrun-in-container /usr/local/bin/
 COPY LICENSE-APACHE LICENSE-MIT THIRD-PARTY-LICENCES /usr/share/doc/labrun/
 # labrun prints paths relative to this folder: output/ha-postgres/runs/… Where the host's folder `output` is mounted at
-# /output, as docs/install.md describes, these paths are valid on the host, too.
+# /output, as docs/operators/install.md describes, these paths are valid on the host, too.
 WORKDIR /var/lib/labrun
 ENV LANG=C.UTF-8 LABRUN_OUTPUT=/var/lib/labrun/output
 # tini reaps the processes that a lab leaves behind. -g: a signal to the container reaches labrun, not only the script.

@@ -1,5 +1,5 @@
 //! The types of everything that expressions and templates can read. There is no other list of these names: validation
-//! finds misspelled ones with it, and `docs/expressions.md` is generated from it.
+//! finds misspelled ones with it, and `docs/reference/expressions.md` is generated from it.
 //!
 //! | module | values |
 //! | --- | --- |

@@ -1,4 +1,4 @@
-//! The reference page `docs/expressions.md`, generated from the types.
+//! The reference page `docs/reference/expressions.md`, generated from the types.
 
 use std::fmt::Write;
 
@@ -279,7 +279,7 @@ mod tests {
     /// `LABRUN_WRITE_DOCS=1 cargo test reference` updates the page.
     #[test]
     fn the_committed_reference_is_current() {
-        let path = format!("{}/../../docs/expressions.md", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../../docs/reference/expressions.md", env!("CARGO_MANIFEST_DIR"));
         if env::var_os("LABRUN_WRITE_DOCS").is_some() {
             fs::write(&path, page()).expect("write");
         }

@@ -151,10 +151,10 @@ mod tests {
 
     #[test]
     fn the_documentation_has_the_same_table() {
-        let page = include_str!("../../../docs/faults.md");
+        let page = include_str!("../../../docs/reference/faults.md");
         for Row { fault, does, exercises, undo, needs } in rows(Lang::En) {
             let line = format!("| `{}` | {does} | {exercises} | {undo} | {needs} |", fault.word());
-            assert!(page.lines().any(|there| there == line), "docs/faults.md lacks: {line}");
+            assert!(page.lines().any(|there| there == line), "docs/reference/faults.md lacks: {line}");
         }
     }
 }
