@@ -155,12 +155,11 @@ fn adopt_orphans() {
 
 fn reap() {
     let awaited = AWAITED.lock().unwrap();
-    for task in std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten() {
-        let children = std::fs::read_to_string(task.path().join("children")).unwrap_or_default();
-        for pid in children.split_ascii_whitespace().filter_map(|word| word.parse::<u32>().ok()) {
-            if !awaited.as_ref().is_some_and(|known| known.contains(&pid)) {
-                let _ = waitpid(Pid::from_raw(pid as i32), Some(WaitPidFlag::WNOHANG));
-            }
+    // Linux gives orphans to the main thread.
+    let children = std::fs::read_to_string(format!("/proc/self/task/{}/children", std::process::id()));
+    for pid in children.unwrap_or_default().split_ascii_whitespace().filter_map(|word| word.parse::<u32>().ok()) {
+        if !awaited.as_ref().is_some_and(|known| known.contains(&pid)) {
+            let _ = waitpid(Pid::from_raw(pid as i32), Some(WaitPidFlag::WNOHANG));
         }
     }
 }

@@ -70,6 +70,11 @@ pub const TABLE: &str = "create table if not exists written (id bigint primary k
 impl Writer {
     /// Starts a client for each target. The table must exist.
     pub fn start(targets: Vec<Target>) -> Writer {
+        Writer::paced(targets, PACE)
+    }
+
+    /// Like [`Self::start`], with another pause between two writes.
+    pub fn paced(targets: Vec<Target>, pace: Duration) -> Writer {
         let progress = targets.iter().map(|_| Progress::default()).collect();
         let shared = Arc::new(Shared {
             stop: AtomicBool::new(false),
@@ -81,7 +86,7 @@ impl Writer {
             let shared = shared.clone();
             std::thread::spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-                runtime.block_on(write(index, &target, &shared));
+                runtime.block_on(write(index, &target, pace, &shared));
             })
         });
         Writer { clients: clients.collect(), targets, shared }
@@ -147,12 +152,12 @@ async fn progress(what: &str, count: impl Fn() -> usize) {
     until(what, async || super::wait::ensure(count() >= before + 20, || format!("{} of 20", count() - before))).await;
 }
 
-async fn write(index: usize, target: &Target, shared: &Shared) {
+async fn write(index: usize, target: &Target, pace: Duration, shared: &Shared) {
     let mut number = 0_i64;
     let Shared { stop, latest, record, progress } = shared;
     while !stop.load(Ordering::Relaxed) {
         let Ok(client) = sql::connect(target.address, target.port, target.patience).await else {
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(pace).await;
             continue;
         };
         progress[index].sessions.fetch_add(1, Ordering::Relaxed);
@@ -173,7 +178,7 @@ async fn write(index: usize, target: &Target, shared: &Shared) {
                 // It is unknown whether this write took effect, and the session cannot be used any more.
                 None => break,
             }
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(pace).await;
         }
     }
 }
