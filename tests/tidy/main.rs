@@ -1,0 +1,10 @@
+//! Rules about the structure of the sources and the docs that no compiler checks.
+//!
+//! A rule is a function from files to the violations in them. One test applies it to the project, and another one to
+//! files that violate it.
+
+mod code;
+mod files;
+mod generated;
+mod pages;
+mod sources;

@@ -1,0 +1,176 @@
+//! Rules about the Rust sources.
+
+use std::path::Path;
+
+use regex::Regex;
+
+use crate::code::{folder_of_children, names_after, without_tests};
+use crate::files::{Files, assert_none, below, given, root};
+
+/// The modules of each crate, lowest first: a module may use those before it, never those after it. Dependencies
+/// between crates are checked by the compiler.
+const LAYERS: [(&str, &[&str]); 3] = [
+    ("src", &["explain", "mutants", "course", "cli"]),
+    ("agent/core/src", &["exit", "clock", "haproxy", "cluster", "config", "decide", "guard", "controller"]),
+    (
+        "agent/src",
+        &[
+            "name_lookup",
+            "clock",
+            "tls",
+            "logging",
+            "first_process",
+            "postgres",
+            "guard",
+            "watchdog",
+            "dcs",
+            "api",
+            "agent",
+            "route",
+            "cli",
+        ],
+    ),
+];
+/// What the pure parts must not use: they get time and facts as arguments, and return what is to be done.
+const PURE: [&str; 6] = [
+    "agent/core/src/decide",
+    "agent/core/src/cluster",
+    "agent/core/src/controller",
+    "agent/core/src/guard",
+    "agent/core/src/haproxy",
+    "src/record/outage",
+];
+const IO: &str = r"\b(tokio|hyper|Moment::now|SystemTime|Instant::now|Timestamp::now)\b";
+const IO_OF_STD: [&str; 4] = ["env", "fs", "net", "process"];
+/// The files that may contain `unsafe`; each says why it is needed.
+const UNSAFE: [&str; 4] = [
+    "src/deploy/local/system_v.rs",
+    "agent/src/name_lookup.rs",
+    "agent/src/postgres/pidfd.rs",
+    "agent/src/watchdog/ioctl.rs",
+];
+const LONGEST_FILE: usize = 500;
+
+/// Uses of a higher module in the crate whose sources are in `folder`.
+fn upward_uses(files: &Files, folder: &str, layers: &[&str]) -> Vec<String> {
+    let layer = |module: &str| layers.iter().position(|known| *known == module);
+    let mut wrong = Vec::new();
+    for (path, code) in without_tests(files) {
+        let inside = folder_of_children(path.strip_prefix(folder).unwrap());
+        // `lib.rs` and `main.rs` are above all modules.
+        let Some(module) = inside.iter().next().map(|name| name.to_string_lossy()) else { continue };
+        let Some(own) = layer(&module) else {
+            wrong.push(format!("{}: {module} is missing in LAYERS", path.display()));
+            continue;
+        };
+        let to_the_root = ["crate::".to_owned(), "super::".repeat(inside.iter().count())];
+        let used = to_the_root.iter().flat_map(|prefix| names_after(prefix, &code));
+        let above = used.filter(|used| layer(used).is_some_and(|used| used > own));
+        wrong.extend(above.map(|used| format!("{} uses {used}, which is above {module}", path.display())));
+    }
+    wrong
+}
+
+#[test]
+fn modules_depend_one_way() {
+    for (folder, layers) in LAYERS {
+        let mut files = below(folder, "rs");
+        let is_other_crate = |inside: &Path| root().join(inside).join("Cargo.toml").exists();
+        files.retain(|path, _| !path.ancestors().take_while(|inside| *inside != Path::new(folder)).any(is_other_crate));
+        assert!(files.len() >= layers.len(), "{folder}");
+        assert_none(&upward_uses(&files, folder, layers));
+    }
+}
+
+#[test]
+fn a_use_of_a_higher_module_is_found() {
+    let files = given(&[
+        ("src/lib.rs", "use crate::high;"),
+        ("src/high.rs", "use crate::low;"),
+        ("src/low/mod.rs", "#[cfg(test)]\nmod tests;\nuse crate::{high::A, low};"),
+        ("src/low/inner.rs", "use super::super::high::A;"),
+        ("src/low/sibling.rs", "use super::high;"),
+        ("src/low/tests.rs", "use crate::high;"),
+        ("src/new.rs", ""),
+    ]);
+    let expected = [
+        "src/low/inner.rs uses high, which is above low",
+        "src/low/mod.rs uses high, which is above low",
+        "src/new.rs: new is missing in LAYERS",
+    ];
+    assert_eq!(upward_uses(&files, "src", &["low", "high"]), expected);
+}
+
+/// Uses of files, the network, processes or clocks.
+fn io_uses(files: &Files) -> Vec<String> {
+    let io = Regex::new(IO).unwrap();
+    let mut wrong = Vec::new();
+    for (path, code) in without_tests(files) {
+        let of_std = names_after("std::", &code).into_iter().filter(|name| IO_OF_STD.contains(&name.as_str()));
+        let others = io.find_iter(&code).map(|found| found.as_str().to_owned());
+        let used = of_std.map(|name| format!("std::{name}")).chain(others);
+        wrong.extend(used.map(|used| format!("{} uses {used}", path.display())));
+    }
+    wrong
+}
+
+#[test]
+fn pure_modules_do_no_io() {
+    assert_none(&io_uses(&PURE.iter().flat_map(|folder| below(folder, "rs")).collect()));
+}
+
+#[test]
+fn io_is_found() {
+    let files = given(&[
+        ("a.rs", "#[cfg(test)]\nuse std::env;\nfn f() { Instant::now(); }"),
+        ("b.rs", "use std::{fmt, fs}; // not tokio"),
+        ("testing.rs", "fn f() { std::process::exit(1) }"),
+    ]);
+    assert_eq!(io_uses(&files), ["a.rs uses Instant::now", "b.rs uses std::fs", "testing.rs uses std::process"]);
+}
+
+/// Differences between the files with unsafe code and those that may have it.
+fn misplaced_unsafe(files: &Files, allowed: &[&str]) -> Vec<String> {
+    let word = Regex::new(r"\bunsafe\b").unwrap();
+    let found = without_tests(files).into_iter().filter(|(_, code)| word.is_match(code));
+    let found: Vec<_> = found.map(|(path, _)| path.display().to_string()).collect();
+    let new = found.iter().filter(|path| !allowed.contains(&path.as_str()));
+    let gone = allowed.iter().filter(|path| !found.iter().any(|found| found == *path));
+    let new = new.map(|path| format!("{path} has unsafe code"));
+    new.chain(gone.map(|path| format!("{path} has no unsafe code: remove it from UNSAFE"))).collect()
+}
+
+#[test]
+fn unsafe_code_stays_in_its_modules() {
+    let files = ["src", "agent"].into_iter().flat_map(|folder| below(folder, "rs")).collect();
+    assert_none(&misplaced_unsafe(&files, &UNSAFE));
+}
+
+#[test]
+fn unsafe_code_in_another_module_is_found() {
+    let files = given(&[
+        ("allowed.rs", "unsafe fn f() {}"),
+        ("new.rs", "#[cfg(test)]\nmod tests {}\nfn f() { unsafe { g() } }"),
+        ("old.rs", "// unsafe { g() }"),
+    ]);
+    let expected = ["new.rs has unsafe code", "old.rs has no unsafe code: remove it from UNSAFE"];
+    assert_eq!(misplaced_unsafe(&files, &["allowed.rs", "old.rs"]), expected);
+}
+
+fn long_files(files: &Files) -> Vec<String> {
+    let lengths = files.iter().map(|(path, text)| (path, text.lines().count()));
+    let long = lengths.filter(|(_, lines)| *lines > LONGEST_FILE);
+    long.map(|(path, lines)| format!("{} has {lines} lines, more than {LONGEST_FILE}: split it", path.display()))
+        .collect()
+}
+
+#[test]
+fn files_have_one_job() {
+    assert_none(&long_files(&below(".", "rs")));
+}
+
+#[test]
+fn a_long_file_is_found() {
+    let files = given(&[("full.rs", &"\n".repeat(LONGEST_FILE)), ("long.rs", &"\n".repeat(LONGEST_FILE + 1))]);
+    assert_eq!(long_files(&files), ["long.rs has 501 lines, more than 500: split it"]);
+}
