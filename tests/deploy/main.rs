@@ -13,3 +13,4 @@ mod network;
 mod places;
 mod settings;
 mod support;
+mod tutorial;

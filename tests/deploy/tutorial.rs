@@ -1,0 +1,122 @@
+//! Runs the commands of the tutorial on real servers, and compares their output with what the page quotes.
+//! `docs/contributors/manual.md` describes the notation.
+
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use regex::Regex;
+
+use crate::support::{CommandResult, Sandbox};
+
+const PAGE: &str = include_str!("../../docs/students/tutorial.md");
+/// `labrun` for the shell. Its nodes publish no ports, so that other tests can run at the same time.
+const LABRUN: &str = r#"labrun() { if [ "$1" = run ]; then "$LABRUN" "$@" --no-publish; else "$LABRUN" "$@"; fi; }"#;
+/// How long `labrun status` is repeated.
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// A command of the page, with the lines that it must print.
+#[derive(Debug, PartialEq)]
+struct Quote<'a> {
+    command: &'a str,
+    lines: Vec<&'a str>,
+}
+
+fn quotes(page: &str) -> Vec<Quote<'_>> {
+    let mut quotes = Vec::new();
+    for block in page.split("```console\n").skip(1) {
+        for line in block.lines().take_while(|line| *line != "```").filter(|line| *line != "…") {
+            match line.strip_prefix("$ ") {
+                Some(command) => quotes.push(Quote { command, lines: Vec::new() }),
+                None => quotes.last_mut().expect("a command before its output").lines.push(line),
+            }
+        }
+    }
+    quotes
+}
+
+impl Quote<'_> {
+    fn must_fail(&self) -> bool {
+        self.lines.iter().any(|line| line.starts_with("verdict: fail") || line.starts_with("LR0"))
+    }
+
+    /// The quoted lines that the output lacks. With `swapped`, the PostgreSQL nodes have each other's roles.
+    fn missing(&self, output: &str, swapped: bool) -> Vec<&str> {
+        let output = comparable(&if swapped { swap_nodes(output) } else { output.to_owned() });
+        let is_printed = |line: &str| {
+            let pieces: Vec<_> = comparable(line).split('…').map(regex::escape).collect();
+            Regex::new(&format!("(?m)^{}$", pieces.join(".*"))).unwrap().is_match(&output)
+        };
+        self.lines.iter().copied().filter(|line| !is_printed(line)).collect()
+    }
+}
+
+/// The text without what differs between runs: durations, the names of runs, and the widths of columns.
+fn comparable(text: &str) -> String {
+    let text = Regex::new(r"\d+\.\d+ s\b|\d{8}T\d{6}Z").unwrap().replace_all(text, "TIME");
+    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect::<Vec<_>>().join("\n")
+}
+
+fn swap_nodes(text: &str) -> String {
+    let swap = |text: &str, one, other| text.replace(one, "\0").replace(other, one).replace('\0', other);
+    swap(&swap(text, "pg-master", "pg-slave"), "postgresql0", "postgresql1")
+}
+
+/// Runs a command line in the sandbox's folder, with the default output folder.
+fn shell(sandbox: &Sandbox, line: &str) -> CommandResult {
+    let labrun = sandbox.command(&[]);
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(format!("{LABRUN}\n{line}")).current_dir(sandbox.dir()).stdin(Stdio::null());
+    shell.env("LABRUN", labrun.get_program()).env_remove("LABRUN_OUTPUT").env_remove("LABRUN_CLEAN");
+    for (name, value) in labrun.get_envs() {
+        match value {
+            Some(value) => shell.env(name, value),
+            None => shell.env_remove(name),
+        };
+    }
+    CommandResult::of(shell.output().unwrap())
+}
+
+#[test]
+fn the_commands_of_the_tutorial_print_what_it_quotes() {
+    let quotes = quotes(PAGE);
+    assert!(quotes.iter().any(|quote| quote.command == "labrun stop leader"), "{quotes:#?}");
+    let sandbox = Sandbox::new();
+    // Either node can be the first leader of a new cluster. Once the output has shown which, that must not change.
+    let mut swapped = Vec::new();
+    for quote in quotes {
+        if swapped.is_empty() || quote.command.starts_with("labrun run") {
+            swapped = vec![false, true];
+        }
+        let deadline = Instant::now() + LIMIT;
+        loop {
+            let result = shell(&sandbox, quote.command);
+            let (code, output) = (result.code, result.all());
+            assert_eq!(code != 0, quote.must_fail(), "`{}` ended with {code}:\n{output}", quote.command);
+            let fits = |swapped: &bool| quote.missing(&output, *swapped).is_empty();
+            if swapped.iter().any(fits) {
+                swapped.retain(fits);
+                break;
+            }
+            let is_repeated = quote.command == "labrun status" && Instant::now() < deadline;
+            assert!(
+                is_repeated,
+                "`{}` did not print {:#?}:\n{output}",
+                quote.command,
+                quote.missing(&output, swapped[0])
+            );
+            std::thread::sleep(Duration::from_millis(250));
+        }
+    }
+    sandbox.assert_nothing_left();
+}
+
+#[test]
+fn output_that_differs_from_the_quote_is_found() {
+    let quotes = quotes("```sh\nx\n```\n```console\n$ a\n…\n| pg-master | UP | …\npoints: 5/5, 1.5 s\n$ b\n```\ntext");
+    let [quote, last] = &quotes[..] else { panic!("{quotes:#?}") };
+    assert_eq!(*last, Quote { command: "b", lines: Vec::new() });
+    let output = "more\n| pg-master   | UP | 200 |\npoints: 5/5, 20.1 s";
+    assert_eq!(quote.missing(output, false), [""; 0]);
+    assert_eq!(quote.missing(output, true), ["| pg-master | UP | …"]);
+    assert_eq!(quote.missing(&output.replace("5/5", "4/5"), false), ["points: 5/5, 1.5 s"]);
+}
