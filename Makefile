@@ -7,7 +7,7 @@ export PATH := $(PATH):$(or $(CARGO_HOME),$(HOME)/.cargo)/bin
 # ru or en; by default the language of the locale.
 LANG_OF_REPORT ?=
 
-.PHONY: help run test build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench compare clean
+.PHONY: help run test build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench compare docs pictures clean
 
 help: ## List the targets.
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
@@ -67,6 +67,13 @@ bench: packages patroni ## Measure labrun-agent and Patroni, 5 rounds (LABRUN_BE
 
 compare: packages patroni ## Compare labrun-agent with Patroni by `labrun compare`: five faults, 5 rounds (LABRUN_COMPARE_ROUNDS), half an hour.
 	@CARGO="$(CARGO)" sh scripts/compare.sh
+
+docs: ## Build the manual as a site with search, in target/docs/site. It needs mdBook.
+	@sh scripts/docs.sh
+
+pictures: packages ## Create the pictures of the manual and the sample report again. It needs Chromium.
+	$(CARGO) build --locked --bin labrun
+	@sh scripts/pictures.sh "$${CARGO_TARGET_DIR:-target}/debug/labrun"
 
 clean: ## Remove the build files. `labrun destroy` removes deployments.
 	$(CARGO) clean

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Builds everything that a release consists of, in target/dist: `make dist`. docs/operators/install.md describes the files.
+# Builds everything that a release consists of, in target/dist: `make dist`.
+# docs/operators/install.md describes the files.
 #   LABRUN_DIST_PROFILE   cargo's profile: release, or dev for a quick try
 #   LABRUN_DIST_BASE      the base of the container image
 set -eu
