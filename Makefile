@@ -51,10 +51,10 @@ soak: ## Simulate the agent with new seeds until you stop it.
 	$(SIMULATOR) soak -- --ignored --nocapture
 
 conformance: packages patroni ## Run all scenarios with labrun-agent, with Patroni, and with both in one cluster (two hours).
-	LABRUN_CONFORMANCE=full $(CARGO) test -p labrun-agent --test conformance -- --test-threads 3
+	LABRUN_CONFORMANCE=full LABRUN_CONFORMANCE_DCS=$${LABRUN_CONFORMANCE_DCS:-zookeeper} $(CARGO) test -p labrun-agent --test conformance -- --test-threads 3
 
 soak-faults: ## Inject random faults into a cluster of three nodes under load. LABRUN_FAULTS: how many (200); also LABRUN_FAULTS_SEED, LABRUN_FAULTS_LONGEST, LABRUN_FAULTS_TAKEOVER, LABRUN_CONFORMANCE_DCS=etcd.
-	LABRUN_CONFORMANCE=labrun LABRUN_FAULTS=$${LABRUN_FAULTS:-200} $(CARGO) test -p labrun-agent --test conformance -- --exact labrun::random_faults
+	LABRUN_FAULTS=$${LABRUN_FAULTS:-200} $(CARGO) test -p labrun-agent --test conformance -- --exact $${LABRUN_CONFORMANCE_DCS:-zookeeper}::labrun::random_faults
 
 attached: packages build ## Attach to twelve faulty compose projects, verify each, and print the findings (half an hour). LABRUN_VARIANT: only one.
 	$(CARGO) test --test attached -- --ignored --exact live::twelve --nocapture

@@ -2,22 +2,17 @@
 //! from PyPI, and with clusters that contain both. The expectations are the same in all cases. Where labrun-agent
 //! differs intentionally, the scenario explains why.
 //!
-//! `cargo nextest run` includes the basic scenarios, `make conformance` runs all; see `select.rs`. To run a single one:
-//! `LABRUN_CONFORMANCE=full cargo nextest run -p labrun-agent --test conformance NAME`. With `LABRUN_CONFORMANCE_DCS=etcd`
-//! the clusters use etcd instead of ZooKeeper.
+//! A test is called `STORE::CAST::SCENARIO`, for example `etcd::labrun::frozen_agent`; `select.rs` decides which ones
+//! are listed. To run a single one: `cargo test -p labrun-agent --test conformance -- --exact NAME`.
 
 mod harness;
 mod scenarios;
 mod select;
 
-use harness::store::Kind;
 use libtest_mimic::{Arguments, run};
 use select::{Level, Scenario, Traits};
 
-/// The table of scenarios: `name` is a function in `scenarios/`. By default only the `basic` ones run with labrun-agent
-/// on all nodes, and the `mixed` ones with both agents in one cluster. `ctl` scenarios use patronictl, and `zookeeper`
-/// ones are about ZooKeeper itself, `network` ones cut nodes off, and the
-/// `overload` one runs only on request.
+/// The table of scenarios: `name` is a function in `scenarios/`, and the words after it are its [`Traits`].
 macro_rules! scenarios {
     ($($module:ident :: $name:ident $(($($word:ident),*))?;)*) => {
         const SCENARIOS: &[Scenario] = &[$(Scenario {
@@ -31,20 +26,20 @@ macro_rules! scenarios {
 fn main() {
     // Scenarios that are not selected are omitted, and those that cannot run here are listed as ignored. The standard
     // test harness cannot decide this at run time.
-    let (trials, skipped) = select::trials(SCENARIOS, Level::from_environment(), Kind::from_environment());
+    let (trials, skipped) = select::trials(SCENARIOS, Level::from_environment(), &select::stores_from_environment());
     if skipped > 0 {
         eprintln!(
-            "Patroni was not found, so {skipped} scenarios are skipped: set LABRUN_PATRONI_DIR to its virtual environment"
+            "{skipped} scenarios are skipped: they need etcd, or Patroni (LABRUN_PATRONI_DIR is its virtual environment)"
         );
     }
     run(&Arguments::from_args(), trials).exit();
 }
 
 scenarios! {
-    bootstrap::bootstrap_layout (basic);
+    bootstrap::bootstrap_layout;
     bootstrap::bootstrap_order;
     bootstrap::bootstrap_race;
-    rest::rest_status_matrix (basic);
+    rest::rest_status_matrix;
     rest::rest_replica_lag;
     rest::rest_bodies;
     rest::rest_metrics;
@@ -52,24 +47,24 @@ scenarios! {
     rest::rest_wire;
     rest::rest_config;
     rest::rest_restart_filters;
-    replication::replication (basic);
+    replication::replication;
     replication::slots_on_replicas;
     replication::late_member;
     jobs::slow_copy;
-    sync::synchronous_mode (basic);
+    sync::synchronous_mode;
     sync::synchronous_node_count;
     sync::synchronous_mode_changes;
     sync::only_synchronous_standbys_promote;
     sync::synchronous_standby_leaves_first;
     sync::odd_names;
-    failover::stop_leader (basic, mixed);
+    failover::stop_leader (mixed);
     failover::stop_leader_asynchronous;
     failover::crash_postmaster;
     failover::crash_replica;
-    failover::kill_node (basic);
+    failover::kill_node;
     failover::restart_killed_agent;
     failover::leader_without_keys;
-    failover::rejoin_with_rewind (basic);
+    failover::rejoin_with_rewind;
     failover::rejoin_while_nobody_writes;
     archive::rewind_archives_first;
     archive::rewind_restores_from_the_archive;
@@ -93,10 +88,10 @@ scenarios! {
     pause::pause_leaves_postgres_alone;
     pause::pause_outlives_agent;
     pause::timeline_of_a_standby_alone;
-    pause::pause_switchover (basic);
+    pause::pause_switchover;
     pause::pause_without_store;
     pause::pause_restart_and_reinitialize;
-    dynamic::dynamic_configuration (basic);
+    dynamic::dynamic_configuration;
     dynamic::dynamic_parameters_that_postgres_refuses;
     dynamic::replica_with_less_room;
     dynamic::dynamic_pg_hba;
@@ -141,10 +136,12 @@ scenarios! {
     custom::callbacks_are_called;
     custom::pre_promote;
     custom::before_stop;
-    outage::short_outage (basic);
+    outage::short_outage;
     outage::outage_within_lease;
     outage::ensemble;
     outage::long_outage;
+    outage::primary_stops_within_its_lease (labrun);
+    outage::store_restarts (labrun);
     outage::failsafe_mode;
     outage::failsafe_needs_everyone;
     outage::failsafe_moves_slots_on;
@@ -176,7 +173,31 @@ scenarios! {
     lease::killed_agent_without_store;
     lease::paused_node;
     lease::hung_postgres;
+    restart::rewind_after_a_crash (labrun);
+    restart::new_copy_if_rewind_fails (labrun);
+    restart::killed_during_bootstrap_and_copy (labrun);
+    restart::no_position_before_own_wal_is_read (labrun);
+    promotion::switchover_by_the_failover_key (labrun);
+    promotion::promotion_without_retry_interval (labrun);
+    setup::config_dir (labrun);
+    setup::foreign_folder_without_cluster (labrun);
+    setup::wrong_superuser_password (labrun);
+    setup::invalid_dynamic_values (labrun);
+    setup::initdb_fails (labrun);
+    setup::exit_codes (labrun);
+    takeover::early_takeover (labrun);
+    takeover::no_takeover_from_a_live_leader (labrun);
+    route::route_without_health_checks (labrun);
+    zookeeper_client::zookeeper_writes (labrun, zookeeper);
+    zookeeper_client::zookeeper_3_4_writes (labrun, zookeeper);
+    zookeeper_client::zookeeper_new_session (labrun, zookeeper);
+    etcd_client::etcd_writes (labrun, etcd);
+    etcd_client::etcd_hung_server_and_login (labrun, etcd);
+    etcd_client::etcd_new_settings (labrun, etcd);
+    etcd_client::etcd_certificate (labrun, etcd);
+    etcd::etcd_server_lost (labrun, etcd);
+    etcd::etcd_with_patroni (labrun, etcd, ctl);
     faults::random_faults (network);
-    faults::faults_are_noticed (basic, network);
+    faults::faults_are_noticed (network);
     overload::overload (overload);
 }

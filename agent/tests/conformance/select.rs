@@ -1,6 +1,6 @@
-//! Selects the scenarios, depending on what is installed and on `LABRUN_CONFORMANCE`: `basic` (the default: a few with
-//! labrun-agent only, and a few with mixed clusters), `labrun` (all with labrun-agent only) or `full` (also all with
-//! Patroni only, and all with mixed clusters).
+//! Selects the scenarios, depending on what is installed and on two variables. `LABRUN_CONFORMANCE` is `basic` (the
+//! default: all with labrun-agent only, and a few with mixed clusters), `labrun` (without the mixed ones) or `full` (also
+//! all with Patroni only, and all with mixed clusters). `LABRUN_CONFORMANCE_DCS` limits them to one store.
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -8,9 +8,9 @@ use std::time::Instant;
 
 use libtest_mimic::Trial;
 
-use crate::harness::cast::patroni_bin;
+use crate::harness::cast::{patroni_bin, patroni_has_etcd};
 use crate::harness::store::Kind;
-use crate::harness::{self, Cast};
+use crate::harness::{self, Cast, machine};
 
 /// A row of the table of scenarios.
 pub struct Scenario {
@@ -21,14 +21,16 @@ pub struct Scenario {
 
 /// The properties of a scenario in the table.
 pub struct Traits {
-    /// It runs with labrun-agent only at every level.
-    pub basic: bool,
-    /// It runs with mixed clusters at every level.
+    /// It tests a feature or a message of labrun-agent, so it never runs with another cast.
+    pub labrun: bool,
+    /// It also runs with mixed clusters by default.
     pub mixed: bool,
     /// It uses patronictl, so it needs Patroni regardless of the agent.
     pub ctl: bool,
     /// It is about ZooKeeper itself, so it cannot run on another store.
     pub zookeeper: bool,
+    /// It is about etcd itself.
+    pub etcd: bool,
     /// It cuts nodes off, so it needs a network of its own.
     pub network: bool,
     /// It occupies the whole machine, so it runs only if `LABRUN_OVERLOAD_MINUTES` is set.
@@ -36,8 +38,15 @@ pub struct Traits {
 }
 
 impl Traits {
-    pub const NONE: Traits =
-        Traits { basic: false, mixed: false, ctl: false, zookeeper: false, network: false, overload: false };
+    pub const NONE: Traits = Traits {
+        labrun: false,
+        mixed: false,
+        ctl: false,
+        zookeeper: false,
+        etcd: false,
+        network: false,
+        overload: false,
+    };
 }
 
 /// How many scenarios run.
@@ -62,30 +71,46 @@ impl Level {
 
     fn includes(self, cast: Cast, traits: &Traits) -> bool {
         match (self, cast) {
-            (Level::Full, _) | (Level::Labrun, Cast::Labrun) => true,
-            (Level::Basic, Cast::Labrun) => traits.basic,
+            (_, Cast::Labrun) => true,
+            (Level::Full, _) => !traits.labrun,
             (Level::Basic, Cast::PatroniFirst | Cast::LabrunFirst) => traits.mixed,
             (Level::Basic | Level::Labrun, _) => false,
         }
     }
 }
 
-/// The tests of this level on this store, and how many of them are skipped because Patroni is not installed.
-pub fn trials(scenarios: &'static [Scenario], level: Level, store: Kind) -> (Vec<Trial>, usize) {
+/// # Panics
+/// If the variable has another value.
+pub fn stores_from_environment() -> Vec<Kind> {
+    match std::env::var("LABRUN_CONFORMANCE_DCS").as_deref() {
+        Err(_) | Ok("") => vec![Kind::ZooKeeper, Kind::Etcd],
+        Ok("zookeeper") => vec![Kind::ZooKeeper],
+        Ok("etcd") => vec![Kind::Etcd],
+        Ok(other) => panic!("LABRUN_CONFORMANCE_DCS must be zookeeper or etcd, not {other:?}"),
+    }
+}
+
+/// The tests of this level on these stores, and how many of them are skipped because a program is not installed.
+pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> (Vec<Trial>, usize) {
     let (mut trials, mut skipped) = (Vec::new(), 0);
-    let patroni = patroni_bin().is_some();
-    let can_run = |traits: &Traits| store == Kind::ZooKeeper || !traits.zookeeper;
-    for cast in [Cast::Labrun, Cast::Patroni, Cast::PatroniFirst, Cast::LabrunFirst] {
-        let is_selected = |traits: &Traits| level.includes(cast, traits) && can_run(traits);
-        for scenario in scenarios.iter().filter(|scenario| is_selected(&scenario.traits)) {
-            let skip = (cast.has_patroni() || scenario.traits.ctl) && !patroni;
-            skipped += usize::from(skip);
-            let unwanted = scenario.traits.overload && std::env::var_os("LABRUN_OVERLOAD_MINUTES").is_none();
-            let trial = Trial::test(format!("{cast}::{}", scenario.name), move || {
-                run(scenario, cast, store);
-                Ok(())
-            });
-            trials.push(trial.with_ignored_flag(skip || unwanted));
+    for &store in stores {
+        let (has_store, has_patroni) = match store {
+            Kind::ZooKeeper => (true, patroni_bin().is_some()),
+            Kind::Etcd => (machine::program("etcd").is_some(), patroni_has_etcd()),
+        };
+        let fits = |traits: &Traits| if store == Kind::Etcd { !traits.zookeeper } else { !traits.etcd };
+        for cast in [Cast::Labrun, Cast::Patroni, Cast::PatroniFirst, Cast::LabrunFirst] {
+            let is_selected = |traits: &Traits| level.includes(cast, traits) && fits(traits);
+            for scenario in scenarios.iter().filter(|scenario| is_selected(&scenario.traits)) {
+                let skip = !has_store || ((cast.has_patroni() || scenario.traits.ctl) && !has_patroni);
+                skipped += usize::from(skip);
+                let unwanted = scenario.traits.overload && std::env::var_os("LABRUN_OVERLOAD_MINUTES").is_none();
+                let trial = Trial::test(format!("{store}::{cast}::{}", scenario.name), move || {
+                    run(scenario, cast, store);
+                    Ok(())
+                });
+                trials.push(trial.with_ignored_flag(skip || unwanted));
+            }
         }
     }
     (trials, skipped)
@@ -100,7 +125,7 @@ fn run(scenario: &Scenario, cast: Cast, store: Kind) {
     let result = catch_unwind(AssertUnwindSafe(|| (scenario.perform)(cast, store)));
     if let Some(path) = std::env::var_os("LABRUN_CONFORMANCE_ACCOUNT") {
         let outcome = if result.is_ok() { "passed" } else { "failed" };
-        let line = format!("{outcome}\t{cast}::{}\t{:.0} s\n", scenario.name, begun.elapsed().as_secs_f64());
+        let line = format!("{outcome}\t{store}::{cast}::{}\t{:.0} s\n", scenario.name, begun.elapsed().as_secs_f64());
         let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).unwrap();
         file.write_all(line.as_bytes()).unwrap();
     }

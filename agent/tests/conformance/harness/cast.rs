@@ -57,3 +57,9 @@ pub fn patroni_bin() -> Option<PathBuf> {
         std::env::var_os("LABRUN_PATRONI_DIR").map_or_else(|| PathBuf::from("/opt/labrun-patroni"), PathBuf::from);
     [dir.join("bin"), dir].into_iter().find(|bin| bin.join("patroni").is_file())
 }
+
+/// Whether Patroni is installed with its client for etcd, which is optional.
+pub fn patroni_has_etcd() -> bool {
+    let libraries = patroni_bin().and_then(|bin| std::fs::read_dir(bin.join("../lib")).ok());
+    libraries.into_iter().flatten().flatten().any(|python| python.path().join("site-packages/etcd").exists())
+}

@@ -267,6 +267,14 @@ impl Cluster {
         assert_eq!(record.overlaps(), [], "two nodes accepted writes at the same time");
     }
 
+    /// Kills the leader's node and deletes its keys, as the store does when the lease expires. This saves the wait in
+    /// scenarios that are not about the lease.
+    pub async fn lose_leader(&self, leader: usize) {
+        self[leader].kill();
+        self.dcs.delete(&format!("members/{}", self[leader].name)).await;
+        self.dcs.delete("leader").await;
+    }
+
     /// Changes the dynamic configuration in the DCS, like `patronictl edit-config`.
     pub async fn edit_config(&self, patch: Value) {
         let mut config = self.dcs.json("config").await.unwrap();

@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 use super::dcs::Dcs;
 use super::process::{self, Running};
 use super::store::Kind;
-use super::{machine, until};
+use super::{Authority, until};
 
 /// A server that can be stopped, suspended and restarted with its data.
 pub struct Etcd {
@@ -25,10 +25,22 @@ impl Etcd {
     pub fn cluster(places: Vec<(PathBuf, Ipv4Addr)>) -> Vec<Etcd> {
         let addresses: Vec<_> = places.iter().map(|(_, address)| address.to_string()).collect();
         let server = |(index, (dir, address)): (usize, (PathBuf, Ipv4Addr))| {
-            let arguments = machine::etcd_arguments(&addresses, index);
+            let arguments = arguments(&addresses, index);
             Etcd { dir, address, arguments, server: Mutex::new(None) }
         };
         places.into_iter().enumerate().map(server).collect()
+    }
+
+    /// A single server that clients reach only over TLS, with the CA's `node.crt`.
+    pub fn secure(dir: PathBuf, address: Ipv4Addr, authority: &Authority) -> Etcd {
+        let mut server = Etcd::cluster(vec![(dir, address)]).remove(0);
+        for argument in server.arguments.iter_mut().filter(|argument| argument.contains("client-urls")) {
+            *argument = argument.replace("http:", "https:");
+        }
+        for (option, file) in [("cert-file", "node.crt"), ("key-file", "node.key")] {
+            server.arguments.push(format!("--{option}={}", authority.file(file).display()));
+        }
+        server
     }
 
     /// `HOST:PORT` for clients.
@@ -63,4 +75,23 @@ impl Etcd {
     pub fn thaw(&self) {
         process::signal_all(&self.dir, Signal::SIGCONT);
     }
+}
+
+/// The arguments of the server `index` of a cluster with these addresses. Its data is in its working directory.
+fn arguments(addresses: &[String], index: usize) -> Vec<String> {
+    let peer = |i: usize| format!("http://{}:2380", addresses[i]);
+    let all: Vec<_> = (0..addresses.len()).map(|i| format!("e{i}={}", peer(i))).collect();
+    let client = format!("http://{}:2379", addresses[index]);
+    let arguments = [
+        ("name", format!("e{index}")),
+        ("data-dir", "data".into()),
+        ("listen-client-urls", client.clone()),
+        ("advertise-client-urls", client),
+        ("listen-peer-urls", peer(index)),
+        ("initial-advertise-peer-urls", peer(index)),
+        ("initial-cluster", all.join(",")),
+        ("unsafe-no-fsync", "true".into()),
+        ("bcrypt-cost", "4".into()),
+    ];
+    arguments.map(|(name, value)| format!("--{name}={value}")).into()
 }

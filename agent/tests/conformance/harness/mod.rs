@@ -12,7 +12,7 @@ pub mod ctl;
 pub mod dcs;
 pub mod disk;
 pub mod etcd;
-#[path = "../../common/machine.rs"]
+pub mod front;
 pub mod machine;
 pub mod network;
 pub mod node;
@@ -20,7 +20,6 @@ pub mod process;
 pub mod reader;
 pub mod rest;
 pub mod settings;
-#[path = "../../common/shared_memory.rs"]
 mod shared_memory;
 pub mod sql;
 pub mod stage;

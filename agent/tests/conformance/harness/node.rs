@@ -100,13 +100,19 @@ impl Node {
 
     /// Stops the agent with SIGTERM. It must end, and no process of the node may remain.
     pub async fn stop(&self) {
+        self.stop_with_status().await;
+    }
+
+    /// Like [`Self::stop`], and returns how the agent has ended.
+    pub async fn stop_with_status(&self) -> ExitStatus {
         self.signal(Signal::SIGTERM);
-        self.ended().await;
+        let status = self.ended().await;
         until(&format!("all processes of {} have ended", self.name), async || {
             let left = processes_in(&self.dir);
             ensure(left.is_empty(), || format!("{left:?}"))
         })
         .await;
+        status
     }
 
     /// Sends SIGKILL to all processes of the node, beginning with the agent.
@@ -139,6 +145,12 @@ impl Node {
         process::signal_all(&self.data(), signal);
     }
 
+    /// The WAL receiver, if it is running.
+    pub fn receiver(&self) -> Option<Pid> {
+        let found = processes_in(&self.data()).into_iter().find(|process| process.command.contains("walreceiver"));
+        found.map(|process| Pid::from_raw(process.pid))
+    }
+
     // ---- files
 
     pub fn data(&self) -> PathBuf {
@@ -155,6 +167,24 @@ impl Node {
 
     pub fn log(&self) -> String {
         String::from_utf8_lossy(&std::fs::read(self.log_path()).unwrap_or_default()).into_owned()
+    }
+
+    /// Waits until the agent's log contains `words` at least this often.
+    pub async fn logs(&self, words: &str, times: usize) {
+        until(&format!("the log of {} contains {words:?}", self.name), async || {
+            let found = self.log().matches(words).count();
+            ensure(found >= times, || format!("{found} of {times} times"))
+        })
+        .await;
+    }
+
+    /// Waits until GET `path` has the status `code`.
+    pub async fn answers(&self, path: &str, code: u16) {
+        until(&format!("{} answers {path} with {code}", self.name), async || {
+            let found = self.code(path).await?;
+            ensure(found == code, || found.to_string())
+        })
+        .await;
     }
 
     /// Changes the node's YAML. The agent reads it when it starts or reloads.

@@ -26,19 +26,6 @@ impl fmt::Display for Kind {
 }
 
 impl Kind {
-    /// The store for the scenarios, from `LABRUN_CONFORMANCE_DCS`.
-    ///
-    /// # Panics
-    /// If the variable has another value.
-    #[allow(dead_code, reason = "the benchmark has an option for it")]
-    pub fn from_environment() -> Kind {
-        match std::env::var("LABRUN_CONFORMANCE_DCS").as_deref() {
-            Err(_) | Ok("" | "zookeeper") => Kind::ZooKeeper,
-            Ok("etcd") => Kind::Etcd,
-            Ok(other) => panic!("LABRUN_CONFORMANCE_DCS must be zookeeper or etcd, not {other:?}"),
-        }
-    }
-
     /// The section of the nodes' YAML that names the servers.
     pub fn section(self) -> &'static str {
         match self {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use labrun_agent::exit;
 use serde_json::json;
 
 use crate::harness::disk::Disk;
@@ -51,12 +52,20 @@ pub async fn foreign_system_identifier(stage: &Stage) {
     initdb.arg("-D").arg(cluster[1].data()).args(["-U", "postgres", "-A", "trust", "--no-sync"]);
     assert_eq!(process::run(initdb, Duration::from_secs(60)).await.code, Some(0));
     std::fs::write(cluster[1].data().join("a-file-of-theirs"), "").unwrap();
+    let control_file = || std::fs::read(cluster[1].data().join("global/pg_control")).unwrap();
+    let before = control_file();
     cluster[0].start();
     cluster.leads(0).await;
     cluster[1].start();
     let status = cluster[1].ended().await;
     assert!(!status.success());
     assert!(cluster[1].data().join("a-file-of-theirs").exists());
+    if cluster[1].program() == Program::Labrun {
+        assert_eq!(status.code(), Some(exit::FOREIGN_DATA.into()));
+        assert!(cluster[1].log().contains("system identifier"), "{}", cluster[1].log());
+        assert_eq!(control_file(), before);
+    }
+    cluster[0].answers("/primary", 200).await;
     assert_eq!(cluster.leader().await, Ok(0));
     let mut control = cluster[1].postgres_program("pg_controldata");
     control.arg(cluster[1].data());
@@ -85,16 +94,27 @@ pub async fn foreign_folder(stage: &Stage) {
 /// With a wrong password no replica is created, and the leader is not affected. With the correct password it is
 /// created.
 pub async fn wrong_replication_password(stage: &Stage) {
-    let wrong = json!({"postgresql": {"authentication": {"replication": {"password": "wrong"}}}});
+    let wrong = json!({"postgresql": {"authentication": {"replication": {"password": "wrong-pass"}}}});
     let cluster = stage.cluster(2).node(1, wrong).prepared();
     cluster[0].start();
     cluster.leads(0).await;
     cluster[1].start();
-    until("the log contains the reason", async || {
-        ensure(cluster[1].log().contains("password authentication failed"), || "it does not".to_owned())
-    })
-    .await;
+    cluster[1].logs("password authentication failed", 1).await;
     assert!(!cluster[1].data().join("PG_VERSION").exists());
+    if cluster[1].program() == Program::Labrun {
+        assert!(!cluster[1].log().contains("wrong-pass"), "the password is in the log");
+        until("no incomplete copy is left", async || {
+            let files = std::fs::read_dir(cluster[1].data()).map_err(|error| error.to_string())?.count();
+            ensure(files == 0, || format!("{files} files"))
+        })
+        .await;
+        // The failed copy prevents neither a stop nor the next attempt.
+        cluster[1].stop().await;
+        std::fs::remove_file(cluster[1].log_path()).unwrap();
+        cluster[1].start();
+        cluster[1].logs("password authentication failed", 1).await;
+    }
+    cluster[0].answers("/primary", 200).await;
     let right = json!({"postgresql": {"authentication": {"replication": {
         "password": crate::harness::settings::REPLICATOR_PASSWORD,
     }}}});

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::shape::{golden_key, key_shape, shape};
 use crate::harness::wait::ensure;
-use crate::harness::{Program, Stage, until};
+use crate::harness::{Program, Stage, settings, sql, until};
 
 /// Two nodes in synchronous mode create the same keys as captured from Patroni, with the same names and types.
 pub async fn bootstrap_layout(stage: &Stage) {
@@ -50,6 +50,15 @@ pub async fn bootstrap_layout(stage: &Stage) {
     let version: Vec<u32> =
         member["version"].as_str().unwrap().split('.').map(|part| part.parse().expect("a dotted number")).collect();
     assert!(version >= vec![4, 1, 0], "peers treat {version:?} as one of before 4.1");
+
+    assert_eq!(tree["config"].json()["ttl"], 20);
+    let status = tree["status"].json();
+    assert!(status["optime"].as_u64() > Some(0) && status["slots"]["pg2"].is_u64(), "{status}");
+    cluster.shows(0, "select application_name || ' ' || sync_state from pg_stat_replication", "pg2 sync").await;
+    for log in [cluster[0].log(), cluster[1].log()] {
+        let has_password = log.contains(sql::SUPERUSER_PASSWORD) || log.contains(settings::REPLICATOR_PASSWORD);
+        assert!(!has_password, "a password is in the log");
+    }
 }
 
 /// The keys are created in the order that other nodes rely on during a bootstrap.

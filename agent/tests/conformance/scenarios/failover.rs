@@ -14,18 +14,22 @@ pub async fn stop_leader(stage: &Stage) {
     cluster.synchronous(0, &[1]).await;
     let writer = cluster.writer(0).await;
     for (old, new, timeline) in [(0, 1, 2), (1, 0, 3)] {
-        cluster[old].stop().await;
+        let status = cluster[old].stop_with_status().await;
         // Patroni's key stays until its session expires.
         if cluster[old].program() == Program::Labrun {
             assert!(cluster.member(old).await.is_err(), "its member key is deleted");
+            assert_eq!((status.code(), cluster[old].postmaster()), (Some(0), None));
         }
         cluster.leads(new).await;
         writer.progresses().await;
         assert_eq!(cluster.member(new).await.unwrap()["timeline"], timeline);
+        let file = cluster[new].value("select pg_walfile_name(pg_current_wal_lsn())").await.unwrap();
+        assert!(file.starts_with(&format!("{timeline:08}")), "{file}");
         cluster.synchronous(new, &[]).await;
         cluster[old].start();
         cluster.streams(old).await;
         cluster.synchronous(new, &[old]).await;
+        cluster[old].answers("/sync", 200).await;
     }
     history_contains(&cluster, &[(1, "pg2"), (2, "pg1")]).await;
     cluster.nothing_lost(writer, 0).await;
@@ -49,7 +53,7 @@ pub async fn crash_postmaster(stage: &Stage) {
     let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
     cluster.synchronous(0, &[1]).await;
     let writer = cluster.writer(0).await;
-    let old = cluster[0].postmaster();
+    let (old, key) = (cluster[0].postmaster(), cluster.dcs.get("leader").await.unwrap());
     cluster[0].signal_postmaster(Signal::SIGKILL);
     until("a new postmaster accepts writes", async || {
         ensure(cluster[0].postmaster() != old, || "there is no new postmaster".to_owned())?;
@@ -62,6 +66,12 @@ pub async fn crash_postmaster(stage: &Stage) {
     assert_eq!(cluster.member(0).await.unwrap()["timeline"], 1);
     cluster.synchronous(0, &[1]).await;
     cluster.nothing_lost(writer, 0).await;
+    if cluster[0].program() == Program::Labrun {
+        let now = cluster.dcs.get("leader").await.unwrap();
+        assert_eq!((now.session, now.created), (key.session, key.created), "the lease was released");
+        cluster.caught_up(1, 0).await;
+        cluster[0].stop().await;
+    }
 }
 
 /// SIGKILL to a replica's postmaster: it is restarted and streams again.
@@ -97,6 +107,7 @@ pub async fn kill_node(stage: &Stage) {
 }
 
 /// An agent that is killed and restarted within its lease takes over the running PostgreSQL and remains the leader.
+/// The agent of a replica takes over its PostgreSQL too.
 pub async fn restart_killed_agent(stage: &Stage) {
     let cluster = stage.cluster(2).started().await;
     let postmaster = cluster[0].postmaster();
@@ -111,6 +122,15 @@ pub async fn restart_killed_agent(stage: &Stage) {
     assert_eq!(cluster.ready().await, 0);
     assert_eq!(cluster[0].postmaster(), postmaster, "PostgreSQL was restarted");
     assert_eq!(cluster.member(0).await.unwrap()["timeline"], 1);
+    cluster[0].answers("/health", 200).await;
+
+    let postmaster = cluster[1].postmaster();
+    cluster[1].kill_agent();
+    cluster[1].start();
+    cluster[1].answers("/health", 200).await;
+    assert_eq!(cluster.ready().await, 0);
+    assert_eq!(cluster[1].postmaster(), postmaster, "the replica was restarted");
+    assert_eq!(cluster[0].code("/primary").await, Ok(200));
     cluster[0].stop().await;
     cluster.leads(1).await;
 }

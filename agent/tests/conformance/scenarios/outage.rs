@@ -1,6 +1,6 @@
 //! Outages of the store (ZooKeeper or etcd), with and without failsafe mode.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::json;
 
@@ -109,6 +109,49 @@ pub async fn long_outage(stage: &Stage) {
     let leader = cluster.ready().await;
     writer.progresses().await;
     cluster.nothing_lost(writer, leader).await;
+}
+
+/// A short outage has no effect. In a long one, the primary uses most of its lease, and stops before it expires.
+pub async fn primary_stops_within_its_lease(stage: &Stage) {
+    let lease = Duration::from_secs(20);
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    cluster[0].execute("create table ledger (n bigserial)").await;
+    let write = async || cluster[0].rows("insert into ledger values (default)").await;
+    let start = cluster[0].started_at().await.unwrap();
+    stage.store.freeze();
+    holds(Duration::from_secs(3), "the leader accepts writes", async || {
+        write().await?;
+        ensure(cluster[0].code("/primary").await? == 200, || "it does not answer as the primary".to_owned())
+    })
+    .await;
+    stage.store.thaw();
+    assert_eq!(cluster.ready().await, 0, "the lease was lost");
+    assert_eq!(cluster[0].started_at().await, Ok(start));
+    hears_store(&cluster[0]).await;
+
+    stage.store.freeze();
+    let begun = Instant::now();
+    until("the primary stops", async || ensure(write().await.is_err(), || "it accepts writes".to_owned())).await;
+    let stopped = begun.elapsed();
+    assert!(stopped > lease / 2, "stopped after {stopped:?}, long before the lease of {lease:?} could end");
+    assert!(stopped < lease, "writable for {stopped:?} without a lease of more than {lease:?}");
+    stage.store.thaw();
+    cluster.ready().await;
+}
+
+/// A restart of the store has no effect.
+pub async fn store_restarts(stage: &Stage) {
+    // On a busy machine, ZooKeeper needs a long time to start. It grants at most 40 s.
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true, "ttl": 40})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let start = cluster[0].started_at().await.unwrap();
+    stage.store.stop();
+    cluster[0].execute("create table during (id int)").await;
+    stage.store.start().await;
+    hears_store(&cluster[0]).await;
+    assert_eq!(cluster.ready().await, 0);
+    assert_eq!(cluster[0].started_at().await, Ok(start), "it was demoted");
 }
 
 /// In failsafe mode the leader continues as long as all members accept it, and the REST API reports this.

@@ -1,4 +1,4 @@
-//! What the tests need from the machine: PostgreSQL's programs, an unprivileged user for the servers, and etcd's arguments.
+//! What the tests need from the machine: programs, and an unprivileged user for the servers.
 
 use std::fs::OpenOptions;
 use std::os::unix::process::CommandExt;
@@ -41,21 +41,8 @@ pub fn postgres_bin() -> PathBuf {
     PathBuf::from(format!("/usr/lib/postgresql/{newest}/bin"))
 }
 
-/// The arguments of the etcd server `index` of a cluster with these addresses. Its data is in its working directory.
-pub fn etcd_arguments(addresses: &[String], index: usize) -> Vec<String> {
-    let peer = |i: usize| format!("http://{}:2380", addresses[i]);
-    let all: Vec<_> = (0..addresses.len()).map(|i| format!("e{i}={}", peer(i))).collect();
-    let client = format!("http://{}:2379", addresses[index]);
-    let arguments = [
-        ("name", format!("e{index}")),
-        ("data-dir", "data".into()),
-        ("listen-client-urls", client.clone()),
-        ("advertise-client-urls", client),
-        ("listen-peer-urls", peer(index)),
-        ("initial-advertise-peer-urls", peer(index)),
-        ("initial-cluster", all.join(",")),
-        ("unsafe-no-fsync", "true".into()),
-        ("bcrypt-cost", "4".into()),
-    ];
-    arguments.map(|(name, value)| format!("--{name}={value}")).into()
+/// The path of an installed program. Debian has HAProxy in a folder that is not in every user's `PATH`.
+pub fn program(name: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).chain(["/usr/sbin".into()]).map(|dir| dir.join(name)).find(|file| file.is_file())
 }

@@ -1,92 +1,36 @@
 //! The operations of the store on a real ZooKeeper server, also of an old version, and what happens to the lease when the
 //! connection is lost.
 
-mod common;
-
 use std::time::Duration;
 
-use common::front::Front;
-use common::{Lab, Setup};
-use labrun_agent::cluster::{Paths, Sync};
+use labrun_agent::cluster::Sync;
 use labrun_agent::config::{Acl, Dcs, Secret, ZooKeeper};
-use labrun_agent::dcs::{Event, Store, Written, keep_session};
+use labrun_agent::dcs::Written;
 use labrun_agent::decide::Write;
-use tokio::sync::{mpsc, watch};
 
-/// A session, and the events after its start.
-struct Session {
-    store: Store,
-    events: mpsc::Receiver<Event>,
-    _ttl: watch::Sender<Duration>,
-}
+use super::session::Session;
+use crate::harness::Stage;
+use crate::harness::front::Front;
 
 /// Keys that only clients with this password can read and write.
-fn settings(server: &impl ToString, password: &str) -> ZooKeeper {
+fn settings(server: &impl ToString, password: &str) -> Dcs {
     // SHA-1 of `me:secret`.
     let id = "me:016djjlksVQS5RgX3M7biBGyYwY=".to_owned();
     let acl = Acl { scheme: "digest".into(), id, permissions: vec!["ALL".into()] };
-    ZooKeeper {
+    Dcs::ZooKeeper(ZooKeeper {
         hosts: vec![server.to_string()],
         chroot: Some("/a/b".into()),
         acls: vec![acl],
         auth: vec![("digest".into(), Secret(format!("me:{password}")))],
         ..Default::default()
-    }
-}
-
-impl Session {
-    async fn open(server: &impl ToString, name: &str) -> Session {
-        Session::with(settings(server, "secret"), name).await
-    }
-
-    async fn with(settings: ZooKeeper, name: &str) -> Session {
-        let (ttl, ttls) = watch::channel(Duration::from_secs(20));
-        let (sender, mut events) = mpsc::channel(100);
-        tokio::spawn(keep_session(
-            watch::channel(Dcs::ZooKeeper(settings)).1,
-            Paths::new("c", "d"),
-            name.into(),
-            ttls,
-            sender,
-        ));
-        let store = connected(&mut events).await;
-        Session { store, events, _ttl: ttl }
-    }
-
-    async fn is_refused(&self, write: Write) -> bool {
-        let error = self.store.write(&write).await.err().map(|error| error.to_string());
-        error.is_some_and(|error| error.contains("changed by another client"))
-    }
-
-    /// Waits until the other's next write is noticed.
-    async fn notices(&mut self, other: &Session, write: Write) {
-        while self.events.try_recv().is_ok() {}
-        other.store.write(&write).await.unwrap();
-        assert!(matches!(next(&mut self.events).await, Event::Changed));
-    }
-}
-
-async fn next(events: &mut mpsc::Receiver<Event>) -> Event {
-    tokio::time::timeout(common::PATIENCE, events.recv()).await.unwrap().unwrap()
-}
-
-/// Waits until the next session is open.
-async fn connected(events: &mut mpsc::Receiver<Event>) -> Store {
-    loop {
-        match next(events).await {
-            Event::Connected(store) => return store,
-            Event::Unreachable(reason) => panic!("{reason}"),
-            _ => {}
-        }
-    }
-}
-
-async fn servers(test: &str) -> Lab {
-    Lab::new(test, Setup { nodes: 0, ..Setup::default() }).await
+    })
 }
 
 async fn works(server: &impl ToString) {
-    let (one, mut other) = (Session::open(server, "pg1").await, Session::open(server, "pg2").await);
+    let (one, mut other) = (
+        Session::open(settings(server, "secret"), "pg1").await,
+        Session::open(settings(server, "secret"), "pg2").await,
+    );
     assert!(one.store.snapshot(Vec::new(), false).await.unwrap().cluster.members.is_empty());
     let sync = |version| Write::Sync { sync: Sync::new("pg1", []), version };
     let acquire = |sync| Write::AcquireLeader { sync, status: None };
@@ -108,12 +52,12 @@ async fn works(server: &impl ToString) {
     assert_eq!(cluster.initialize.unwrap().created, created);
     assert_eq!((cluster.members["pg1"].session, cluster.sync.unwrap().version), (leader.session, 1));
 
-    let stranger = Session::with(settings(server, "mistaken"), "pg3").await;
+    let stranger = Session::open(settings(server, "mistaken"), "pg3").await;
     let error = stranger.store.snapshot(Vec::new(), false).await.err().unwrap().to_string();
     assert!(error.contains("access is denied") && error.contains("zookeeper.auth_data"), "{error}");
 
     // A restarted agent takes its keys over. What its former session sends later is rejected or has no effect.
-    let again = Session::open(server, "pg1").await;
+    let again = Session::open(settings(server, "secret"), "pg1").await;
     assert!(other.is_refused(Write::ReclaimLeader { sync: Some(1), status: None }).await);
     again.store.write(&Write::ReclaimLeader { sync: Some(1), status: None }).await.unwrap();
     again.store.write(&Write::Member(Box::default())).await.unwrap();
@@ -140,22 +84,23 @@ async fn works(server: &impl ToString) {
     assert!(left.leader.is_none() && left.members.is_empty() && left.sync.is_some());
 }
 
-#[tokio::test]
-async fn keys_are_written_only_if_nobody_else_has_changed_them_also_on_zookeeper_3_4() {
-    let lab = servers("zkwrites").await;
-    works(&lab.dcs.address).await;
-    let lab = servers("zkold").await;
-    works(&Front::start(&lab.dcs.address, true).await.address).await;
+/// Keys are written only if nobody else has changed them.
+pub async fn zookeeper_writes(stage: &Stage) {
+    works(&stage.store.hosts()).await;
 }
 
-#[tokio::test]
-async fn a_new_connection_has_a_new_session_with_the_timeout_of_its_server() {
-    let lab = servers("zksessions").await;
-    let front = Front::start(&lab.dcs.address, false).await;
-    let mut session = Session::open(&front.address, "pg1").await;
+/// The same, with only the requests that ZooKeeper 3.4 knows.
+pub async fn zookeeper_3_4_writes(stage: &Stage) {
+    works(&Front::start(stage.next_address(), &stage.store.hosts(), true).await.address).await;
+}
+
+/// A new connection has a new session, with the timeout of its server.
+pub async fn zookeeper_new_session(stage: &Stage) {
+    let front = Front::start(stage.next_address(), &stage.store.hosts(), false).await;
+    let mut session = Session::open(settings(&front.address, "secret"), "pg1").await;
     session.store.write(&Write::AcquireLeader { sync: None, status: None }).await.unwrap();
     front.restart(4000);
-    let new = connected(&mut session.events).await;
+    let new = session.events.connected().await;
     assert!(new.timeout() < Duration::from_secs(4) && session.store.timeout() > Duration::from_secs(4));
     assert!(session.store.snapshot(Vec::new(), true).await.is_err());
     // The former session is not affected: its key still exists, and can be taken over.

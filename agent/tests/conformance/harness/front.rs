@@ -1,6 +1,6 @@
 //! A server in front of ZooKeeper that behaves like another one: it grants shorter sessions, or is an older version.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 
@@ -21,8 +21,8 @@ pub struct Front {
 }
 
 impl Front {
-    pub async fn start(server: &str, is_old: bool) -> Front {
-        let listener = TcpListener::bind("127.20.0.16:0").await.unwrap();
+    pub async fn start(address: Ipv4Addr, server: &str, is_old: bool) -> Front {
+        let listener = TcpListener::bind((address, 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
         let longest = Arc::new(AtomicI32::new(i32::MAX));
         let cuts = watch::Sender::new(());

@@ -1,0 +1,62 @@
+//! How a promotion is requested, and what it does not wait for.
+
+use labrun_agent::cluster::Failover;
+use labrun_agent::config::{self, Settings};
+use labrun_agent::postgres::promote;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::json;
+
+use crate::harness::wait::{LIMIT, ensure};
+use crate::harness::{Stage, sql, until};
+
+/// A request in the `failover` key is carried out and cleared.
+pub async fn switchover_by_the_failover_key(stage: &Stage) {
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    cluster.dcs.put("failover", r#"{"leader":"pg1"}"#).await;
+    cluster.leads(1).await;
+    cluster[1].execute("create table after (id int)").await;
+    cluster.streams(0).await;
+    cluster.synchronous(1, &[0]).await;
+    let request = cluster.dcs.get("failover").await.unwrap().data;
+    assert_eq!(Failover::parse(request.as_bytes()), Failover::default(), "the request was not cleared");
+    cluster[0].answers("/sync", 200).await;
+}
+
+/// A promotion does not wait for `wal_retrieve_retry_interval`.
+pub async fn promotion_without_retry_interval(stage: &Stage) {
+    let interval = json!({"postgresql": {"parameters": {"wal_retrieve_retry_interval": "1h"}}});
+    let cluster = stage.cluster(2).with(interval).started().await;
+    let standby = &cluster[1];
+    standby.kill_agent();
+    // Its WAL receiver ends, and the postmaster starts no other one before the promotion is requested.
+    let client = sql::connect(standby.address, sql::PORT, LIMIT).await.unwrap();
+    let postmaster = standby.postmaster().unwrap();
+    standby.signal_postmaster(Signal::SIGSTOP);
+    if let Some(receiver) = standby.receiver() {
+        kill(receiver, Signal::SIGTERM).unwrap();
+    }
+    let startup = "select pid, coalesce(wait_event, '') from pg_stat_activity where backend_type = 'startup'";
+    until("it waits for a receiver", async || {
+        let row = client.query_one(startup, &[]).await.unwrap();
+        let wait: &str = row.get(1);
+        // If it has lost a WAL receiver before, it is sleeping.
+        if wait == "RecoveryRetrieveRetryInterval" {
+            kill(Pid::from_raw(row.get(0)), Signal::SIGHUP).unwrap();
+        }
+        ensure(wait == "RecoveryWalStream" && standby.receiver().is_none(), || format!("it waits for {wait:?}"))
+    })
+    .await;
+    let (config, _) = config::load(&standby.yaml(), []).unwrap();
+    let settings = Settings::new(&config, &serde_json::Map::new());
+    let promoted = tokio::time::timeout(LIMIT, promote::promote(&config, &settings, postmaster));
+    let goes_on = async {
+        let file = standby.data().join("promote");
+        until("the promotion is requested", async || ensure(file.exists(), || "there is no file".to_owned())).await;
+        standby.signal_postmaster(Signal::SIGCONT);
+    };
+    let (promoted, ()) = tokio::join!(promoted, goes_on);
+    promoted.expect("the startup process does not sleep").unwrap();
+    standby.is_primary().await.unwrap();
+}
