@@ -24,6 +24,7 @@ macro_rules! scenarios {
 }
 
 fn main() {
+    harness::wait::relax();
     // Scenarios that are not selected are omitted, and those that cannot run here are listed as ignored. The standard
     // test harness cannot decide this at run time.
     let (trials, skipped) = select::trials(SCENARIOS, Level::from_environment(), &select::stores_from_environment());

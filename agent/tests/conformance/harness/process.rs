@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use labrun_agent::supervise::pids_in;
 use nix::sys::signal::{Signal, kill};
-use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 
 use super::machine;
@@ -154,6 +154,11 @@ fn adopt_orphans() {
 }
 
 fn reap() {
+    // Usually no child has ended, and asking for that is much cheaper than reading /proc.
+    if waitid(Id::All, WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT) == Ok(WaitStatus::StillAlive)
+    {
+        return;
+    }
     let awaited = AWAITED.lock().unwrap();
     // Linux gives orphans to the main thread.
     let children = std::fs::read_to_string(format!("/proc/self/task/{}/children", std::process::id()));

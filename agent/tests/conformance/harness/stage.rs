@@ -38,7 +38,9 @@ impl Stage {
         FOLDERS.lock().unwrap().push(folder.path().to_owned());
         make_ours(folder.path());
         let labrun = folder.path().join("labrun-agent");
-        std::fs::copy(env!("CARGO_BIN_EXE_labrun-agent"), &labrun).unwrap();
+        let built = env!("CARGO_BIN_EXE_labrun-agent");
+        // The program is large. A link is not written, and all scenarios share its pages.
+        std::fs::hard_link(built, &labrun).or_else(|_| std::fs::copy(built, &labrun).map(drop)).unwrap();
         let addresses = Block::claim(&format!("{name} {cast}"));
         let store_folder = folder.path().join("store");
         std::fs::create_dir(&store_folder).unwrap();

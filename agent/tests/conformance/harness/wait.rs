@@ -1,5 +1,6 @@
 //! Waits for conditions. A condition that is not met returns the reason.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The time limit for a condition. It is far longer than necessary on a busy machine and only reached if a scenario
@@ -7,6 +8,20 @@ use std::time::{Duration, Instant};
 pub const LIMIT: Duration = Duration::from_secs(120);
 
 const TICK: Duration = Duration::from_millis(50);
+
+static IS_RELAXED: AtomicBool = AtomicBool::new(false);
+
+/// Lets long waits of this process check less often, because each check with SQL starts a backend and logs in. Not for
+/// programs that measure how long a wait takes.
+pub fn relax() {
+    IS_RELAXED.store(true, Ordering::Relaxed);
+}
+
+/// The pause between two checks of a wait that began at `start`.
+async fn pause(start: Instant) {
+    let longest = if IS_RELAXED.load(Ordering::Relaxed) { 4 * TICK } else { TICK };
+    tokio::time::sleep((start.elapsed() / 5).clamp(TICK, longest)).await;
+}
 
 /// Calls `condition` until it returns `Ok`.
 ///
@@ -31,7 +46,7 @@ pub async fn attempt<T>(limit: Duration, mut condition: impl AsyncFnMut() -> Res
         match condition().await {
             Ok(value) => return Ok(value),
             Err(last) if start.elapsed() > limit => return Err(last),
-            Err(_) => tokio::time::sleep(TICK).await,
+            Err(_) => pause(start).await,
         }
     }
 }
@@ -44,7 +59,7 @@ pub async fn holds(span: Duration, what: &str, mut condition: impl AsyncFnMut() 
         if let Err(why) = condition().await {
             panic!("{what}: no longer true after {:?}: {why}", start.elapsed());
         }
-        tokio::time::sleep(TICK).await;
+        pause(start).await;
     }
 }
 
