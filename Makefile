@@ -62,11 +62,13 @@ attached: packages build ## Attach to twelve faulty compose projects, verify eac
 patroni: ## Install Patroni from PyPI in a virtual environment (LABRUN_PATRONI_DIR, by default /opt/labrun-patroni).
 	@sh scripts/patroni.sh
 
-bench: packages patroni ## Measure labrun-agent and Patroni, 5 rounds (LABRUN_BENCH_ROUNDS), an hour. LABRUN_BENCH_RESUME=true: continue.
-	$(CARGO) bench -p labrun-agent --features benchmark --bench against_patroni
+# Only the measured agent is optimised. The program that measures it mostly waits.
+bench: packages patroni ## Measure labrun-agent and Patroni on both stores and write docs/benchmark.md (half an hour, on an idle machine).
+	$(CARGO) build --release --locked -p labrun-agent
+	$(CARGO) test --locked -p labrun-agent --features benchmark --bench against_patroni
 
-compare: packages patroni ## Compare labrun-agent with Patroni by `labrun compare`: five faults, 5 rounds (LABRUN_COMPARE_ROUNDS), half an hour.
-	@CARGO="$(CARGO)" sh scripts/compare.sh
+compare: export LABRUN_BENCH_ROUNDS := $(or $(LABRUN_COMPARE_ROUNDS),$(LABRUN_BENCH_ROUNDS),5)
+compare: bench ## The same as `make bench`.
 
 docs: ## Build the manual as a site with search, in target/docs/site. It needs mdBook.
 	@sh scripts/docs.sh

@@ -1,47 +1,56 @@
-//! Compares labrun-agent with Patroni from PyPI: same YAML, same machine, alternating rounds.
+//! Compares labrun-agent with Patroni from PyPI: same YAML, same machine, on ZooKeeper and on etcd.
 //!
-//! Two nodes run with the settings of the reference lab behind HAProxy. Clients write continuously, one directly to
-//! each node and one through the proxy, while faults are injected one after another. The benchmark measures the longest
-//! time without an acknowledged write, lost writes, the time to start and to rejoin, and the resources that an idle
-//! agent uses.
+//! Two nodes run with the settings of the reference lab behind HAProxy. Clients write continuously, directly to each
+//! node and through the proxy, while faults are injected one after another. The benchmark measures the longest time
+//! without an acknowledged write, lost writes, the time to start and to rejoin, and the resources that an idle agent
+//! uses. Each round has its own cluster; `schedule.rs` decides what they do at the same time.
 //!
-//! The results are written to `output/bench/`: `STORE/results.json` (all figures of all rounds, saved after each fault,
-//! so that a measurement can be resumed), `STORE/logs/` (the agents' logs and the times of the faults), `results.md` (the
-//! tables of all stores) and `results.svg` (the chart). A complete measurement also updates the last two in `docs/`. Run
-//! `make bench` or `cargo bench --bench against_patroni -- --help`.
+//! `output/bench/` gets `results.json` (every measurement), `results.md` (all figures), `results.svg` (the chart) and
+//! `STORE/logs/`. A complete measurement on a machine that did nothing else also writes `docs/benchmark.md` and its
+//! chart. Run `make bench`.
 
-#[allow(dead_code, reason = "the harness is shared with the conformance suite")]
+#[allow(dead_code, unused_imports, reason = "the harness is shared with the conformance suite")]
 #[path = "../../tests/conformance/harness/mod.rs"]
 mod harness;
 
+mod archive;
 mod faults;
-mod figures;
+mod idle;
 mod lab;
 mod logs;
-mod picture;
+mod machine;
+mod outage;
+mod proxy;
+mod results;
 mod round;
-mod table;
+mod schedule;
 
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::FalseyValueParser;
 use clap::{Parser, ValueEnum};
 
-use faults::Fault;
-use figures::{Figures, Subject};
-use harness::store::Kind;
+use archive::{Archive, write};
+use harness::network::{self, Network};
+use results::figures::Refusal;
+use results::plan::{COLUMNS, Fault, Part, ROUNDS, Round, Store, Subject, name};
+use results::{page, picture, table};
+use round::Job;
+use schedule::{Phase, Schedule};
 
-/// The minimum number of rounds of a complete measurement.
-const WHOLE: u32 = 5;
 /// The folder with the published results.
 const DOCS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
+/// How many clusters run at the same time.
+const CLUSTERS: usize = ROUNDS as usize * COLUMNS.len();
+const RESUME: &str = "LABRUN_BENCH_RESUME=true make bench";
 
-/// Compare labrun-agent and Patroni under faults, in alternating rounds.
+/// Compare labrun-agent and Patroni under faults.
 #[derive(Parser)]
 struct Arguments {
     /// The number of rounds.
-    #[arg(long, env = "LABRUN_BENCH_ROUNDS", default_value_t = WHOLE)]
+    #[arg(long, env = "LABRUN_BENCH_ROUNDS", default_value_t = ROUNDS)]
     rounds: u32,
     /// Inject only these faults, separated by commas; `none` for none.
     #[arg(long, env = "LABRUN_BENCH_FAULTS", value_delimiter = ',')]
@@ -49,96 +58,165 @@ struct Arguments {
     /// Measure only these agents.
     #[arg(long, env = "LABRUN_BENCH_SUBJECTS", value_enum, value_delimiter = ',')]
     subjects: Vec<Subject>,
-    /// The store of the clusters.
-    #[arg(long, env = "LABRUN_BENCH_STORE", value_enum, default_value_t = Kind::ZooKeeper)]
-    store: Kind,
+    /// Measure only on this store.
+    #[arg(long, env = "LABRUN_BENCH_STORE", value_enum)]
+    store: Option<Store>,
     /// How long to observe idle agents, in seconds; 0 to skip this.
     #[arg(long, env = "LABRUN_BENCH_IDLE", default_value_t = 60)]
     idle: u64,
-    /// Resume the measurement in the output folder: measure only what is missing.
+    /// Measure only what is missing in the output folder, has failed, or was disturbed.
     #[arg(long, env = "LABRUN_BENCH_RESUME", value_parser = FalseyValueParser::new())]
     resume: bool,
     /// Measure nothing; create the table and the chart from the figures of an earlier run.
     #[arg(long, env = "LABRUN_BENCH_RENDER", value_parser = FalseyValueParser::new())]
     render: bool,
-    /// Write the table and the chart to `docs/` even if the measurement is incomplete.
+    /// Write the page to `docs/` even if the measurement is incomplete, but never if the machine was busy.
     #[arg(long, env = "LABRUN_BENCH_DOCS", value_parser = FalseyValueParser::new())]
     docs: bool,
     /// The folder for the results.
     #[arg(long, env = "LABRUN_BENCH_OUTPUT", default_value = concat!(env!("CARGO_MANIFEST_DIR"), "/../output/bench"))]
     output: PathBuf,
+    /// The labrun-agent to measure [default: the release build]
+    #[arg(long, env = "LABRUN_BENCH_AGENT")]
+    agent: Option<PathBuf>,
     /// Cargo passes this to every benchmark.
     #[arg(long, hide = true)]
     bench: bool,
 }
 
 impl Arguments {
-    /// The folder with the figures of a store.
-    fn folder(&self, store: Kind) -> PathBuf {
-        self.output.join(store.to_string())
-    }
-
     fn faults(&self) -> Vec<Fault> {
-        let chosen = |fault: &Fault| self.faults.is_empty() || self.faults.contains(&fault.name());
-        Fault::value_variants().iter().copied().filter(chosen).collect()
+        if self.faults.is_empty() {
+            return Fault::value_variants().to_vec();
+        }
+        let parse = |given: &String| {
+            Fault::from_str(given, false).unwrap_or_else(|_| {
+                let names: Vec<_> = Fault::value_variants().iter().map(name).collect();
+                refuse(&format!("unknown fault `{given}`; the faults are: {}", names.join(", ")))
+            })
+        };
+        self.faults.iter().filter(|given| *given != "none").map(parse).collect()
     }
 
-    fn subjects(&self) -> Vec<Subject> {
-        if self.subjects.is_empty() { Subject::value_variants().to_vec() } else { self.subjects.clone() }
+    fn has(&self, subject: Subject) -> bool {
+        self.subjects.is_empty() || self.subjects.contains(&subject)
+    }
+
+    /// Whether the figures are meant for the page, and not only a trial.
+    fn is_for_the_page(&self) -> bool {
+        let has_both = self.has(Subject::Labrun) && self.has(Subject::Patroni);
+        self.docs || (self.rounds >= ROUNDS && self.faults.is_empty() && self.idle > 0 && has_both)
+    }
+
+    /// This program is not optimised, so the agent that Cargo has built with it is not the one to measure.
+    fn agent(&self) -> PathBuf {
+        let target = Path::new(env!("CARGO_BIN_EXE_labrun-agent")).ancestors().nth(2).expect("it is in target/PROFILE");
+        self.agent.clone().unwrap_or_else(|| target.join("release/labrun-agent"))
     }
 }
 
 fn main() {
     let arguments = Arguments::parse();
-    let known = |name: &String| name == "none" || Fault::value_variants().iter().any(|fault| fault.name() == *name);
-    if let Some(unknown) = arguments.faults.iter().find(|name| !known(name)) {
-        let names: Vec<_> = Fault::value_variants().iter().map(|fault| fault.name()).collect();
-        refuse(&format!("unknown fault `{unknown}`; the faults are: {}", names.join(", ")));
-    }
-    let folder = arguments.folder(arguments.store);
-    std::fs::create_dir_all(&folder).expect("the output folder can be made");
+    let archive = Archive::open(&arguments.output);
     if !arguments.render {
-        let mut figures = if arguments.resume { Figures::read(&folder) } else { Figures::new() };
-        measure(&arguments, &mut figures);
-        figures.write(&folder);
+        measure(&arguments, &archive);
     }
-    let [zookeeper, etcd] = [Kind::ZooKeeper, Kind::Etcd].map(|store| Figures::read(&arguments.folder(store)));
-    let page = |picture| table::page(&zookeeper, &etcd, picture);
-    write(&arguments.output, "results.md", &page("results.svg"));
-    write(&arguments.output, "results.svg", &picture::svg(&zookeeper));
-    println!("{}", page("results.svg"));
-    eprintln!("written to {}", arguments.output.display());
-    if arguments.docs || zookeeper.is_whole(WHOLE) {
-        write(Path::new(DOCS), "benchmark.md", &page("benchmark.svg"));
-        write(Path::new(DOCS), "benchmark.svg", &picture::svg(&zookeeper));
-        eprintln!("and to {DOCS}");
+    let figures = archive.figures();
+    if figures.measurements.is_empty() {
+        refuse(&format!("{} has no figures. `make bench` measures them.", arguments.output.display()));
+    }
+    write(&arguments.output, "results.md", &table::long(&figures));
+    write(&arguments.output, "results.svg", &picture::svg(&figures));
+    println!("{}", table::short(&figures));
+    eprintln!("All figures are in {}.", arguments.output.join("results.md").display());
+    let problems = figures.problems();
+    for problem in &problems {
+        eprintln!("{problem}");
+    }
+    let why = match figures.refusal(arguments.docs) {
+        Some(Refusal::Busy(count)) => format!("the machine was busy during {count} of the measurements"),
+        Some(Refusal::Incomplete(count)) => format!("it lacks {count} of the measurements"),
+        None => {
+            write(Path::new(DOCS), "benchmark.md", &page::page(&figures));
+            write(Path::new(DOCS), "benchmark.svg", &picture::svg(&figures));
+            return eprintln!("docs/benchmark.md is written.");
+        }
+    };
+    eprintln!("docs/benchmark.md is not written: {why}. `{RESUME}` measures only what is needed.");
+    std::process::exit(i32::from(!problems.is_empty()));
+}
+
+fn measure(arguments: &Arguments, archive: &Archive) {
+    let (mut faults, agent, machine) = (arguments.faults(), arguments.agent(), machine::describe());
+    check(arguments, &agent);
+    if faults.contains(&Fault::CutOff) && !can_cut_off() {
+        eprintln!("No node is cut off from the network: this needs root, `ip` and `nft`.");
+        faults.retain(|fault| *fault != Fault::CutOff);
+    }
+    let earlier = archive.figures();
+    if arguments.resume && !earlier.measurements.is_empty() && earlier.machine != machine {
+        refuse(&format!("Cannot resume: the figures are from {}, and this is {machine}.", earlier.machine));
+    }
+    let stores = arguments.store.map_or_else(|| Store::value_variants().to_vec(), |store| vec![store]);
+    archive.forget(if arguments.resume { &[] } else { &stores }, machine);
+
+    let figures = archive.figures();
+    let is_wanted = |part: &Part| match part {
+        Part::Start => true,
+        Part::Idle => arguments.idle > 0,
+        Part::Fault(fault) => faults.contains(fault),
+    };
+    let missing = |round: Round| {
+        let mut parts: Vec<_> = Part::all(round.subject).filter(is_wanted).collect();
+        parts.retain(|part| !figures.has(round, *part));
+        // Each round begins with another of the faults that run side by side, which evens out the load.
+        let first = parts.partition_point(|part| Phase::of(*part, round.subject) < Phase::Beside);
+        let beside = &mut parts[first..];
+        beside.rotate_left((round.number as usize - 1) % beside.len().max(1));
+        (!parts.is_empty()).then(|| (round, VecDeque::from(parts)))
+    };
+    let rounds =
+        Round::all(arguments.rounds).filter(|round| stores.contains(&round.store) && arguments.has(round.subject));
+    let (agent, idle) = (agent.as_path(), Duration::from_secs(arguments.idle));
+    for batch in rounds.filter_map(missing).collect::<Vec<_>>().chunks(CLUSTERS) {
+        let count: usize = batch.iter().map(|(_, parts)| parts.len()).sum();
+        eprintln!("{count} measurements in {} clusters", batch.len());
+        let schedule = &Schedule::new(batch.len());
+        std::thread::scope(|scope| {
+            for (place, (round, parts)) in batch.iter().cloned().enumerate() {
+                scope.spawn(move || Job { round, parts, agent, idle, schedule, place, archive }.run());
+            }
+        });
     }
 }
 
-fn measure(arguments: &Arguments, figures: &mut Figures) {
-    let subjects = arguments.subjects();
-    if subjects.contains(&Subject::Patroni) && harness::cast::patroni_bin().is_none() {
+/// Ends the program if measuring would be in vain.
+fn check(arguments: &Arguments, agent: &Path) {
+    if arguments.has(Subject::Patroni) && harness::cast::patroni_bin().is_none() {
         refuse("Patroni was not found. Install it with `make patroni`, or set LABRUN_PATRONI_DIR to its folder.");
     }
-    let (faults, folder) = (arguments.faults(), arguments.folder(arguments.store));
-    for round in 1..=arguments.rounds {
-        for subject in &subjects {
-            eprintln!("== round {round} of {}: {subject}", arguments.rounds);
-            let plan = round::Plan {
-                round,
-                subject: *subject,
-                store: arguments.store,
-                faults: &faults,
-                idle: Duration::from_secs(arguments.idle),
-                output: &folder,
-            };
-            round::measure(&plan, figures);
+    if !agent.is_file() {
+        refuse(&format!("{} does not exist. `make bench` builds it.", agent.display()));
+    }
+    let meter = machine::Meter::start();
+    std::thread::sleep(Duration::from_secs(3));
+    let usage = meter.usage();
+    if usage.is_busy() {
+        let busy = format!("The machine is busy: other programs use {:.2} cores.", usage.others);
+        if arguments.is_for_the_page() {
+            refuse(&format!("{busy} Nothing was measured. Try again when they have ended."));
         }
+        eprintln!("{busy} The figures will be too high.");
     }
 }
 
-fn write(dir: &Path, name: &str, text: &str) {
-    std::fs::write(dir.join(name), text).unwrap_or_else(|error| panic!("cannot write {name}: {error}"));
+fn can_cut_off() -> bool {
+    // In a thread of its own, which takes the new network with it.
+    let trial = std::thread::spawn(|| {
+        network::isolate();
+        Network::new().is_ok()
+    });
+    trial.join().unwrap_or(false)
 }
 
 fn refuse(why: &str) -> ! {

@@ -1,0 +1,81 @@
+//! The figures as Markdown tables: the rows of the page, and everything that was measured.
+
+use std::collections::BTreeSet;
+
+use super::figures::Figures;
+use super::plan::{COLUMNS, FROZEN, Fault, Part, STORE_DOWN, Subject, TAKEOVER_AFTER};
+
+/// A row of a table or of the chart.
+pub struct Row {
+    pub part: Part,
+    pub figure: String,
+    pub title: String,
+}
+
+fn row(part: Part, figure: &str, title: &str) -> Row {
+    Row { part, figure: figure.to_owned(), title: title.to_owned() }
+}
+
+fn measured(figures: &Figures, mut rows: Vec<Row>) -> Vec<Row> {
+    rows.retain(|row| COLUMNS.iter().any(|column| figures.spread(row.part, &row.figure, *column).is_some()));
+    rows
+}
+
+/// The outages on the page and in the chart.
+pub fn outages(figures: &Figures) -> Vec<Row> {
+    let direct = |fault, title: &str| row(Part::Fault(fault), "direct", title);
+    let rows = vec![
+        direct(Fault::Stop, "node stopped (SIGTERM)"),
+        row(Part::Fault(Fault::Stop), "proxy", "… through HAProxy"),
+        row(Part::Fault(Fault::Stop), "route", "… through HAProxy with `route`"),
+        direct(Fault::Switchover, "switchover"),
+        direct(Fault::Crash, "PostgreSQL crashed"),
+        direct(Fault::Kill, "node killed"),
+        direct(Fault::KillEarly, &format!("… with `takeover_after: {TAKEOVER_AFTER}`")),
+        direct(Fault::CutOff, "node cut off from the network"),
+        direct(Fault::HungPostgres, "PostgreSQL hangs"),
+        direct(Fault::StoreDown, &format!("store down for {} s", STORE_DOWN.as_secs())),
+        direct(Fault::FrozenAgent, "agent frozen"),
+        direct(Fault::FrozenAgentAsync, &format!("… for {} s, asynchronous", FROZEN.as_secs())),
+    ];
+    measured(figures, rows)
+}
+
+/// The table of the page.
+pub fn short(figures: &Figures) -> String {
+    let others = vec![
+        row(Part::Fault(Fault::FrozenAgentAsync), "lost", "… writes lost in that case"),
+        row(Part::Idle, "pss-leader", "idle leader's agent: PSS, MB"),
+        row(Part::Idle, "cpu-leader", "… CPU, % of a core"),
+    ];
+    table(figures, outages(figures).into_iter().chain(measured(figures, others)))
+}
+
+/// A page with every figure, also those that were disturbed.
+pub fn long(figures: &Figures) -> String {
+    let rows = Part::all(Subject::Labrun).flat_map(|part| {
+        let rounds = figures.measurements.iter().filter(|done| done.part == part);
+        let names: BTreeSet<_> = rounds.flat_map(|done| done.values.keys()).collect();
+        names.into_iter().map(move |name| row(part, name, &format!("{part}: {name}")))
+    });
+    let problems: String = figures.problems().iter().map(|problem| format!("- {problem}\n")).collect();
+    format!(
+        "# All figures of the benchmark\n\n{}.\n\nMedian (minimum–maximum). `direct`, `proxy`, `route`: seconds without \
+         acknowledged writes. `reaction`: seconds from the end of the lease to the first write. `rejoin`: seconds from \
+         the restart of the node until it is a synchronous standby. `two-primaries`: 1 if both nodes acknowledged \
+         writes in the same period. `pss`, `rss`: MB. `cpu`: % of a core.\n\n{}\n{problems}",
+        figures.machine,
+        table(figures, rows),
+    )
+}
+
+fn table(figures: &Figures, rows: impl Iterator<Item = Row>) -> String {
+    let heads = COLUMNS.map(|(store, subject)| format!("{subject}, {store}"));
+    let mut text = format!("| | {} |\n| --- |{}\n", heads.join(" | "), " ---: |".repeat(COLUMNS.len()));
+    for row in rows {
+        let spreads = COLUMNS.map(|column| figures.spread(row.part, &row.figure, column));
+        let cells = spreads.map(|spread| spread.map_or_else(|| "–".to_owned(), |spread| spread.to_string()));
+        text += &format!("| {} | {} |\n", row.title, cells.join(" | "));
+    }
+    text
+}

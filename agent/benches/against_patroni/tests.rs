@@ -1,0 +1,136 @@
+//! Tests of the benchmark's results. The benchmark has its own `main`, so it cannot run them itself.
+
+#[allow(dead_code, reason = "the benchmark uses the rest")]
+mod results;
+
+use results::busy::{Process, Ticks, Usage, machine_ticks, tree_ticks};
+use results::figures::{Figures, Measurement, Refusal};
+use results::page::page;
+use results::picture::svg;
+use results::plan::{Fault, LOOP_WAIT, Part, ROUNDS, Round, Store, Subject};
+use results::spread::{Spread, Value};
+
+const ROUND: Round = Round { number: 2, store: Store::Etcd, subject: Subject::Patroni };
+const CRASH: Part = Part::Fault(Fault::Crash);
+
+fn measurement(round: Round, part: Part) -> Measurement {
+    let numbered = ["direct", "proxy", "route", "pss-leader", "cpu-leader"].map(|name| (name, f64::from(round.number)));
+    let values = numbered.into_iter().chain([("lost", 0.0)]).map(|(name, value)| (name.to_owned(), Some(value)));
+    Measurement { round, part, values: values.collect(), usage: Usage { own: 0.5, others: 0.04 }, failure: None }
+}
+
+fn complete() -> Figures {
+    let all = Round::all(ROUNDS).flat_map(|round| Part::all(round.subject).map(move |part| measurement(round, part)));
+    Figures { machine: "2 cores".to_owned(), measurements: all.collect() }
+}
+
+fn changed(change: impl FnOnce(&mut Measurement)) -> Figures {
+    let (mut figures, mut crash) = (complete(), measurement(ROUND, CRASH));
+    change(&mut crash);
+    figures.add(crash);
+    figures
+}
+
+fn cell(values: &[Value]) -> String {
+    Spread::of(values, false).unwrap().to_string()
+}
+
+#[test]
+fn the_median_of_an_even_number_is_between_the_middle_two() {
+    assert_eq!(cell(&[Some(4.0), Some(2.0)]), "**3.0** (2.0–4.0)");
+    assert_eq!(cell(&[Some(9.0), Some(0.25), Some(0.5)]), "**0.50** (0.25–9.0)");
+    assert_eq!(cell(&[Some(0.999)]), "**1.0**");
+    assert_eq!(Spread::of(&[], false), None);
+}
+
+#[test]
+fn a_round_without_recovery_is_the_longest_and_no_number() {
+    assert_eq!(cell(&[None, None]), "no recovery");
+    assert_eq!(cell(&[None, Some(2.0), Some(4.0)]), "**4.0** (2.0–4.0), no recovery in 1 of 3");
+    assert_eq!(cell(&[None, Some(2.0)]), "no recovery in 1 of 2 (otherwise 2.0)");
+}
+
+#[test]
+fn the_rounds_spread_a_fault_evenly_over_the_loop() {
+    let mut moments: Vec<_> = (1..=ROUNDS).map(|number| Round { number, ..ROUND }.moment()).collect();
+    moments.sort();
+    assert_eq!(moments, [1, 3, 5, 7, 9].map(|tenths| LOOP_WAIT * tenths / 10));
+}
+
+#[test]
+fn stolen_time_counts_and_waiting_does_not() {
+    assert_eq!(machine_ticks("cpu  1 2 4 1000 2000 8 16 32 1 1\ncpu0 1 1"), Some(63));
+    assert_eq!(machine_ticks("cpu  1 2"), None);
+}
+
+#[test]
+fn the_own_time_includes_descendants_and_ended_children() {
+    let process = |pid, parent, ticks, ended| {
+        Process::parse(&format!("{pid} (a) b) S {parent} 0 0 0 0 0 0 0 0 0 {ticks} 1 {ended} 1 20 0")).unwrap()
+    };
+    let all = [process(1, 0, 900, 900), process(5, 9, 10, 0), process(7, 1, 1, 100), process(9, 7, 0, 1000)];
+    assert_eq!(tree_ticks(&all, 7), 1111 + 6);
+}
+
+#[test]
+fn only_the_time_of_others_makes_the_machine_busy() {
+    let usage = |machine, own| Ticks { machine, own }.since(Ticks { machine: 500, own: 100 }, 100.0);
+    assert!(!usage(700, 295).is_busy());
+    assert!(usage(560, 110).is_busy());
+    assert_eq!(usage(510, 115).others, 0.0);
+}
+
+#[test]
+fn nothing_excuses_a_busy_machine() {
+    assert_eq!(complete().refusal(false), None);
+    let mut figures = changed(|crash| crash.usage.others = 0.9);
+    assert_eq!([figures.refusal(false), figures.refusal(true)], [Some(Refusal::Busy(1)), Some(Refusal::Busy(1))]);
+    assert_eq!(figures.problems(), ["Patroni on etcd, round 2, crash: disturbed: others used 0.90 cores"]);
+    assert!(!figures.has(ROUND, CRASH) && figures.has(ROUND, Part::Idle));
+    figures.add(measurement(ROUND, CRASH));
+    assert_eq!(figures.refusal(false), None);
+}
+
+#[test]
+fn a_failure_leaves_the_measurement_incomplete() {
+    let figures = changed(|crash| {
+        crash.values.clear();
+        crash.failure = Some("no leader".to_owned());
+    });
+    assert_eq!([figures.refusal(false), figures.refusal(true)], [Some(Refusal::Incomplete(1)), None]);
+    assert!(page(&figures).contains("the median of 4 to 5 rounds"));
+}
+
+#[test]
+fn a_fault_that_needs_root_may_be_missing_altogether() {
+    let mut figures = complete();
+    figures.measurements.retain(|done| done.part != Part::Fault(Fault::CutOff));
+    assert_eq!(figures.refusal(false), None);
+    assert!(!page(&figures).contains("cut off"));
+}
+
+#[test]
+fn the_page_has_both_stores_and_stays_short() {
+    let text = page(&complete());
+    assert!(
+        text.contains("| … with `takeover_after: 1.5` | **3.0** (1.0–5.0) | – | **3.0** (1.0–5.0) | – |"),
+        "{text}"
+    );
+    assert!(text.contains("the median of 5 rounds") && text.contains("no acknowledged write was lost"));
+    assert!(text.lines().count() <= 45, "{text}");
+}
+
+#[test]
+fn a_single_lost_write_is_on_the_page_and_in_the_chart() {
+    let figures = changed(|crash| crash.values.extend([("lost".to_owned(), Some(1.0))]));
+    assert!(page(&figures).contains("lost in synchronous mode:** 1 with Patroni on etcd (`crash`)."));
+    assert_eq!(svg(&figures).matches("writes lost").count(), 1);
+}
+
+#[test]
+fn saved_figures_give_the_same_page() {
+    let figures = changed(|crash| crash.values.extend([("direct".to_owned(), None)]));
+    let read = serde_json::from_str(&serde_json::to_string(&figures).unwrap()).unwrap();
+    assert_eq!(page(&read), page(&figures));
+    assert!(page(&read).contains("no recovery in 1 of 5"));
+}
