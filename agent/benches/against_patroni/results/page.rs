@@ -23,8 +23,8 @@ pub fn page(figures: &Figures) -> String {
          - **Clusters:** each round has its own two nodes and one server of the store. Synchronous mode, ttl {ttl}, \
          loop_wait {loop_wait},\n  retry_timeout {retry}; HAProxy with inter 3s, fall 3, rise 2. Memory is counted as \
          if no other cluster ran.\n\
-         - **Clients:** one writes to each node, so no time limit of a client is part of an outage, except through \
-         HAProxy. The rounds\n  inject each fault at evenly spread moments of the leader's loop.\n\
+         - **Clients:** one writes directly to each node, and a write on either node ends the outage. The rows with \
+         HAProxy have one\n  client each. The rounds inject each fault at evenly spread moments of the leader's loop.\n\
          - **Stop, switchover, crash and `takeover_after`** are measured in one cluster at a time, with {alone} ms \
          between writes.\n  The other clusters have no clients and no faults.{idle_load}\n\
          - **The other faults** mostly wait for a lease or a timeout. They are measured side by side at staggered \
