@@ -117,13 +117,6 @@ impl Writer {
         progress("writes are acknowledged", || self.count()).await;
     }
 
-    /// Waits until a target acknowledges more writes.
-    #[allow(dead_code, reason = "the benchmark needs it")]
-    pub async fn progresses_on(&self, target: usize) {
-        let name = &self.targets[target].name;
-        progress(&format!("{name} acknowledges writes"), || self.count_on(target)).await;
-    }
-
     /// Stops the clients and returns the record.
     pub fn finish(mut self) -> Record {
         self.halt();
