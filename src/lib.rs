@@ -1,6 +1,6 @@
 //! The commands of labrun. Everything else is in crates of its own, which are available here as modules.
 //!
-//! Dependencies point one way: `cli -> report, verify -> record, deploy -> observe -> topology -> lab`.
+//! `docs/architecture.md` shows how they depend on each other.
 
 pub mod cli;
 pub mod course;

@@ -8,16 +8,20 @@ pub const ROLES: &[&str] = &["leader", "sync_standby", "replica", "standby_leade
 /// `cluster`.
 pub fn cluster() -> Type {
     Type::record([
-        or_none("leader", Type::Text, "the node that holds the leader key"),
-        field("sync_standbys", Type::list(Type::Text), "the synchronous standbys according to the DCS"),
+        or_none("leader", Type::Text, "the node that holds the lease"),
+        field("sync_standbys", Type::list(Type::Text), "the synchronous standbys according to the store"),
         field("replicas", Type::list(Type::Text), "the nodes that stream from another node"),
         or_none("timeline", Type::Number, "the leader's timeline"),
         field("synchronous", Type::Bool, "whether the cluster is configured to have a synchronous standby"),
         field("members", Type::list(member()), "all PostgreSQL nodes of the cluster"),
-        field("disagreements", Type::list(Type::Text), "contradictions between the DCS, the REST APIs and PostgreSQL"),
+        field(
+            "disagreements",
+            Type::list(Type::Text),
+            "contradictions between the store, the REST APIs and PostgreSQL",
+        ),
         field("proxy", proxy(), "the same as `proxy`"),
         field("troubles", Type::list(Type::Text), "why some information is missing"),
-        field("dcs_seen", Type::Bool, "whether the DCS answered"),
+        field("dcs_seen", Type::Bool, "whether the store answered"),
     ])
 }
 
@@ -31,7 +35,7 @@ pub fn member() -> Type {
             Type::Word(ROLES),
             "its role; `standby_leader` is the leader of a standby cluster, `down` means that its agent does not answer",
         ),
-        field("primary", Type::Bool, "whether `GET /primary` returns 200: it accepts writes and holds the leader key"),
+        field("primary", Type::Bool, "whether `GET /primary` returns 200: it accepts writes and holds the lease"),
         field("state", Type::Text, "the state that its agent reports, such as `running`, `streaming` or `starting`"),
         or_none("timeline", Type::Number, "its timeline"),
         or_none("sync_state", Type::Text, "`sync_state` in the leader's `pg_stat_replication`"),

@@ -28,7 +28,7 @@ fn dockerfile() -> Type {
     Type::record([
         field("image", Type::Text, "the base image"),
         field("files", Type::list(Type::Text), "the configuration files to copy"),
-        optional("dcs", Type::Text, "the extra of Patroni's package for the DCS: `zookeeper` or `etcd3`"),
+        optional("dcs", Type::Text, "the extra of Patroni's package for the store: `zookeeper` or `etcd3`"),
         field("backups", Type::Bool, "whether the lab has a repository for backups"),
         optional("upgrade", Type::Number, "the version of PostgreSQL to install in addition"),
     ])

@@ -25,7 +25,7 @@ pub(super) fn place() -> Type {
 /// A file of the project.
 pub(super) fn file() -> Type {
     let patroni = Type::record([
-        field("config_key", Type::Text, "the key in the DCS with the dynamic configuration"),
+        field("config_key", Type::Text, "the key in the store with the dynamic configuration"),
         field("bootstrap_dcs", Type::list(Type::Text), "the settings under `bootstrap.dcs`"),
     ]);
     Type::record([

@@ -161,7 +161,7 @@ fn fault() -> Type {
         or_none("role", Type::Text, "the node's role before the fault"),
         or_none("member", Type::Text, "the node's name in the cluster"),
         or_none("timeline", Type::Number, "its timeline before the fault"),
-        or_none("lease_holder", Type::Text, "the node that held the leader key"),
+        or_none("lease_holder", Type::Text, "the node that held the lease"),
         field("at", Type::Number, "the time of the fault, in ms since the start of the run"),
         field("took_ms", Type::Number, "the time until its effect was observed"),
     ])
