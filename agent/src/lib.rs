@@ -13,6 +13,7 @@ pub mod logging;
 pub mod name_lookup;
 pub mod postgres;
 pub mod route;
+mod task;
 pub mod tls;
 pub mod watchdog;
 

@@ -1,17 +1,14 @@
-//! A small HTTP/1 client with one request per connection, a time limit and a size limit. It uses TLS if the server does.
+//! HTTP requests to the nodes: one per connection, with a time limit and a size limit, and with TLS if the server uses it.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::{Method, Request};
-use hyper_util::rt::TokioIo;
-use labrun_etcd::base64;
+use hyper::Method;
+use labrun_http::{Connection, Error, Request, read_body};
 use tokio::net::TcpStream;
 
 use super::ObserveError;
-use super::tls::{self, Stream};
+use super::tls;
 use labrun_lab::localized;
 
 /// The maximum size of a body in bytes.
@@ -59,18 +56,10 @@ pub async fn send(
     limit: Duration,
 ) -> Result<Answer, ObserveError> {
     let what = format!("{method} {}", url(address, path));
-    let mut request =
-        Request::builder().method(method).uri(path).header("host", address.to_string()).header("connection", "close");
-    if let Some((user, password)) = login {
-        let login = base64::encode(format!("{user}:{password}").as_bytes());
-        request = request.header("authorization", format!("Basic {login}"));
-    }
-    if !body.is_empty() {
-        request = request.header("content-type", "application/json");
-    }
-    let request = request
-        .body(Full::new(Bytes::from(body)))
-        .map_err(|error| ObserveError::Garbage { what: what.clone(), why: error.to_string() })?;
+    let request = || {
+        let request = Request::new(method.as_str(), &address.to_string(), path).header("connection", Some("close"));
+        request.login(login).json(body.clone())
+    };
     tokio::time::timeout(limit, exchange(&what, address, request))
         .await
         .unwrap_or(Err(ObserveError::TimedOut { what: what.clone(), ms: limit.as_millis() }))
@@ -89,15 +78,15 @@ pub fn url(address: SocketAddr, path: &str) -> String {
 
 /// Sends the request with or without TLS, as the last time, and if this fails, the other way. A server that expects TLS
 /// cannot read a request without it, and the reverse, so no request is carried out twice.
-async fn exchange(what: &str, address: SocketAddr, request: Request<Full<Bytes>>) -> Result<Answer, ObserveError> {
+async fn exchange(what: &str, address: SocketAddr, request: impl Fn() -> Request) -> Result<Answer, ObserveError> {
     let encrypted = tls::uses_tls(address);
     let stream = connect(what, address).await?;
-    let failure = match converse(what, stream, encrypted, request.clone()).await {
+    let failure = match converse(what, stream, encrypted, request()).await {
         Err(error @ ObserveError::Unreachable { .. }) => error,
         done => return done,
     };
     let Ok(stream) = connect(what, address).await else { return Err(failure) };
-    let Ok(answer) = converse(what, stream, !encrypted, request).await else { return Err(failure) };
+    let Ok(answer) = converse(what, stream, !encrypted, request()).await else { return Err(failure) };
     tls::remember(address, !encrypted);
     Ok(answer)
 }
@@ -115,38 +104,24 @@ async fn converse(
     what: &str,
     (address, stream): (SocketAddr, TcpStream),
     encrypted: bool,
-    request: Request<Full<Bytes>>,
+    request: Request,
 ) -> Result<Answer, ObserveError> {
-    let stream: Box<dyn Stream> = match encrypted {
-        true => tls::start(address, stream).await.map_err(|error| unreachable(what, error))?,
-        false => Box::new(stream),
+    let config = encrypted.then(tls::config).transpose().map_err(|why| unreachable(what, why))?;
+    let response = async {
+        let mut connection = Connection::start(stream, &address.ip().to_string(), config).await?;
+        read_body(connection.send(request).await?, MAX_BODY).await
     };
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(|error| unreachable(what, error))?;
-    let driver = tokio::spawn(connection);
-    let answer = async {
-        let response = sender.send_request(request).await.map_err(|error| unreachable(what, error))?;
-        let status = response.status().as_u16();
-        let body = Limited::new(response.into_body(), MAX_BODY)
-            .collect()
-            .await
-            .map_err(|error| ObserveError::Garbage { what: what.to_owned(), why: unread(&*error) })?;
-        Ok(Answer { status, body: String::from_utf8_lossy(&body.to_bytes()).into_owned() })
-    }
-    .await;
-    driver.abort();
-    answer
-}
-
-fn unread(error: &(dyn std::error::Error + Send + Sync + 'static)) -> String {
-    match error.is::<LengthLimitError>() {
-        true => localized!(
+    let garbage = |why| ObserveError::Garbage { what: what.to_owned(), why };
+    let response = response.await.map_err(|error| match error {
+        Error::Tls(_) | Error::NotSent(_) | Error::NoResponse(_) => unreachable(what, error),
+        Error::InvalidRequest(_) | Error::IncompleteBody(_) => garbage(error.to_string()),
+        Error::TooLarge { limit } => garbage(localized!(
             "ответ больше предела в {} МиБ",
             "the response is larger than the limit of {} MiB",
-            MAX_BODY >> 20
-        ),
-        false => error.to_string(),
-    }
+            limit >> 20
+        )),
+    })?;
+    Ok(Answer { status: response.status().as_u16(), body: String::from_utf8_lossy(response.body()).into_owned() })
 }
 
 #[cfg(test)]
@@ -155,6 +130,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::tls::Stream;
 
     const LIMIT: Duration = Duration::from_secs(20);
 

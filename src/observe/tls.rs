@@ -10,14 +10,9 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{CryptoProvider, aws_lc_rs, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 
-/// A connection with or without TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+pub use labrun_http::Stream;
 
 static CONFIG: LazyLock<Result<Arc<ClientConfig>, Error>> = LazyLock::new(|| {
     let provider = Arc::new(aws_lc_rs::default_provider());
@@ -51,8 +46,7 @@ pub fn config() -> Result<Arc<ClientConfig>, String> {
 /// Starts TLS on a connection to `address`.
 pub async fn start(address: SocketAddr, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
     let config = CONFIG.clone().map_err(io::Error::other)?;
-    let stream = TlsConnector::from(config).connect(ServerName::IpAddress(address.ip().into()), stream).await?;
-    Ok(Box::new(stream))
+    labrun_http::start_tls(stream, &address.ip().to_string(), config).await
 }
 
 /// Accepts every server certificate. Signatures are verified nevertheless.

@@ -16,6 +16,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
         "agent/src",
         &[
             "name_lookup",
+            "task",
             "clock",
             "tls",
             "logging",

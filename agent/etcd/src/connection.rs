@@ -4,18 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use hyper::{Response, StatusCode};
+use labrun_http::{self as http, Request};
 use nix::sys::socket::{setsockopt, sockopt};
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 
 use super::Endpoint;
 
@@ -27,7 +23,7 @@ const LARGEST: usize = 16 << 20;
 
 pub struct Connection {
     pub server: Endpoint,
-    sender: SendRequest<Full<Bytes>>,
+    http: http::Connection,
 }
 
 /// Why there is no answer.
@@ -41,16 +37,29 @@ pub enum Failure {
     NoAnswer(String),
 }
 
+impl From<http::Error> for Failure {
+    fn from(error: http::Error) -> Failure {
+        use http::Error::*;
+        match error {
+            Tls(_) => Failure::NotSent(format!("rejects TLS, or its certificate is not valid: {error}")),
+            InvalidRequest(_) => Failure::NotSent(error.to_string()),
+            NotSent(_) => Failure::NotSent("has closed the connection".into()),
+            NoResponse(_) => Failure::NoAnswer(format!("does not answer: {error}")),
+            IncompleteBody(_) | TooLarge { .. } => Failure::NoAnswer(format!("sends an incomplete answer: {error}")),
+        }
+    }
+}
+
 impl Connection {
     pub async fn open(server: &Endpoint, tls: Option<Arc<ClientConfig>>) -> Result<Connection, Failure> {
         let opened = tokio::time::timeout(CONNECT, open(server, tls)).await;
-        let sender = opened.unwrap_or_else(|_| Err("cannot be reached: no answer in time".into()));
-        Ok(Connection { server: server.clone(), sender: sender.map_err(Failure::NotSent)? })
+        let http = opened.unwrap_or_else(|_| Err(Failure::NotSent("cannot be reached: no answer in time".into())))?;
+        Ok(Connection { server: server.clone(), http })
     }
 
     /// Whether another request can be sent.
     pub async fn is_usable(&mut self) -> bool {
-        !self.sender.is_closed() && self.sender.ready().await.is_ok()
+        self.http.is_usable().await
     }
 
     /// Sends a request and reads the whole answer.
@@ -65,8 +74,7 @@ impl Connection {
 
     /// Reads a page that is not part of the API.
     pub async fn get(&mut self, path: &str) -> Result<(StatusCode, Bytes), Failure> {
-        let request = Request::get(path).header("host", self.server.to_string()).body(Full::default());
-        whole(self.execute(request)).await
+        whole(async { Ok(self.http.send(Request::new("GET", &self.server.to_string(), path)).await?) }).await
     }
 
     /// Sends a request and returns the beginning of the answer.
@@ -76,25 +84,8 @@ impl Connection {
         body: &Value,
         token: Option<&str>,
     ) -> Result<Response<Incoming>, Failure> {
-        let request = Request::post(format!("/v3/{method}"))
-            .header("host", self.server.to_string())
-            .header("content-type", "application/json");
-        let request = match token {
-            Some(token) => request.header("authorization", token),
-            None => request,
-        };
-        self.execute(request.body(Full::from(body.to_string()))).await
-    }
-
-    async fn execute(
-        &mut self,
-        request: Result<Request<Full<Bytes>>, hyper::http::Error>,
-    ) -> Result<Response<Incoming>, Failure> {
-        let request = request.map_err(|error| Failure::NotSent(error.to_string()))?;
-        self.sender.send_request(request).await.map_err(|error| match error.is_canceled() {
-            true => Failure::NotSent("has closed the connection".into()),
-            false => Failure::NoAnswer(format!("does not answer: {error}")),
-        })
+        let request = Request::new("POST", &self.server.to_string(), &format!("/v3/{method}"));
+        Ok(self.http.send(request.header("authorization", token).json(body.to_string())).await?)
     }
 }
 
@@ -103,38 +94,18 @@ async fn whole(
     answer: impl Future<Output = Result<Response<Incoming>, Failure>>,
 ) -> Result<(StatusCode, Bytes), Failure> {
     let whole = async {
-        let (head, body) = answer.await?.into_parts();
-        let body = Limited::new(body, LARGEST).collect().await;
-        let body = body.map_err(|error| Failure::NoAnswer(format!("sends an incomplete answer: {error}")))?;
-        Ok((head.status, body.to_bytes()))
+        let answer = http::read_body(answer.await?, LARGEST).await?;
+        Ok((answer.status(), answer.into_body()))
     };
     tokio::time::timeout(REQUEST, whole).await.unwrap_or_else(|_| Err(Failure::NoAnswer("does not answer".into())))
 }
 
-async fn open(server: &Endpoint, tls: Option<Arc<ClientConfig>>) -> Result<SendRequest<Full<Bytes>>, String> {
+async fn open(server: &Endpoint, tls: Option<Arc<ClientConfig>>) -> Result<http::Connection, Failure> {
     let stream = TcpStream::connect((server.host.as_str(), server.port)).await;
-    let stream = stream.map_err(|error| not_connected(&error))?;
+    let stream = stream.map_err(|error| Failure::NotSent(not_connected(&error)))?;
     notice_silence(&stream);
     let _ = stream.set_nodelay(true);
-    match tls {
-        None => begin(stream).await,
-        Some(tls) => {
-            let name = ServerName::try_from(server.host.clone());
-            let name = name.map_err(|_| "has a name that is not valid for TLS")?;
-            let stream = TlsConnector::from(tls).connect(name, stream).await;
-            begin(stream.map_err(|error| format!("rejects TLS, or its certificate is not valid: {error}"))?).await
-        }
-    }
-}
-
-async fn begin<S>(stream: S) -> Result<SendRequest<Full<Bytes>>, String>
-where
-    S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
-{
-    let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-    // This ends when the sender is dropped or the server closes the connection.
-    tokio::spawn(connection);
-    Ok(sender)
+    Ok(http::Connection::start(stream, &server.host, tls).await?)
 }
 
 /// Ends a connection whose other side has disappeared. Watches are silent for a long time, so nothing else notices it.

@@ -16,7 +16,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Checks for it until the agent ends. Without a pause, the agent itself starts PostgreSQL.
 pub fn watch(data_dir: PathBuf, views: watch::Receiver<Arc<View>>, events: Sender<Event>) {
-    tokio::spawn(async move {
+    crate::task::spawn(async move {
         while !events.is_closed() {
             tokio::time::sleep(LOOK_EVERY).await;
             let is_expected = {

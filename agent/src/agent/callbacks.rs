@@ -85,7 +85,7 @@ fn start(words: &[String]) -> std::io::Result<Running> {
     let group = Pid::from_raw(child.id().unwrap_or_default() as i32);
     let ended = Arc::new(AtomicBool::new(false));
     let flag = ended.clone();
-    tokio::spawn(async move {
+    crate::task::spawn(async move {
         let _ = child.wait().await;
         flag.store(true, Ordering::Relaxed);
     });

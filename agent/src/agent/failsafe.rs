@@ -43,7 +43,7 @@ impl Agent {
         match self.controller.agree_to_follow(leader, clock::now()) {
             Ok((position, promise)) => {
                 let data_dir = self.controller.config().data_dir.clone();
-                tokio::spawn(answer_when_stored(data_dir, promise, position, answer));
+                crate::task::spawn(answer_when_stored(data_dir, promise, position, answer));
             }
             Err(why) => drop(answer.send(Err(why))),
         }

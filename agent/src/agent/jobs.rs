@@ -174,7 +174,7 @@ pub(super) fn watch(postmaster: Postmaster, events: Sender<Event>) {
     let pid = postmaster.pid;
     // This must not wait: if the job is cancelled, the controller must still know the postmaster.
     let _ = events.try_send(controller::Event::PostmasterStarted(pid).into());
-    tokio::spawn(async move {
+    crate::task::spawn(async move {
         postmaster.ended().await;
         let _ = events.send(controller::Event::PostmasterEnded(pid).into()).await;
     });

@@ -31,7 +31,7 @@ impl Agent {
             }),
             Effect::EndFormerGuards => {
                 let (order, former_guards) = (self.guard.last(), self.guard.former_guards());
-                tokio::spawn(async move {
+                crate::task::spawn(async move {
                     order.confirmed().await;
                     former_guards.stop();
                 });
@@ -92,6 +92,6 @@ impl Agent {
             let result = jobs::run(&context, &job).await;
             let _ = events.send(super::Event::JobDone { id, job, result }).await;
         };
-        self.job = Some(tokio::spawn(task).abort_handle());
+        self.job = Some(crate::task::spawn(task).abort_handle());
     }
 }

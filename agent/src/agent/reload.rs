@@ -43,7 +43,7 @@ impl Agent {
             Err(error) => tracing::error!("ctl: {error}"),
         }
         let rest = self.rest.clone();
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             match Rest::new(&config.restapi).await {
                 Ok(new) => drop(rest.send_replace(Arc::new(new))),
                 Err(error) => tracing::error!("restapi: {error}"),

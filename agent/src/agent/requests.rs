@@ -82,7 +82,7 @@ impl Agent {
         reply: impl FnOnce(bool) -> T + Send + 'static,
     ) {
         let Some(store) = self.store.clone() else { return };
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             let _ = answer.send(reply(store.write(&write).await.is_ok()));
         });
     }

@@ -104,7 +104,7 @@ fn shared(
     events: Sender<Event>,
 ) -> Shared {
     let (requests, mut received) = mpsc::channel(64);
-    tokio::spawn(async move {
+    crate::task::spawn(async move {
         while let Some(request) = received.recv().await {
             let _ = events.send(Event::Request(request)).await;
         }
@@ -115,8 +115,8 @@ fn shared(
 fn spawn_session(config: &Config, dcs: watch::Receiver<Dcs>, ttl: watch::Receiver<Duration>, events: Sender<Event>) {
     let (sender, mut session) = mpsc::channel(64);
     let paths = Paths::new(&config.namespace, &config.scope);
-    tokio::spawn(keep_session(dcs, paths, config.name.clone(), ttl, sender));
-    tokio::spawn(async move {
+    crate::task::spawn(keep_session(dcs, paths, config.name.clone(), ttl, sender));
+    crate::task::spawn(async move {
         while let Some(event) = session.recv().await {
             let _ = events.send(Event::Session(event)).await;
         }
@@ -127,7 +127,7 @@ fn spawn_signals(events: Sender<Event>) -> Result<(), Error> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
-    tokio::spawn(async move {
+    crate::task::spawn(async move {
         loop {
             let event = tokio::select! {
                 _ = terminate.recv() => controller::Event::Terminate.into(),

@@ -15,7 +15,7 @@ impl Agent {
     /// Starts a task. Its result is reported as an event.
     pub(super) fn report(&self, task: impl Future<Output = Event> + Send + 'static) {
         let events = self.events.clone();
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             let event = task.await;
             let _ = events.send(event.into()).await;
         });
@@ -115,7 +115,7 @@ impl Agent {
     pub(super) fn apply_settings(&self, json: String, postmaster: Option<i32>, force: bool) {
         let (config, settings) = (self.controller.config().clone(), self.controller.view().settings.clone());
         let events = self.events.clone();
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             let read = async {
                 conf::cache_dynamic(&config.data_dir, json).await?;
                 if let Some(pid) = postmaster
@@ -147,7 +147,7 @@ impl Agent {
 
     pub(super) fn remove_bootstrap_marker(&self) {
         let config = self.controller.config().clone();
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             if let Err(error) = datadir::unmark(&config.data_dir).await {
                 tracing::error!("{error}");
             }
@@ -156,7 +156,7 @@ impl Agent {
 
     pub(super) fn remove_old_data(&self) {
         let config = self.controller.config().clone();
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             match datadir::remove_old_data(&config.data_dir).await {
                 Ok(()) => tracing::info!("the new copy is streaming: removed the old data directory"),
                 Err(error) => tracing::warn!("{error}"),

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::answer::Answer;
-use crate::base64;
 use crate::config::{RestApi, VerifyClient};
 use crate::decide::View;
 
@@ -40,7 +39,7 @@ impl Access {
             allowed,
             include_members: rest.allowlist_include_members,
             needs_certificate: rest.tls.as_ref().is_some_and(asks_for_one),
-            key: rest.authentication.as_ref().map(|(user, password)| basic(user, &password.0)),
+            key: rest.authentication.as_ref().map(|(user, password)| labrun_http::basic_credentials(user, &password.0)),
         }
     }
 
@@ -72,11 +71,6 @@ impl Access {
         let differs = given.bytes().zip(expected.bytes()).fold(0, |d, (a, b)| d | (a ^ b));
         (given.len() != expected.len() || differs != 0).then_some("not authenticated")
     }
-}
-
-/// The credentials in an `Authorization: Basic` header.
-pub(super) fn basic(user: &str, password: &str) -> String {
-    base64::encode(format!("{user}:{password}").as_bytes())
 }
 
 async fn is_member(address: IpAddr, view: &View) -> bool {

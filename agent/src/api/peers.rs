@@ -4,19 +4,14 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::{HeaderMap, Request};
-use hyper_util::rt::TokioIo;
+use hyper::HeaderMap;
 use indexmap::IndexMap;
+use labrun_http::{Connection, Request, read_body};
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-use tokio_rustls::TlsConnector;
 
-use super::access::basic;
 use crate::clock;
 use crate::cluster::{Lsn, MemberData};
 use crate::config::PeerAccess;
@@ -34,19 +29,16 @@ pub struct Access {
     /// Created on first use, unless certificate files are configured, because loading the CAs of the system is
     /// expensive.
     tls: Arc<OnceLock<Option<Arc<ClientConfig>>>>,
-    authorization: Option<String>,
 }
 
 impl Access {
     /// Reads the configured certificates.
     pub fn new(settings: &PeerAccess) -> Result<Access, tls::Error> {
-        let authorization = settings.authentication.as_ref();
-        let authorization = authorization.map(|(user, password)| format!("Basic {}", basic(user, &password.0)));
         let tls = OnceLock::new();
         if settings.cacert.is_some() || settings.identity.is_some() {
             let _ = tls.set(Some(tls::client(settings)?));
         }
-        Ok(Access { settings: Arc::new(settings.clone()), tls: Arc::new(tls), authorization })
+        Ok(Access { settings: Arc::new(settings.clone()), tls: Arc::new(tls) })
     }
 
     fn tls(&self) -> Option<Arc<ClientConfig>> {
@@ -110,36 +102,17 @@ async fn exchange(access: &Access, method: &str, url: &str, body: Option<String>
         _ => (authority, if scheme == "https" { 443 } else { 80 }),
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
-    let mut request = Request::builder().method(method).uri(path).header("host", authority);
-    if let Some(authorization) = &access.authorization {
-        request = request.header("authorization", authorization);
-    }
-    if body.is_some() {
-        request = request.header("content-type", "application/json");
-    }
-    let request = request.body(Full::from(body.unwrap_or_default())).ok()?;
+    let tls = match scheme {
+        "http" => None,
+        "https" => Some(access.tls()?),
+        _ => return None,
+    };
+    let login = access.settings.authentication.as_ref().map(|(user, password)| (user.as_str(), password.0.as_str()));
+    let request = Request::new(method, authority, &path).login(login).json(body.unwrap_or_default());
     let stream = TcpStream::connect((host, port)).await.ok()?;
-    match scheme {
-        "http" => over(stream, request).await,
-        "https" => {
-            let name = ServerName::try_from(host.to_owned()).ok()?;
-            let stream = TlsConnector::from(access.tls()?).connect(name, stream).await;
-            over(stream.map_err(|error| tracing::warn!("TLS with {authority}: {error}")).ok()?, request).await
-        }
-        _ => None,
-    }
-}
-
-async fn over<S>(stream: S, request: Request<Full<Bytes>>) -> Option<Reply>
-where
-    S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
-{
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
-    let driver = tokio::spawn(connection);
-    let answer = sender.send_request(request).await.ok()?;
-    let (head, body) = answer.into_parts();
-    let body = Limited::new(body, LARGEST).collect().await.ok()?.to_bytes();
-    driver.abort();
+    let connection = Connection::start(stream, host, tls).await;
+    let mut connection = connection.map_err(|error| tracing::warn!("TLS with {authority}: {error}")).ok()?;
+    let (head, body) = read_body(connection.send(request).await.ok()?, LARGEST).await.ok()?.into_parts();
     Some(Reply { code: head.status.as_u16(), headers: head.headers, body: body.to_vec() })
 }
 

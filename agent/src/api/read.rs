@@ -94,7 +94,7 @@ pub(super) mod tests {
         view.pg.observed = Moment(1000);
         let (views, view) = watch::channel(Arc::new(view));
         let (requests, mut asked) = mpsc::channel(8);
-        tokio::spawn(async move {
+        crate::task::spawn(async move {
             for begin in begins {
                 asked.recv().await;
                 views.send_modify(|view| Arc::make_mut(view).pg.observed = *begin);

@@ -96,7 +96,7 @@ async fn accept(mut listener: TcpListener, mut settings: watch::Receiver<Arc<Res
                 Ok((stream, from)) => {
                     let (rest, shared) = (rest.clone(), shared.clone());
                     let (place, closed) = connections.enter(from.ip());
-                    tokio::spawn(async move {
+                    crate::task::spawn(async move {
                         tokio::select! {
                             _ = closed => tracing::debug!("REST: closed the slow connection of {from} to make room"),
                             () = connection(stream, from, place, &rest, &shared) => {}

@@ -53,7 +53,7 @@ impl Guard {
     pub fn start_from(program: &Path, data_dir: &Path) -> Guard {
         let (orders, given) = watch::channel((0, Order::Aside));
         let (confirm, confirmed) = watch::channel(0);
-        let keeper = tokio::spawn(keep(program.to_owned(), data_dir.to_owned(), given, confirm));
+        let keeper = crate::task::spawn(keep(program.to_owned(), data_dir.to_owned(), given, confirm));
         Guard { data_dir: data_dir.to_owned(), orders, confirmed, keeper }
     }
 

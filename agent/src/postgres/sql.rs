@@ -209,7 +209,7 @@ where
     let connected = tokio::time::timeout(limit, connecting).await;
     let (client, connection) =
         connected.map_err(|_| Error::Silent { what: "connection", limit })?.map_err(sql_error)?;
-    let driver = tokio::spawn(async move {
+    let driver = crate::task::spawn(async move {
         let _ = connection.await;
     });
     Ok(Connection { client, driver })

@@ -74,7 +74,7 @@ pub fn run(options: &Options) -> Result<(), Error> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let (sender, events) = channel(64);
-        tokio::spawn(watch::watch(cluster, sender.clone()));
+        crate::task::spawn(watch::watch(cluster, sender.clone()));
         match route(proxy, access, sender, events).await {}
     })
 }
@@ -88,7 +88,7 @@ async fn route(mut proxy: Proxy, access: Access, sender: Sender<Event>, mut even
             for (server, target) in router.servers().iter().enumerate() {
                 let (target, access, sender) = (target.clone(), access.clone(), sender.clone());
                 let series = router.series();
-                tokio::spawn(async move {
+                crate::task::spawn(async move {
                     let answer = probe::ask(&access, &target).await;
                     let _ = sender.send(Event::Answer { series, server, answer }).await;
                 });

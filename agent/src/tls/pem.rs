@@ -68,7 +68,7 @@ fn decrypted(path: &Path, text: &str, password: Option<&Secret>) -> Result<Optio
     let password = password.ok_or_else(|| unusable(path, "it is encrypted, but no password is configured"))?;
     let (_, document) = pkcs8::SecretDocument::from_pem(&text[begin..begin + end + END.len()])
         .map_err(|error| unusable(path, error))?;
-    let encrypted = pkcs8::EncryptedPrivateKeyInfo::try_from(document.as_bytes());
+    let encrypted = pkcs8::EncryptedPrivateKeyInfoRef::try_from(document.as_bytes());
     let encrypted = encrypted.map_err(|error| unusable(path, error))?;
     match encrypted.decrypt(password.0.as_bytes()) {
         Ok(document) => Ok(Some(document)),

@@ -14,11 +14,15 @@ struct Files(tempfile::TempDir);
 
 impl Files {
     fn new() -> Files {
+        Files::with_keys(&rcgen::PKCS_ECDSA_P256_SHA256)
+    }
+
+    fn with_keys(kind: &'static rcgen::SignatureAlgorithm) -> Files {
         let dir = tempfile::tempdir().unwrap();
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
-        let key = KeyPair::generate().unwrap();
+        let authority = CertifiedIssuer::self_signed(params, KeyPair::generate_for(kind).unwrap()).unwrap();
+        let key = KeyPair::generate_for(kind).unwrap();
         let params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
         let certificate = params.signed_by(&key, &authority).unwrap();
         std::fs::write(dir.path().join("ca.crt"), authority.pem()).unwrap();
@@ -87,6 +91,17 @@ async fn members_verify_each_other_by_ca_and_host_name() {
     assert_eq!(meet(&server, &files.access(true, true, true), "other.example").await, Some(true));
     assert_eq!(meet(&server, &files.access(false, true, false), "other.example").await, Some(false));
     assert_eq!(meet(&server, &files.access(false, false, false), "127.0.0.1").await, None);
+}
+
+/// ring, which compiles faster than aws-lc-rs, would fail this test: it has no P-521.
+#[tokio::test]
+async fn all_usual_kinds_of_keys_work() {
+    use rcgen::{PKCS_ECDSA_P384_SHA384, PKCS_ECDSA_P521_SHA512, PKCS_ED25519, PKCS_RSA_SHA256};
+    for kind in [&PKCS_ECDSA_P384_SHA384, &PKCS_ECDSA_P521_SHA512, &PKCS_ED25519, &PKCS_RSA_SHA256] {
+        let files = Files::with_keys(kind);
+        let (server, client) = (files.server(VerifyClient::Required), files.access(true, false, true));
+        assert_eq!(meet(&server, &client, "127.0.0.1").await, Some(true), "{kind:?}");
+    }
 }
 
 /// The certificate that `openssl req -x509` creates, used as server certificate, client certificate and CA.

@@ -112,7 +112,7 @@ impl Client {
             heard: now,
             patience,
         };
-        tokio::spawn(connection.serve());
+        crate::task::spawn(connection.serve());
         Ok(Client { session, timeout: Duration::from_millis(granted), requests, changes })
     }
 

@@ -9,14 +9,13 @@ use std::net::IpAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use netlink_packet_core::{
-    DecodeError, Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkDeserializable, NetlinkHeader,
-    NetlinkMessage, NetlinkPayload, NetlinkSerializable, Parseable,
+    DecodeError, DefaultNla, Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkDeserializable,
+    NetlinkHeader, NetlinkMessage, NetlinkPayload, NetlinkSerializable, NlasIterator,
 };
-use netlink_packet_route::AddressFamily;
-use netlink_packet_route::route::{
-    RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteProtocol, RouteScope, RouteType,
+use nix::libc::{
+    AF_INET, AF_INET6, RT_SCOPE_LINK, RT_TABLE_MAIN, RTA_DST, RTA_OIF, RTM_DELROUTE, RTM_GETROUTE, RTM_NEWROUTE,
+    RTN_UNICAST,
 };
-use nix::libc::{RTM_DELROUTE, RTM_GETROUTE, RTM_NEWROUTE};
 use nix::sys::socket::{
     AddressFamily as Family, MsgFlags, NetlinkAddr, SockFlag, SockProtocol, SockType, connect, recv, send, socket,
 };
@@ -31,12 +30,17 @@ const LOOPBACK: u32 = 1;
 /// The largest piece of a dump that the kernel sends.
 const BUFFER_SIZE: usize = 64 << 10;
 
-/// A request to the kernel about a route, or its answer. The library's own type covers all rtnetlink messages and would
-/// make the program, and the memory of every agent, 7 % larger.
+/// The size of `struct rtmsg`, with which a route begins, and the position of its protocol number.
+const HEADER_SIZE: usize = 12;
+const PROTOCOL_OFFSET: usize = 5;
+
+/// A request to the kernel about a route, or its answer. The crate netlink-packet-route has types for this, but it covers
+/// all of rtnetlink and takes longer to compile than any other crate of labrun that is written in Rust.
 struct Message {
     /// `RTM_NEWROUTE`, `RTM_DELROUTE` or `RTM_GETROUTE`.
     kind: u16,
-    route: RouteMessage,
+    /// A `struct rtmsg` and its attributes.
+    route: Vec<u8>,
 }
 
 impl NetlinkSerializable for Message {
@@ -45,11 +49,11 @@ impl NetlinkSerializable for Message {
     }
 
     fn buffer_len(&self) -> usize {
-        self.route.buffer_len()
+        self.route.len()
     }
 
     fn serialize(&self, buffer: &mut [u8]) {
-        self.route.emit(buffer);
+        buffer[..self.route.len()].copy_from_slice(&self.route);
     }
 }
 
@@ -57,7 +61,7 @@ impl NetlinkDeserializable for Message {
     type Error = DecodeError;
 
     fn deserialize(header: &NetlinkHeader, payload: &[u8]) -> Result<Message, DecodeError> {
-        Ok(Message { kind: header.message_type, route: RouteMessage::parse(payload)? })
+        Ok(Message { kind: header.message_type, route: payload.to_vec() })
     }
 }
 
@@ -80,35 +84,26 @@ pub fn lost() -> Result<Vec<IpAddr>, Error> {
 }
 
 /// The route that drops all packets to `address`.
-fn route(address: IpAddr) -> RouteMessage {
-    let mut route = RouteMessage::default();
-    let (family, bits, to) = match address {
-        IpAddr::V4(v4) => (AddressFamily::Inet, 32, RouteAddress::Inet(v4)),
-        IpAddr::V6(v6) => (AddressFamily::Inet6, 128, RouteAddress::Inet6(v6)),
+fn route(address: IpAddr) -> Vec<u8> {
+    let (family, prefix_length, destination) = match address {
+        IpAddr::V4(v4) => (AF_INET as u8, 32, v4.octets().to_vec()),
+        IpAddr::V6(v6) => (AF_INET6 as u8, 128, v6.octets().to_vec()),
     };
-    route.header = RouteHeader {
-        address_family: family,
-        destination_prefix_length: bits,
-        table: RouteHeader::RT_TABLE_MAIN,
-        protocol: RouteProtocol::from(PROTOCOL),
-        scope: RouteScope::Link,
-        kind: RouteType::Unicast,
-        ..RouteHeader::default()
-    };
-    route.attributes = vec![RouteAttribute::Destination(to), RouteAttribute::Oif(LOOPBACK)];
+    let attributes = [DefaultNla::new(RTA_DST, destination), DefaultNla::new(RTA_OIF, LOOPBACK.to_ne_bytes().to_vec())];
+    // The length of the source prefix, the type of service and the flags at the end are zero.
+    let mut route = vec![family, prefix_length, 0, 0, RT_TABLE_MAIN, PROTOCOL, RT_SCOPE_LINK, RTN_UNICAST];
+    route.resize(HEADER_SIZE + attributes.as_slice().buffer_len(), 0);
+    attributes.as_slice().emit(&mut route[HEADER_SIZE..]);
     route
 }
 
 /// The address whose packets this route drops; `None` if it is not one of our routes.
-fn lost_by(route: &RouteMessage) -> Option<IpAddr> {
-    if route.header.protocol != RouteProtocol::from(PROTOCOL) {
-        return None;
-    }
-    route.attributes.iter().find_map(|attribute| match attribute {
-        RouteAttribute::Destination(RouteAddress::Inet(v4)) => Some(IpAddr::V4(*v4)),
-        RouteAttribute::Destination(RouteAddress::Inet6(v6)) => Some(IpAddr::V6(*v6)),
-        _ => None,
-    })
+fn lost_by(route: &[u8]) -> Option<IpAddr> {
+    let (_, attributes) =
+        route.split_at_checked(HEADER_SIZE).filter(|(header, _)| header[PROTOCOL_OFFSET] == PROTOCOL)?;
+    let destination = NlasIterator::new(attributes).map_while(Result::ok).find(|found| found.kind() == RTA_DST)?;
+    let v4 = <[u8; 4]>::try_from(destination.value()).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(destination.value()).map(IpAddr::from)).ok()
 }
 
 /// A netlink socket for the kernel's routes (rtnetlink(7)).
@@ -126,12 +121,12 @@ impl Kernel {
 
     fn lost(&self) -> Result<BTreeSet<IpAddr>, Error> {
         let mut found = BTreeSet::new();
-        self.ask(RTM_GETROUTE, RouteMessage::default(), NLM_F_DUMP, |route| found.extend(lost_by(&route)))?;
+        self.ask(RTM_GETROUTE, vec![0; HEADER_SIZE], NLM_F_DUMP, |route| found.extend(lost_by(&route)))?;
         Ok(found)
     }
 
     /// Sends a request and passes each answer to `each`, until the kernel reports the end.
-    fn ask(&self, kind: u16, route: RouteMessage, flags: u16, mut each: impl FnMut(RouteMessage)) -> Result<(), Error> {
+    fn ask(&self, kind: u16, route: Vec<u8>, flags: u16, mut each: impl FnMut(Vec<u8>)) -> Result<(), Error> {
         let message = NetlinkPayload::InnerMessage(Message { kind, route });
         let mut request = NetlinkMessage::new(NetlinkHeader::default(), message);
         request.header.flags = NLM_F_REQUEST | flags;
@@ -181,7 +176,7 @@ mod tests {
             let address: IpAddr = address.parse().unwrap();
             let mut made = route(address);
             assert_eq!(lost_by(&made), Some(address));
-            made.header.protocol = RouteProtocol::Static;
+            made[PROTOCOL_OFFSET] = nix::libc::RTPROT_STATIC;
             assert_eq!(lost_by(&made), None, "not our route");
         }
     }

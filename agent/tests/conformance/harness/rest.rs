@@ -3,10 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http_body_util::{BodyExt, Full};
-use hyper::{HeaderMap, Request};
-use hyper_util::rt::TokioIo;
+use hyper::HeaderMap;
+use labrun_http::{Connection, Request, read_body};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -64,7 +62,7 @@ impl<'a> Ask<'a> {
         let description = format!("{} http://{server}{}", self.method, self.path);
         let exchange = async {
             let stream = TcpStream::connect(server).await.map_err(|error| error.to_string())?;
-            self.over(stream, server).await
+            self.over(stream, server).await.map_err(|error| format!("{error:?}"))
         };
         match tokio::time::timeout(limit, exchange).await {
             Ok(answer) => answer.map_err(|error| format!("{description}: {error}")),
@@ -72,25 +70,12 @@ impl<'a> Ask<'a> {
         }
     }
 
-    /// Sends the request over `stream`.
-    pub async fn over<S>(self, stream: S, server: SocketAddr) -> Result<Answer, String>
-    where
-        S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
-    {
-        let message = |error: hyper::Error| format!("{error:?}");
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(message)?;
-        let driver = tokio::spawn(connection);
-        let mut request = Request::builder().method(self.method).uri(self.path).header("host", server.to_string());
-        for (name, value) in self.headers {
-            request = request.header(*name, *value);
-        }
-        let body = Full::new(Bytes::from(self.body.unwrap_or_default().to_owned()));
-        let response = sender.send_request(request.body(body).map_err(|error| error.to_string())?).await;
-        let response = response.map_err(message)?;
-        let (head, body) = response.into_parts();
-        let body = body.collect().await.map_err(message)?.to_bytes();
-        driver.abort();
+    async fn over(self, stream: TcpStream, server: SocketAddr) -> Result<Answer, labrun_http::Error> {
+        let request = Request::new(self.method, &server.to_string(), self.path);
+        let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, Some(value)));
+        let mut connection = Connection::start(stream, "", None).await?;
+        let response = connection.send(request.json(self.body.unwrap_or_default().to_owned())).await?;
+        let (head, body) = read_body(response, usize::MAX).await?.into_parts();
         Ok(Answer {
             status: head.status.as_u16(),
             headers: head.headers,
