@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, output, table};
+use crate::deploy::BackendKind;
 use crate::lab::model::Lang;
 use crate::lab::{self, locale, localized};
 use crate::mutants::{self, Fate, Mutant, MutantError, Workshop};
@@ -25,6 +26,9 @@ pub struct Args {
     /// List the mutants without running them.
     #[arg(long)]
     list: bool,
+    /// Where to run the nodes: as local processes or in Docker containers. Mutants with `by_hand` need local processes.
+    #[arg(long, value_name = "BACKEND", default_value = "local")]
+    backend: BackendKind,
     /// Number of mutants to run in parallel [default: half the number of processors]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
     jobs: Option<u8>,
@@ -40,7 +44,7 @@ impl Args {
         let dir = workshop_dir(globals, &loaded.lab.file.name)?;
         let (canceller, cancel) = cancellation();
         let listening = cancel_on_request(canceller);
-        let workshop = Workshop { loaded: &loaded, dir: dir.clone(), cancel: cancel.clone() };
+        let workshop = Workshop { loaded: &loaded, dir: dir.clone(), backend: self.backend, cancel: cancel.clone() };
         let (workshop, cancel) = (&workshop, &cancel);
         // A mutant names a part of the English message that must detect it.
         let lang = locale::lang();

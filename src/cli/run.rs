@@ -25,6 +25,9 @@ pub struct Args {
     /// Remove the deployment at the end, whatever the result. Its runs are kept.
     #[arg(long, env = "LABRUN_CLEAN", hide_env_values = true)]
     clean: bool,
+    /// Remove the deployment if all checks pass, and otherwise keep it for inspection.
+    #[arg(long)]
+    clean_on_success: bool,
 }
 
 /// A finished run and its deployment.
@@ -70,7 +73,8 @@ impl Args {
             output::message!("{}", deploy::ready(&deployment.name, Some(ms)));
         }
         let verified = self.verify(globals, &loaded, &deployment, unready.as_ref()).await;
-        let is_kept = !self.clean && (unready.is_none() || !clean);
+        let has_passed = verified.as_ref().is_ok_and(|verified| code(verified) == exit::OK);
+        let is_kept = !(self.clean || (self.clean_on_success && has_passed) || (unready.is_some() && clean));
         let removed = match is_kept {
             true => Ok(()),
             false => destroy_locked(&deployment.dir, lock, &Shown::new(globals)).await.map(drop),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::{ByHand, Diagnosis, Mutant, apply};
-use crate::deploy::{Backend, Deployment, NodeLocation, Options, Progress, Request, deploy, destroy};
+use crate::deploy::{Backend, BackendKind, Deployment, NodeLocation, Options, Progress, Request, deploy, destroy};
 use crate::lab::model::Lang;
 use crate::lab::{Loaded, load};
 use crate::record::{Run, Verdict};
@@ -48,6 +48,8 @@ pub struct Workshop<'a> {
     /// The folder for the mutated labs and their deployments.
     pub dir: PathBuf,
     /// Cancels the runs.
+    /// Where the nodes run.
+    pub backend: BackendKind,
     pub cancel: Cancel,
 }
 
@@ -96,7 +98,7 @@ impl Workshop<'_> {
             loaded: &loaded,
             output: &self.output(),
             name: Some(&mutant.name),
-            options: Options { publish: false, ..Options::default() },
+            options: Options { publish: false, backend: self.backend, ..Options::default() },
             clean_on_failure: false,
             command: "labrun mutate",
         };
