@@ -1,7 +1,9 @@
 #!/bin/sh
 # Installs the missing ones of the programs that labrun needs, from the packages of Debian or Ubuntu. Needs root or sudo,
 # but only if something is missing.
+# usage: packages.sh reference|all   what the reference lab needs, or what all labs and tests need
 set -eu
+wanted=${1:-all}
 
 say() { printf '%s\n' "$*" >&2; }
 
@@ -12,17 +14,19 @@ missing=''
 command -v cc >/dev/null 2>&1 || missing="$missing gcc libc6-dev"
 [ -n "$(postgres_dir)" ] || missing="$missing postgresql"
 { command -v haproxy >/dev/null 2>&1 || [ -x /usr/sbin/haproxy ]; } || missing="$missing haproxy"
-{ command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ]; } || missing="$missing pgbouncer"
-command -v pgbackrest >/dev/null 2>&1 || missing="$missing pgbackrest"
 [ -e /usr/share/java/zookeeper.jar ] || missing="$missing libzookeeper-java"
 command -v java >/dev/null 2>&1 || missing="$missing default-jre-headless"
-command -v etcd >/dev/null 2>&1 || missing="$missing etcd-server"
-# For nodes with a network of their own.
-{ command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
-{ command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
-# For the base images of labs in containers.
-if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
-    command -v mmdebstrap >/dev/null 2>&1 || missing="$missing mmdebstrap"
+if [ "$wanted" = all ]; then
+    { command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ]; } || missing="$missing pgbouncer"
+    command -v pgbackrest >/dev/null 2>&1 || missing="$missing pgbackrest"
+    command -v etcd >/dev/null 2>&1 || missing="$missing etcd-server"
+    # For nodes with a network of their own.
+    { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
+    { command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
+    # For the base images of labs in containers.
+    if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
+        command -v mmdebstrap >/dev/null 2>&1 || missing="$missing mmdebstrap"
+    fi
 fi
 # For the installer of Rust (scripts/rust.sh).
 command -v cargo >/dev/null 2>&1 || command -v curl >/dev/null 2>&1 || missing="$missing curl ca-certificates"
@@ -47,8 +51,8 @@ $sudo apt-get update -qq
 # shellcheck disable=SC2086  # each word is a package
 $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
     -o Dpkg::Options::=--force-confold $missing >&2
-# Debian's packages start a server of etcd and of PgBouncer. labrun starts its own.
-for service in etcd pgbouncer; do
+# Debian's packages start these as services. labrun starts its own servers.
+for service in etcd haproxy pgbouncer; do
     case "$missing" in
         *"$service"*) [ ! -d /run/systemd/system ] || $sudo systemctl disable --quiet --now "$service" || true ;;
     esac
