@@ -7,28 +7,39 @@ export PATH := $(PATH):$(or $(CARGO_HOME),$(HOME)/.cargo)/bin
 # ru or en; by default the language of the locale.
 LANG_OF_REPORT ?=
 
-.PHONY: help run test build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench compare docs pictures clean
+# Only the tests of this share, such as 3/16, and only those whose names contain one of these words.
+SHARE ?=
+ONLY ?=
+
+.PHONY: help run test test-full build programs dist dist-test lint packages patroni simulate replay soak conformance soak-faults attached bench compare docs pictures clean
 
 help: ## List the targets.
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
 
-packages: ## Install what is missing: PostgreSQL, ZooKeeper, etcd, HAProxy, PgBouncer, ip, nft, a C compiler, Rust.
-	@sh scripts/packages.sh
+packages: ## Install what all labs and tests need: PostgreSQL, ZooKeeper, etcd, HAProxy, PgBouncer, pgBackRest, ip, nft, a C compiler, Rust.
+	@sh scripts/packages.sh all
 	@sh scripts/rust.sh
 
 build: packages ## Build optimised programs: labrun, labrun-agent, and a static labrun-agent for images.
-	$(CARGO) build --release --workspace --locked
+	$(CARGO) build --release --workspace --locked --bin labrun --bin labrun-agent
 	@CARGO="$(CARGO)" sh scripts/static-agent.sh
 
 programs: build
 
 # Without optimisation, labrun is built in a few minutes. The lab is not slower, because it mostly waits for servers.
-run: packages ## Run the reference lab: deploy the cluster, verify it, write the report, and remove the cluster.
-	$(CARGO) build --locked --bin labrun
-	@sh scripts/run.sh ./target/debug/labrun $(LANG_OF_REPORT)
+run: ## Run the reference lab: deploy the cluster, verify it, write the report, and remove the cluster.
+	@sh scripts/packages.sh reference
+	@sh scripts/rust.sh
+	$(CARGO) build --config scripts/first-build.toml --locked --bin labrun
+	./target/debug/labrun run ha-postgres --clean-on-success $(if $(LANG_OF_REPORT),--lang $(LANG_OF_REPORT))
 
-test: packages ## Run all tests: first the simulator, then the tests on real servers.
-	@CARGO="$(CARGO)" sh scripts/test.sh
+TESTS = @set -f; CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(ONLY)
+
+test: packages ## Run the quick tier of the tests. ONLY=WORD: only those with this word in their names.
+	$(TESTS) --tier quick
+
+test-full: packages patroni ## Run all tests. SHARE=3/16: only one share of them. ONLY=WORD: as above.
+	$(TESTS) --tier full
 
 dist: packages ## Build the files of a release in target/dist: archive, Debian packages, container image, checksums.
 	@CARGO="$(CARGO)" sh scripts/dist.sh
@@ -41,8 +52,8 @@ lint: ## Check the formatting, the warnings of clippy, and the licences.
 
 SIMULATOR = CARGO="$(CARGO)" sh scripts/simulate.sh
 
-simulate: ## Simulate the agent with 20,000 seeds (LABRUN_SIM_COUNT), and check that weakened rules are detected. Part of `make test`.
-	$(SIMULATOR) -- --nocapture
+simulate: ## Simulate the agent with 20,000 seeds (LABRUN_SIM_COUNT), and check that weakened rules are detected.
+	$(SIMULATOR) -- --skip a_sample --nocapture
 
 replay: ## Simulate only LABRUN_SIM_SEED and print its events.
 	$(SIMULATOR) replay -- --nocapture
@@ -57,7 +68,7 @@ soak-faults: ## Inject random faults into a cluster of three nodes under load. L
 	LABRUN_FAULTS=$${LABRUN_FAULTS:-200} $(CARGO) test -p labrun-agent --test conformance -- --exact $${LABRUN_CONFORMANCE_DCS:-zookeeper}::labrun::random_faults
 
 attached: packages build ## Attach to twelve faulty compose projects, verify each, and print the findings (half an hour). LABRUN_VARIANT: only one.
-	$(CARGO) test --test attached -- --ignored --exact live::twelve --nocapture
+	$(CARGO) test --test conditional -- --ignored --exact attached::live::twelve --nocapture
 
 patroni: ## Install Patroni from PyPI in a virtual environment (LABRUN_PATRONI_DIR, by default /opt/labrun-patroni).
 	@sh scripts/patroni.sh
@@ -65,7 +76,7 @@ patroni: ## Install Patroni from PyPI in a virtual environment (LABRUN_PATRONI_D
 # Only the measured agent is optimised. The program that measures it mostly waits.
 bench: packages patroni ## Measure labrun-agent and Patroni on both stores and write docs/benchmark.md (half an hour, on an idle machine).
 	$(CARGO) build --release --locked -p labrun-agent
-	$(CARGO) test --locked -p labrun-agent --features benchmark --bench against_patroni
+	$(CARGO) test --locked --workspace --features labrun-agent/benchmark --bench against_patroni
 
 compare: export LABRUN_BENCH_ROUNDS := $(or $(LABRUN_COMPARE_ROUNDS),$(LABRUN_BENCH_ROUNDS),5)
 compare: bench ## The same as `make bench`.

@@ -10,7 +10,7 @@ for component in fmt clippy; do
     fi
 done
 "$cargo" fmt --all --check
-"$cargo" clippy --workspace --all-targets --locked -- -D warnings
+"$cargo" clippy --workspace --all-targets --features labrun-agent-core/simulation,labrun-agent/benchmark --locked -- -D warnings
 if command -v cargo-deny >/dev/null 2>&1; then
     "$cargo" deny check
 else

@@ -1,14 +1,13 @@
 //! The messages for labs with mistakes. The snapshots contain what a user sees.
 
-#[path = "common/translated.rs"]
-mod translated;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use labrun::lab::{self, Code, LabError, Loaded};
 use miette::{GraphicalReportHandler, GraphicalTheme};
 use tempfile::TempDir;
+
+use crate::translated;
 
 /// A copy of the small lab, for adding mistakes.
 struct Copy {

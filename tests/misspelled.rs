@@ -1,13 +1,12 @@
 //! A misspelled name in a check, a lab or a template is an error with a suggestion.
 
-#[path = "common/translated.rs"]
-mod translated;
-
 use std::fs;
 use std::path::Path;
 
 use labrun::lab::{self, Diagnostic};
 use tempfile::TempDir;
+
+use crate::translated;
 
 /// Writes a lab that uses the check `names`, and validates it with one changed or additional file.
 fn validate(file: &str, text: &str) -> Vec<Diagnostic> {

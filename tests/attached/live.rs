@@ -2,8 +2,8 @@
 
 use labrun::record::{Run, Verdict};
 
-use crate::project::{CommandResult, Project, docker, with_base_images};
-use crate::variants::{TWELVE, Variant};
+use crate::attached::project::{CommandResult, Project, docker, with_base_images};
+use crate::attached::variants::{TWELVE, Variant};
 
 /// Starts and verifies the project.
 fn verified(project: &mut Project, variant: Option<&Variant>) -> CommandResult {

@@ -1,7 +1,7 @@
 //! The linter's findings for the twelve variants, without an engine.
 
-use crate::project::Project;
-use crate::variants::TWELVE;
+use crate::attached::project::Project;
+use crate::attached::variants::TWELVE;
 
 pub fn the_reference_project_has_no_errors_and_each_mistake_is_located() {
     let clean = Project::new(None);

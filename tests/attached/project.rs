@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use tempfile::TempDir;
 
-use crate::variants::Variant;
+use crate::attached::variants::Variant;
 
 pub use crate::command_result::CommandResult;
 

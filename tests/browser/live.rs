@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::devtools::Browser;
+use crate::browser::devtools::Browser;
 use crate::support::Sandbox;
 
 /// Windows in which the page must be readable, with the language and the colours.

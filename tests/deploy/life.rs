@@ -7,7 +7,7 @@ use std::time::Duration;
 use labrun::deploy::{Backend, Local, NodeLocation, NodeStatus, state};
 use serde_json::{Value, json};
 
-use crate::settings;
+use crate::deploy::settings;
 use crate::support::{Sandbox, free_offset, is_free, lab, until};
 
 fn node<'a>(status: &'a Value, name: &str) -> &'a Value {

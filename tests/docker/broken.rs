@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use bollard::models::{ContainerCreateBody, NetworkCreateRequest};
 use bollard::query_parameters::{CreateContainerOptionsBuilder, RemoveContainerOptionsBuilder};
 
-use crate::engine::{Failure, failing};
-use crate::support::{CommandResult, Sandbox, on_engine};
+use crate::docker::engine::{Failure, failing};
+use crate::docker::support::{CommandResult, Sandbox, on_engine};
 
 const LAB: &str = "builtin:ha-postgres";
 

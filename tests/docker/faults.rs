@@ -5,8 +5,8 @@ use std::time::Duration;
 use labrun::deploy::state;
 use serde_json::Value;
 
-use crate::life::ready;
-use crate::support::{Sandbox, on_engine};
+use crate::docker::life::ready;
+use crate::docker::support::{Sandbox, on_engine};
 
 /// Tests these parts, including the agent, on each of these nodes.
 pub fn of_parts(sandbox: &Sandbox, nodes: &[&str]) {

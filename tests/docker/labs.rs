@@ -4,7 +4,7 @@ use labrun::lab::model::Lang;
 use labrun::record::Run;
 use labrun::report::{Templates, render};
 
-use crate::support::Sandbox;
+use crate::docker::support::Sandbox;
 
 /// Runs a lab, which must pass. Its reports must have evidence for every statement about its checks and questions.
 fn passed(lab: &str) -> Run {

@@ -8,9 +8,9 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::faults;
-use crate::passes::run;
-use crate::support::{Sandbox, on_engine};
+use crate::docker::faults;
+use crate::docker::passes::run;
+use crate::docker::support::{Sandbox, on_engine};
 
 /// A long time limit, because the machine may be busy.
 const LIMIT: Duration = Duration::from_secs(240);

@@ -5,8 +5,8 @@ use std::time::Instant;
 use labrun::record::{Run, Verdict};
 use serde_json::json;
 
-use crate::faults;
-use crate::support::{CommandResult, Sandbox};
+use crate::docker::faults;
+use crate::docker::support::{CommandResult, Sandbox};
 
 /// The second deployment starts while the first one still exists, because both use the same image layers.
 pub fn patroni() {

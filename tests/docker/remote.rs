@@ -13,7 +13,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
-use crate::support::{CommandResult, Sandbox};
+use crate::docker::support::{CommandResult, Sandbox};
 
 /// A lab with only ZooKeeper, because these tests are about the connection to the engine.
 const KEEPER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/deploy/labs/keeper");

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;
 
-use crate::course::{self, Expected, SIZE};
-use crate::{grade, marks};
+use crate::grade::course::{self, Expected, SIZE};
+use crate::grade::{grade, marks};
 
 fn result(mark: &serde_json::Value) -> Expected {
     match (mark["status"].as_str().unwrap(), mark["points"]["reached"].as_u64()) {
@@ -68,7 +68,7 @@ fn mistakes_of_the_instructor_are_explained() {
     assert!(grade(dir.path(), to.path(), &options).ends(2).err.contains("LR0902"));
     assert!(grade(dir.path(), to.path(), &["--lint-only", "--again", "bo"]).ends(6).err.contains("anna"));
     let other = tempfile::tempdir().unwrap();
-    let merged = crate::command(dir.path(), to.path(), &[]).arg("--merge").arg(other.path()).output().unwrap();
+    let merged = crate::grade::command(dir.path(), to.path(), &[]).arg("--merge").arg(other.path()).output().unwrap();
     assert_eq!(merged.status.code(), Some(2), "submissions and --merge exclude each other");
 }
 
@@ -86,7 +86,7 @@ fn parts_of_a_course_are_merged() {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_labrun"));
         command.args(["grade", "--lang", "en", "--to"]).arg(to.path().join("all")).arg("--merge");
         let merged = command.args(parts.iter().map(|number| part(*number))).output().unwrap();
-        crate::CommandResult::of(merged).ends(code)
+        crate::command_result::CommandResult::of(merged).ends(code)
     };
     assert!(merge(&[1], 3).err.contains("without a result: bo"));
     merge(&[1, 2], 0);

@@ -83,9 +83,9 @@ fn labs_get_the_expected_marks() {
 
     let (to, course) = (dir.path().join("marks"), dir.path().join("course/instructor"));
     // Some submissions need a person.
-    crate::grade(&submissions, &to, &["--course", course.to_str().unwrap()]).ends(3);
+    crate::grade::grade(&submissions, &to, &["--course", course.to_str().unwrap()]).ends(3);
     let name = students.file_name().unwrap().to_str().unwrap();
-    let marks = crate::marks(&to.join(name));
+    let marks = crate::grade::marks(&to.join(name));
     let of = |student: &str| marks.iter().find(|mark| mark["student"] == student).unwrap();
     let points = |student: &str| (of(student)["points"]["reached"].as_u64(), of(student)["points"]["of"].as_u64());
     let (reached, maximum) = points("correct");

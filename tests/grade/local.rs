@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::course::{edited, reference, write_files};
-use crate::{command, grade, marks};
+use crate::grade::course::{edited, reference, write_files};
+use crate::grade::{command, grade, marks};
 
 /// The processes whose working directory is below a folder.
 fn running_in(folder: &Path) -> Vec<String> {

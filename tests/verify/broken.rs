@@ -3,8 +3,8 @@
 use labrun::lab::model::Lang;
 use labrun::record::{Run, Verdict};
 
-use crate::run::{LAB, deployed, run, verdicts, verify};
 use crate::support::Sandbox;
+use crate::verify::run::{LAB, deployed, run, verdicts, verify};
 
 fn reasons(run: &Run) -> String {
     let reasons = run.parts.iter().flat_map(|part| &part.checks).filter_map(|check| check.reason.as_ref());

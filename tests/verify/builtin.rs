@@ -1,5 +1,5 @@
 //! Built-in labs with operations: each passes on real servers, its questions are answered in both languages from the
-//! recorded facts, and nothing is left after `destroy`.
+//! recorded facts, and nothing is left at the end.
 
 use labrun::lab::library::builtin;
 use labrun::lab::model::Lang;
@@ -12,13 +12,13 @@ use crate::support::Sandbox;
 /// Runs a built-in lab, all parts of which must pass.
 pub fn passed(lab: &str) -> (Sandbox, Run) {
     let sandbox = Sandbox::new();
-    let result = sandbox.labrun(&["run", lab, "--no-publish", "--lang", "en"]).ends(0);
-    assert!(result.out.contains("verdict: pass"), "{}", result.out);
+    let result = sandbox.labrun(&["run", lab, "--no-publish", "--clean-on-success", "--lang", "en"]).ends(0);
+    assert!(result.out.contains("verdict: pass") && !result.err.contains("still running"), "{}", result.all());
     let path = sandbox.output.join(lab).join("runs/latest/run.json");
     let run: Run = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     assert!(run.parts.iter().all(|part| part.verdict == Verdict::Pass));
     every_question_is_answered(&run);
-    sandbox.labrun(&["destroy"]).ends(0);
+    sandbox.assert_nothing_left();
     (sandbox, run)
 }
 
@@ -94,9 +94,7 @@ fn one_word_changes_the_reference_lab_to_etcd() {
 
 #[test]
 fn a_paused_cluster_recovers_only_after_the_pause() {
-    let sandbox = Sandbox::new();
-    let result = sandbox.labrun(&["run", "maintenance", "--no-publish", "--clean", "--lang", "en"]).ends(0);
-    assert!(result.out.contains("verdict: pass"), "{}", result.out);
+    let (sandbox, _) = passed("maintenance");
     sandbox.assert_nothing_left();
 }
 

@@ -1,6 +1,6 @@
 //! A cluster that starts to use TLS while it is running.
 
-use crate::builtin::passed;
+use crate::verify::builtin::passed;
 use labrun::lab::model::Lang;
 use labrun::record::Source;
 use labrun::report::{Templates, render};

@@ -2,14 +2,14 @@
 
 use labrun::record::{Run, Verdict};
 
-use crate::run::verdicts;
 use crate::support::Sandbox;
+use crate::verify::run::verdicts;
 
 #[test]
 fn an_entry_point_for_reads_says_why_it_accepts_no_writes() {
     let sandbox = Sandbox::new();
     let lab = format!("{}/tests/verify/labs/read-only", env!("CARGO_MANIFEST_DIR"));
-    let out = sandbox.labrun(&["run", &lab, "--no-publish", "--lang", "en"]).ends(1).out;
+    let out = sandbox.labrun(&["run", &lab, "--no-publish", "--clean-on-success", "--lang", "en"]).ends(1).out;
     let results = std::fs::read(sandbox.output.join("read-only/runs/latest/run.json")).unwrap();
     let run: Run = serde_json::from_slice(&results).unwrap();
     assert_eq!(verdicts(&run), [("reports", Verdict::Pass), ("writes", Verdict::Fail)]);

@@ -4,8 +4,8 @@ use std::fs;
 
 use labrun::record::Verdict;
 
-use crate::run::{LAB, newest, run, verdicts};
 use crate::support::Sandbox;
+use crate::verify::run::{LAB, newest, run, verdicts};
 
 fn lab(name: &str) -> String {
     format!("{}/tests/verify/labs/{name}", env!("CARGO_MANIFEST_DIR"))

@@ -9,8 +9,8 @@ use labrun::record::Verdict;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::run::{LAB, deployed, newest, run, verdicts, verify};
 use crate::support::{Sandbox, until};
+use crate::verify::run::{LAB, deployed, newest, run, verdicts, verify};
 
 /// Start a verification and wait until the leader is stopped.
 fn verify_until_the_fault(sandbox: &Sandbox) -> Child {

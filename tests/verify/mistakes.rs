@@ -4,8 +4,8 @@
 use labrun::lab::model::Lang;
 use labrun::record::Verdict;
 
-use crate::run::{newest, run, verdicts};
 use crate::support::Sandbox;
+use crate::verify::run::{newest, run, verdicts};
 
 /// Runs the reference lab after these replacements, and asserts that `setup` fails with a reason that contains `says`.
 #[track_caller]

@@ -7,8 +7,8 @@ use labrun::record::history::Linearizable;
 use labrun::record::outage::Phase;
 use labrun::record::recheck::{Rechecked, recheck};
 
-use crate::run::{deployed, newest, run, step, verdicts, verify};
 use crate::support::Sandbox;
+use crate::verify::run::{deployed, newest, run, step, verdicts, verify};
 
 #[test]
 fn all_parts_pass_twice_in_a_row() {

@@ -1,7 +1,7 @@
 //! Series of runs, and comparisons.
 
-use crate::run::LAB;
 use crate::support::Sandbox;
+use crate::verify::run::LAB;
 
 #[test]
 fn a_series_shows_the_variation_of_the_phases_and_can_be_compared() {

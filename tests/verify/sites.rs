@@ -3,7 +3,7 @@
 use labrun::record::Run;
 use serde_json::Value;
 
-use crate::builtin::passed;
+use crate::verify::builtin::passed;
 
 /// The number of acknowledged writes that a check lost.
 fn lost(run: &Run, check: &str) -> Option<u64> {

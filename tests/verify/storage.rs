@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::builtin::passed;
+use crate::verify::builtin::passed;
 use labrun::record::Run;
 
 /// The value of the last fact of a step.

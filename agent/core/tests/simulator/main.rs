@@ -110,7 +110,16 @@ fn replay() {
 /// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST (0 by default).
 #[test]
 fn schedules() {
-    let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(0), number("LABRUN_SIM_COUNT").unwrap_or(SCHEDULES));
+    no_invariant_is_violated(number("LABRUN_SIM_FIRST").unwrap_or(0), number("LABRUN_SIM_COUNT").unwrap_or(SCHEDULES));
+}
+
+/// The same for the quick tier, with the seeds that follow those of `schedules`.
+#[test]
+fn a_sample_of_schedules() {
+    no_invariant_is_violated(SCHEDULES, SCHEDULES / 10);
+}
+
+fn no_invariant_is_violated(first: u64, count: u64) {
     let end = first + count;
     let (begun, failed) = (std::time::Instant::now(), Mutex::new(BTreeMap::new()));
     try_seeds(first, schedule_of, |schedule, outcome| {

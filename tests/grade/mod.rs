@@ -1,20 +1,16 @@
 //! `labrun grade`, as an instructor uses it.
 
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod course;
 mod files;
 mod labs;
 mod local;
-#[allow(dead_code, reason = "only the edits are used here")]
-#[path = "../attached/variants.rs"]
-mod variants;
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use command_result::CommandResult;
 use serde_json::Value;
+
+use crate::command_result::CommandResult;
 
 /// Runs `labrun grade` without the variables of a CI job, which select a part of the submissions.
 fn grade(submissions: &Path, to: &Path, options: &[&str]) -> CommandResult {

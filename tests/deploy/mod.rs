@@ -3,8 +3,6 @@
 //! Like for users, `labrun-agent` must be next to `labrun`, so the whole workspace must be built.
 
 mod alone;
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod errors;
 mod interrupted;
 mod life;
@@ -12,5 +10,4 @@ mod moved;
 mod network;
 mod places;
 mod settings;
-mod support;
 mod tutorial;

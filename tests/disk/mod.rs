@@ -1,12 +1,7 @@
 //! Disks that are too small or fill up: real nodes on a file system of a few MiB. If none can be mounted, all tests are
 //! reported as ignored.
 
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod small;
-#[path = "../deploy/support.rs"]
-#[allow(dead_code, reason = "shared with the tests of deployments; each uses a part of it")]
-mod support;
 
 use std::time::Duration;
 
@@ -14,11 +9,11 @@ use labrun::deploy::{Deployment, state};
 use labrun::lab::model::DcsKind;
 use labrun::observe::Dcs;
 use labrun::observe::dcs::server;
-use libtest_mimic::{Arguments, Trial, run};
+use libtest_mimic::Trial;
 
-use self::command_result::CommandResult;
 use self::small::Small;
-use self::support::{free_offset, lab, until};
+use crate::command_result::CommandResult;
+use crate::support::{free_offset, lab, until};
 
 const TESTS: [(&str, fn()); 4] = [
     ("a_disk_that_is_too_small_is_reported_before_anything_is_started", too_small),
@@ -27,19 +22,9 @@ const TESTS: [(&str, fn()); 4] = [
     ("a_run_whose_disk_fills_up_says_nothing_about_the_lab", fills_up_during_a_run),
 ];
 
-fn main() {
-    let may_mount = Small::may_mount();
-    if !may_mount {
-        eprintln!("no file system can be mounted here: the {} tests of full disks are skipped", TESTS.len());
-    }
-    let trial = |(name, test): (&str, fn())| {
-        let done = move || {
-            test();
-            Ok(())
-        };
-        Trial::test(name, done).with_ignored_flag(!may_mount)
-    };
-    run(&Arguments::from_args(), TESTS.map(trial).into()).exit();
+pub fn trials() -> Vec<Trial> {
+    let missing = (!Small::may_mount()).then_some("no file system can be mounted here");
+    crate::trials("disk", missing, TESTS)
 }
 
 fn too_small() {

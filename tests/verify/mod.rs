@@ -7,8 +7,6 @@ mod bad_agents;
 mod broken;
 mod builtin;
 mod changes;
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod elections;
 mod encrypted;
 mod entry_points;
@@ -18,11 +16,9 @@ mod interrupted;
 mod mistakes;
 mod passes;
 mod run;
+mod safety;
 mod series;
 mod sites;
 mod steps;
 mod storage;
-#[path = "../deploy/support.rs"]
-#[allow(dead_code, reason = "shared with the tests of deployments; each uses a part of it")]
-mod support;
 mod watched;

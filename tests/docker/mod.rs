@@ -4,17 +4,15 @@
 //! Each test checks that nothing else is left.
 
 mod broken;
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod engine;
 mod faults;
 mod labs;
 mod life;
 mod passes;
 mod remote;
-mod support;
+pub mod support;
 
-use libtest_mimic::{Arguments, Trial, run};
+use libtest_mimic::Trial;
 
 const TESTS: [(&str, fn()); 11] = [
     ("labs::certificates_and_edited_files_reach_the_containers", labs::tls),
@@ -30,17 +28,7 @@ const TESTS: [(&str, fn()); 11] = [
     ("broken::a_lost_or_full_engine_is_reported_and_a_second_try_succeeds", broken::dies),
 ];
 
-fn main() {
-    let answers = support::engine_answers();
-    if !answers {
-        eprintln!("no container engine answers: the {} tests of the docker backend are skipped", TESTS.len());
-    }
-    let trial = |(name, test): (&str, fn())| {
-        let done = move || {
-            test();
-            Ok(())
-        };
-        Trial::test(name, done).with_ignored_flag(!answers)
-    };
-    run(&Arguments::from_args(), TESTS.map(trial).into()).exit();
+pub fn trials() -> Vec<Trial> {
+    let missing = (!support::engine_answers()).then_some("no container engine answers");
+    crate::trials("docker", missing, TESTS)
 }

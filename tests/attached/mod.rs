@@ -5,14 +5,12 @@
 //! engine, the latter are reported as ignored. `make attached` verifies all variants and prints a table of the
 //! messages.
 
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod live;
 mod messages;
 mod project;
 mod variants;
 
-use libtest_mimic::{Arguments, Trial, run};
+use libtest_mimic::Trial;
 
 type Test = (&'static str, fn());
 
@@ -34,21 +32,10 @@ const LIVE: [Test; 5] = [
     ("live::a_submission_is_graded_in_containers_of_its_own", live::a_submission_is_graded_in_containers_of_its_own),
 ];
 
-fn main() {
-    let missing = project::missing();
-    if let Some(missing) = missing {
-        eprintln!("{missing}: {} tests of attached clusters are skipped", LIVE.len());
-    }
-    let trial = |(name, test): Test, ignored: bool| {
-        let done = move || {
-            test();
-            Ok(())
-        };
-        Trial::test(name, done).with_ignored_flag(ignored)
-    };
-    let mut trials: Vec<Trial> = TOLD.into_iter().map(|test| trial(test, false)).collect();
-    trials.extend(LIVE.into_iter().map(|test| trial(test, missing.is_some())));
-    // This takes half an hour, so it runs only on request.
-    trials.push(trial(("live::twelve", live::twelve), true));
-    run(&Arguments::from_args(), trials).exit();
+pub fn trials() -> Vec<Trial> {
+    let mut trials = crate::trials("attached", None, TOLD);
+    trials.extend(crate::trials("attached", project::missing(), LIVE));
+    // It prints a table and checks nothing, so it runs only on request.
+    trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));
+    trials
 }

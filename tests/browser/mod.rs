@@ -4,24 +4,17 @@
 //! For the report, the browser opens one page that contains it in frames of different widths, and `measure.js` in each frame
 //! reports what it finds. `live.rs` uses the live page of a running lab.
 
-#[path = "../common/command_result.rs"]
-mod command_result;
 mod devtools;
 mod live;
-#[path = "../deploy/support.rs"]
-#[allow(dead_code, reason = "shared with the tests of deployments; each uses a part of it")]
-mod support;
-
-#[path = "../report/fixture/mod.rs"]
-#[allow(dead_code, reason = "each suite uses a part of it")]
-mod fixture;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use labrun::lab::model::Lang;
 use labrun::report::{Templates, render};
-use libtest_mimic::{Arguments, Failed, Trial, run};
+use libtest_mimic::Trial;
+
+use crate::fixture;
 
 /// A way in which the report is read. Frames have neither a colour scheme nor a printer, so the stylesheet is changed.
 struct Reader {
@@ -47,22 +40,15 @@ const READERS: [Reader; 7] = [
     Reader { name: "paper", width: PAPER, lang: Lang::Ru, style: PRINTED },
 ];
 
-fn main() {
-    let browser = browser();
-    if browser.is_none() {
-        eprintln!("there is no Chromium: the tests in a browser are skipped (apt-get install chromium)");
+pub fn trials() -> Vec<Trial> {
+    fn in_browser(test: fn(&Path) -> Result<(), String>) {
+        test(&browser().expect("Chromium")).unwrap_or_else(|why| panic!("{why}"));
     }
-    let trial = |name: &str, test: fn(&Path) -> Result<(), String>| {
-        let browser = browser.clone();
-        let is_ignored = browser.is_none();
-        let test = move || browser.map_or(Ok(()), |browser| test(&browser).map_err(Failed::from));
-        Trial::test(name, test).with_ignored_flag(is_ignored)
-    };
-    let trials = vec![
-        trial("the_report_can_be_read_at_every_width", the_report_is_readable),
-        trial("a_button_of_the_live_page_stops_the_leader", live::a_button_stops_the_leader),
+    let tests: [(&str, fn()); 2] = [
+        ("the_report_can_be_read_at_every_width", || in_browser(the_report_is_readable)),
+        ("a_button_of_the_live_page_stops_the_leader", || in_browser(live::a_button_stops_the_leader)),
     ];
-    run(&Arguments::from_args(), trials).exit();
+    crate::trials("browser", browser().is_none().then_some("there is no Chromium (apt-get install chromium)"), tests)
 }
 
 /// Chromium or Chrome, found through `PATH`.

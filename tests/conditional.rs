@@ -1,0 +1,39 @@
+//! Tests that are found at run time, or that need something which a machine may not have: a container engine, a browser,
+//! the right to mount. Without it they are reported as ignored, which the standard harness cannot decide at run time.
+
+mod attached;
+mod browser;
+#[path = "common/command_result.rs"]
+mod command_result;
+mod disk;
+mod dist;
+mod docker;
+#[path = "report/fixture/mod.rs"]
+#[allow(dead_code, reason = "shared with the tests of reports")]
+mod fixture;
+mod mutants;
+#[path = "common/support.rs"]
+#[allow(dead_code, reason = "shared with the tests of deployments")]
+mod support;
+
+use libtest_mimic::{Arguments, Trial, run};
+
+fn main() {
+    let groups = [attached::trials, browser::trials, disk::trials, dist::trials, docker::trials, mutants::trials];
+    run(&Arguments::from_args(), groups.iter().flat_map(|trials| trials()).collect()).exit();
+}
+
+/// The tests of a group. They are ignored if `missing` says what the machine lacks.
+fn trials<const N: usize>(group: &str, missing: Option<&str>, tests: [(&str, fn()); N]) -> Vec<Trial> {
+    if let Some(missing) = missing {
+        eprintln!("{missing}: {N} tests of `{group}` are skipped");
+    }
+    tests.map(|(name, test)| trial(format!("{group}::{name}"), test).with_ignored_flag(missing.is_some())).into()
+}
+
+fn trial(name: String, test: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name, move || {
+        test();
+        Ok(())
+    })
+}

@@ -1,0 +1,20 @@
+//! Tests of the `labrun` program and of its crates together, most of them on real servers.
+
+mod broken_labs;
+#[path = "common/command_result.rs"]
+mod command_result;
+mod deploy;
+mod grade;
+mod growth;
+mod lab_cli;
+mod misspelled;
+mod packages;
+mod report;
+#[path = "common/support.rs"]
+mod support;
+#[path = "common/translated.rs"]
+mod translated;
+#[path = "attached/variants.rs"]
+#[allow(dead_code, reason = "only the edits are used here")]
+mod variants;
+mod verify;

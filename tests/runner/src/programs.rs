@@ -1,0 +1,88 @@
+//! Finds the test programs in cargo's messages, and asks them for their tests.
+
+use std::io::BufRead;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::rc::Rc;
+
+use serde_json::Value;
+
+use crate::error::Error;
+
+pub struct Program {
+    /// The name of cargo's target.
+    name: String,
+    executable: PathBuf,
+    package_dir: PathBuf,
+}
+
+pub struct Listed {
+    program: Rc<Program>,
+    /// The name in its program.
+    path: String,
+    pub is_ignored: bool,
+}
+
+impl Listed {
+    pub fn name(&self) -> String {
+        format!("{}::{}", self.program.name, self.path)
+    }
+
+    /// The command that runs only this test, after the words of `prefix`.
+    pub fn command(&self, prefix: &[&str]) -> Command {
+        let mut command = self.program.command(prefix);
+        command.args(["--exact", &self.path, "--nocapture"]);
+        command
+    }
+}
+
+/// All tests of the programs that cargo has built.
+pub fn list_tests(messages: impl BufRead) -> Result<Vec<Listed>, Error> {
+    let mut tests = Vec::new();
+    for line in messages.lines() {
+        let Some(program) = Program::from_message(&line.map_err(Error::io("standard input"))?) else { continue };
+        let (program, ignored) = (Rc::new(program), &["--ignored"]);
+        let ignored = program.list(ignored)?;
+        for path in program.list(&[])? {
+            tests.push(Listed { program: Rc::clone(&program), is_ignored: ignored.contains(&path), path });
+        }
+    }
+    Ok(tests)
+}
+
+impl Program {
+    fn from_message(line: &str) -> Option<Program> {
+        let message: Value = serde_json::from_str(line).ok()?;
+        message["profile"]["test"].as_bool().filter(|is_test| *is_test)?;
+        Some(Program {
+            name: message["target"]["name"].as_str()?.to_owned(),
+            executable: message["executable"].as_str()?.into(),
+            package_dir: Path::new(message["manifest_path"].as_str()?).parent()?.to_owned(),
+        })
+    }
+
+    /// Tests expect the folder and the variable that cargo gives them.
+    fn command(&self, prefix: &[&str]) -> Command {
+        let mut command = Command::new(prefix.first().map_or(self.executable.as_path(), Path::new));
+        if let Some((_, options)) = prefix.split_first() {
+            command.args(options).arg(&self.executable);
+        }
+        command.current_dir(&self.package_dir).env("CARGO_MANIFEST_DIR", &self.package_dir).stdin(Stdio::null());
+        command
+    }
+
+    fn list(&self, options: &[&str]) -> Result<Vec<String>, Error> {
+        let output = self.command(&[]).args(["--list", "--format", "terse"]).args(options).output();
+        let output = output.map_err(Error::io(self.executable.display()))?;
+        let message = String::from_utf8_lossy(&output.stderr);
+        if !output.status.success() {
+            return Err(Error::List { program: self.name.clone(), message: message.into_owned() });
+        }
+        // A program says here why it ignores tests.
+        if options.is_empty() {
+            eprint!("{message}");
+        }
+        let text = String::from_utf8_lossy(&output.stdout);
+        Ok(text.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+    }
+}

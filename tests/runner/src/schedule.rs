@@ -1,0 +1,111 @@
+//! Decides when the next test starts.
+//!
+//! A test on servers needs a whole core while its cluster starts, and little afterwards. A fixed number of tests would
+//! either leave the cores idle or start so many clusters at once that their time limits expire. So a further test starts
+//! only while processor time is left.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use crate::programs::Listed;
+use crate::tiers::{Load, Tier, Tiers};
+use crate::times::{SHORT, Times};
+
+/// The seconds that are assumed for a slow test whose time is not stored.
+const UNMEASURED_SECONDS: u64 = 10;
+/// A further test on servers starts if this many cores were idle since the previous one started.
+const IDLE_CORES_NEEDED: f64 = 0.5;
+/// How many tests run side by side on two cores, on average. A test that has the machine to itself replaces that many.
+const USUAL_PARALLELISM: u64 = 6;
+
+pub struct Test {
+    pub name: String,
+    pub listed: Listed,
+    pub tier: Tier,
+    pub load: Load,
+    /// Its usual time; 0 for a short test.
+    pub seconds: u64,
+}
+
+impl Test {
+    pub fn new(listed: Listed, tiers: &Tiers, times: &Times) -> Test {
+        let name = listed.name();
+        let (tier, load) = tiers.of(&name);
+        let seconds = times.of(&name).unwrap_or(if tier == Tier::Full { UNMEASURED_SECONDS } else { 0 });
+        Test { name, listed, tier, load, seconds }
+    }
+
+    /// What it adds to a share, in tenths of a second of one usual test.
+    pub fn cost(&self) -> u64 {
+        10 * self.seconds * if self.load == Load::Alone { USUAL_PARALLELISM } else { 1 }
+    }
+
+    /// Short tests come first, because they find most mistakes. Of the others, the longest come first, so that none of
+    /// them runs alone at the end.
+    pub fn start_order(&self) -> (u8, Reverse<u64>, String) {
+        let group = match self.load {
+            Load::Usual if self.seconds == 0 => 0,
+            Load::Alone => 1,
+            Load::Background => 2,
+            Load::Usual => 3,
+        };
+        (group, Reverse(self.seconds), self.name.clone())
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Capacity {
+    pub cores: usize,
+    pub jobs: usize,
+}
+
+impl Capacity {
+    /// `running` has the load and the age of each running test. `idle_cores` is `None` until it has been measured after the
+    /// latest start.
+    pub fn admits(self, load: Load, is_short: bool, running: &[(Load, Duration)], idle_cores: Option<f64>) -> bool {
+        if running.len() >= self.jobs || running.iter().any(|(load, _)| *load == Load::Alone) {
+            return false;
+        }
+        let usual = running.iter().filter(|(load, _)| *load == Load::Usual);
+        match load {
+            Load::Alone => running.is_empty(),
+            Load::Background => true,
+            // A test that was thought to be short and is still running probably waits.
+            Load::Usual if is_short => usual.filter(|(_, age)| *age < SHORT).count() < self.cores,
+            // The first condition guarantees progress on a machine that is busy with other work.
+            Load::Usual => usual.count() < self.cores || idle_cores.is_some_and(|idle| idle >= IDLE_CORES_NEEDED),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MACHINE: Capacity = Capacity { cores: 2, jobs: 4 };
+    const NEW: (Load, Duration) = (Load::Usual, Duration::ZERO);
+    const OLD: (Load, Duration) = (Load::Usual, Duration::from_secs(60));
+
+    #[test]
+    fn more_tests_than_cores_start_only_while_processor_time_is_left() {
+        let admits = |running: &[_], idle| MACHINE.admits(Load::Usual, false, running, idle);
+        assert!(admits(&[OLD, (Load::Background, Duration::ZERO)], Some(0.0)));
+        assert!(admits(&[OLD, OLD], Some(1.0)));
+        assert!(!admits(&[OLD, OLD], Some(0.1)) && !admits(&[OLD, NEW], None));
+        assert!(!admits(&[OLD; 4], Some(2.0)));
+    }
+
+    #[test]
+    fn short_tests_use_one_core_each_and_do_not_wait_for_one_that_was_not_short() {
+        assert!(!MACHINE.admits(Load::Usual, true, &[NEW, NEW], Some(2.0)));
+        assert!(MACHINE.admits(Load::Usual, true, &[OLD, OLD, NEW], None));
+    }
+
+    #[test]
+    fn a_test_that_runs_alone_has_the_machine_to_itself() {
+        assert!(
+            MACHINE.admits(Load::Alone, false, &[], None) && !MACHINE.admits(Load::Alone, false, &[OLD], Some(2.0))
+        );
+        assert!(!MACHINE.admits(Load::Usual, true, &[(Load::Alone, Duration::ZERO)], Some(2.0)));
+    }
+}

@@ -1,0 +1,110 @@
+//! The runner with a shell script as its test program. Above all, a test that fails must fail the run.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+use tempfile::TempDir;
+
+const PROGRAM: &str = r#"#!/bin/sh
+case "$*" in
+    --list*--ignored) echo 'ignored: test' ;;
+    --list*) printf '%s: test\n' good slow ignored bad hangs leaks ;;
+    *good* | *slow*) touch "$2.ran" ;;
+    *hangs*) setsid sleep 600 & echo $! >new && mv new daemon && sleep 600 ;;
+    *leaks*) setsid sleep 600 & echo $! >daemon ;;
+    *) echo 'the reason' >&2; exit 101 ;;
+esac
+"#;
+
+fn start(dir: &Path, arguments: &[&str]) -> Child {
+    let program = dir.join("program");
+    fs::write(&program, PROGRAM).unwrap();
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    fs::write(dir.join("tiers.txt"), "full demo::slow\n").unwrap();
+    fs::write(dir.join("times.txt"), "  70 demo::slow\n  50 demo::bad\n   9 demo::removed\n").unwrap();
+    let message = json!({
+        "target": {"name": "demo"}, "profile": {"test": true}, "executable": program,
+        "manifest_path": dir.join("Cargo.toml"),
+    });
+    fs::write(dir.join("messages"), format!("{message}\n{{\"reason\":\"build-finished\"}}\n")).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_run-tests"));
+    command
+        .args(["--settings", ".", "--logs", "logs"])
+        .args(arguments)
+        .current_dir(dir)
+        .env_remove("LABRUN_WRITE_TIMES");
+    command.stdin(fs::File::open(dir.join("messages")).unwrap()).stdout(Stdio::piped()).spawn().unwrap()
+}
+
+fn run(arguments: &[&str]) -> (TempDir, i32, String) {
+    let dir = tempfile::tempdir().unwrap();
+    let output = start(dir.path(), arguments).wait_with_output().unwrap();
+    (dir, output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+}
+
+fn daemon_runs(dir: &Path) -> bool {
+    Path::new("/proc").join(fs::read_to_string(dir.join("daemon")).unwrap().trim()).exists()
+}
+
+#[test]
+fn only_the_full_tier_runs_slow_tests() {
+    for (tier, last_line) in [("quick", "1 passed, 0 failed, 1 skipped\n"), ("full", "2 passed, 0 failed, 1 skipped\n")]
+    {
+        let (dir, code, out) = run(&["--tier", tier, "good", "slow", "ignored"]);
+        assert!(code == 0 && out.ends_with(last_line), "{out}");
+        assert_eq!(
+            (dir.path().join("good.ran").exists(), dir.path().join("slow.ran").exists()),
+            (true, tier == "full")
+        );
+    }
+}
+
+#[test]
+fn a_failed_test_fails_the_run_and_its_output_is_shown() {
+    let (_dir, code, out) = run(&["--tier", "quick", "good", "bad"]);
+    assert_eq!(code, 1);
+    assert!(out.contains("demo::bad\nthe reason") && out.ends_with("1 passed, 1 failed, 0 skipped\n"), "{out}");
+}
+
+#[test]
+fn a_pattern_that_selects_nothing_is_an_error() {
+    assert_eq!(run(&["--tier", "quick", "slow"]).1, 2);
+}
+
+#[test]
+fn a_test_that_hangs_is_ended_with_its_daemons() {
+    let (dir, code, out) = run(&["--tier", "quick", "--timeout", "3", "hangs"]);
+    assert!(code == 1 && out.contains("did not end within its time limit"), "{out}");
+    assert!(!daemon_runs(dir.path()));
+}
+
+#[test]
+fn a_process_that_is_left_behind_fails_the_run() {
+    let (dir, code, out) = run(&["--tier", "quick", "leaks"]);
+    assert!(code == 1 && out.contains("left this process behind, which was killed: sleep 600"), "{out}");
+    assert!(!daemon_runs(dir.path()));
+}
+
+#[test]
+fn an_interrupted_run_leaves_no_process() {
+    let (dir, begun) = (tempfile::tempdir().unwrap(), Instant::now());
+    let mut runner = start(dir.path(), &["--tier", "quick", "hangs"]);
+    while !dir.path().join("daemon").exists() {
+        assert!(begun.elapsed() < Duration::from_secs(60), "the test does not start");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    Command::new("sh").args(["-c", &format!("kill -TERM {}", runner.id())]).status().unwrap();
+    assert_eq!(runner.wait().unwrap().code(), Some(130));
+    assert!(!daemon_runs(dir.path()));
+}
+
+#[test]
+fn times_are_stored_only_for_tests_that_exist_and_are_long() {
+    let (dir, ..) = run(&["--tier", "full", "--write-times", "slow", "bad"]);
+    let times = fs::read_to_string(dir.path().join("times.txt")).unwrap();
+    assert_eq!(times.lines().skip(1).collect::<Vec<_>>(), ["  50 demo::bad"]);
+}
