@@ -22,7 +22,8 @@ if [ -n "$images" ]; then
     images=''
 fi
 
-# The runner replaces this shell, so that it receives the signals. Without the variable, each snapshot test would start cargo.
+# The runner replaces this shell, so that it receives the signals. Tests send SIGINT and SIGQUIT, which a shell ignores for
+# a command in the background. Without the variable, each snapshot test would start cargo.
 exec <"$programs"
 rm "$programs"
-INSTA_WORKSPACE_ROOT=$PWD exec "$target/debug/run-tests" --logs "$target/test-logs" "$@"
+exec env --default-signal INSTA_WORKSPACE_ROOT="$PWD" "$target/debug/run-tests" --logs "$target/test-logs" "$@"

@@ -1,8 +1,7 @@
 //! Every mutant of every included lab is detected, with the diagnosis that it expects.
 
-use labrun::lab::model::Lang;
-use labrun::lab::{self, catalogue::catalogue};
-use labrun::mutants;
+use std::path::Path;
+
 use libtest_mimic::Trial;
 
 use crate::docker;
@@ -14,17 +13,21 @@ const NEEDS_CONTAINERS: &str = "major-upgrade";
 pub fn trials() -> Vec<Trial> {
     let has_engine = docker::support::engine_answers();
     let mut trials = Vec::new();
-    for entry in catalogue(Lang::En).unwrap() {
-        let library = lab::load(&format!("builtin:{}", entry.name)).unwrap().library;
-        let mutants = mutants::of(&library).unwrap();
-        assert!(!mutants.is_empty(), "the lab {} has no mutants", entry.name);
-        for mutant in mutants {
-            let (lab, name) = (entry.name.clone(), format!("mutants::{}::{}", entry.name, mutant.name));
+    // Only the names of the files are read, because the process of each test lists all tests first.
+    let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("labs");
+    for lab in names_in(&labs) {
+        for mutant in names_in(&labs.join(&lab).join(labrun::mutants::FOLDER)) {
+            let (lab, name) = (lab.clone(), format!("mutants::{lab}::{mutant}"));
             let is_ignored = lab == NEEDS_CONTAINERS && !has_engine;
-            trials.push(crate::trial(name, move || is_killed(&lab, &mutant.name)).with_ignored_flag(is_ignored));
+            trials.push(crate::trial(name, move || is_killed(&lab, &mutant)).with_ignored_flag(is_ignored));
         }
     }
     trials
+}
+
+fn names_in(folder: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+    entries.map(|entry| entry.unwrap().path().file_stem().unwrap().to_str().unwrap().to_owned()).collect()
 }
 
 fn is_killed(lab: &str, mutant: &str) {
