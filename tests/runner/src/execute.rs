@@ -1,6 +1,6 @@
 //! Starts the tests, waits for them, and reports their results.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -45,7 +45,7 @@ pub fn run(tests: Vec<Test>, capacity: Capacity, timeout: Duration, logs: &Path)
     let (ignored, waiting): (Vec<_>, Vec<_>) = tests.into_iter().partition(|test| test.listed.is_ignored);
     println!("running {} tests", waiting.len());
     let (begun, mut summary) = (Instant::now(), Summary { skipped: ignored.len(), ..Summary::default() });
-    let result = run_all(waiting.into(), capacity, timeout, logs, &mut summary);
+    let result = run_all(waiting, capacity, timeout, logs, &mut summary);
     let ended = Instant::now();
     while result.is_ok() && !summary.is_interrupted && !machine::children().is_empty() && ended.elapsed() < EXIT_GRACE {
         while ended_child().is_some() {}
@@ -57,7 +57,7 @@ pub fn run(tests: Vec<Test>, capacity: Capacity, timeout: Duration, logs: &Path)
 }
 
 fn run_all(
-    mut waiting: VecDeque<Test>,
+    mut waiting: Vec<Test>,
     capacity: Capacity,
     timeout: Duration,
     logs: &Path,
@@ -83,12 +83,9 @@ fn run_all(
             let _ = killpg(*pid, Signal::SIGKILL);
         }
         let loads: Vec<_> = running.values().map(|one| (one.test.load, one.started.elapsed())).collect();
-        let idle_cores = meter.idle_cores();
-        let is_admitted =
-            waiting.front().is_some_and(|next| capacity.admits(next.load, next.seconds == 0, &loads, idle_cores));
-        match is_admitted.then(|| waiting.pop_front()).flatten() {
-            Some(test) => {
-                running.extend([start(test, logs, &stops)?]);
+        match capacity.next(&waiting, &loads, meter.idle_cores()) {
+            Some(position) => {
+                running.extend([start(waiting.remove(position), logs, &stops)?]);
                 meter = IdleMeter::start(capacity.cores);
             }
             None => std::thread::sleep(POLL),

@@ -15,7 +15,7 @@ use crate::times::{SHORT, Times};
 const UNMEASURED_SECONDS: u64 = 10;
 /// A further test on servers starts if this many cores were idle since the previous one started.
 const IDLE_CORES_NEEDED: f64 = 0.5;
-/// How many tests run side by side on two cores, on average. A test that has the machine to itself replaces that many.
+/// How many usual tests run side by side on two cores, on average.
 const USUAL_PARALLELISM: u64 = 6;
 
 pub struct Test {
@@ -37,17 +37,23 @@ impl Test {
 
     /// What it adds to a share, in tenths of a second of one usual test.
     pub fn cost(&self) -> u64 {
-        10 * self.seconds * if self.load == Load::Alone { USUAL_PARALLELISM } else { 1 }
+        let displaced_tests = match self.load {
+            Load::Usual => 1,
+            Load::Heavy | Load::Background => USUAL_PARALLELISM / 2,
+            Load::Alone => USUAL_PARALLELISM,
+        };
+        10 * self.seconds * displaced_tests
     }
 
-    /// Short tests come first, because they find most mistakes. Of the others, the longest come first, so that none of
-    /// them runs alone at the end.
+    /// The longest tests come first, so that none of them runs alone at the end. But short tests precede the usual ones on
+    /// servers, because they find most mistakes.
     pub fn start_order(&self) -> (u8, Reverse<u64>, String) {
         let group = match self.load {
-            Load::Usual if self.seconds == 0 => 0,
-            Load::Alone => 1,
+            Load::Alone => 0,
+            Load::Heavy => 1,
             Load::Background => 2,
-            Load::Usual => 3,
+            Load::Usual if self.seconds == 0 => 3,
+            Load::Usual => 4,
         };
         (group, Reverse(self.seconds), self.name.clone())
     }
@@ -60,9 +66,16 @@ pub struct Capacity {
 }
 
 impl Capacity {
+    /// The position of the test that starts now, if any. Heavy tests that have to wait do not hold up the others.
+    pub fn next(self, waiting: &[Test], running: &[(Load, Duration)], idle_cores: Option<f64>) -> Option<usize> {
+        let admits = |test: &Test| self.admits(test.load, test.seconds == 0, running, idle_cores);
+        let position = waiting.iter().position(|test| test.load != Load::Heavy || admits(test))?;
+        admits(&waiting[position]).then_some(position)
+    }
+
     /// `running` has the load and the age of each running test. `idle_cores` is `None` until it has been measured after the
     /// latest start.
-    pub fn admits(self, load: Load, is_short: bool, running: &[(Load, Duration)], idle_cores: Option<f64>) -> bool {
+    fn admits(self, load: Load, is_short: bool, running: &[(Load, Duration)], idle_cores: Option<f64>) -> bool {
         if running.len() >= self.jobs || running.iter().any(|(load, _)| *load == Load::Alone) {
             return false;
         }
@@ -70,6 +83,7 @@ impl Capacity {
         match load {
             Load::Alone => running.is_empty(),
             Load::Background => true,
+            Load::Heavy => running.iter().filter(|(load, _)| *load == Load::Heavy).count() < self.cores,
             // A test that was thought to be short and is still running probably waits.
             Load::Usual if is_short => usual.filter(|(_, age)| *age < SHORT).count() < self.cores,
             // The first condition guarantees progress on a machine that is busy with other work.
@@ -99,6 +113,13 @@ mod tests {
     fn short_tests_use_one_core_each_and_do_not_wait_for_one_that_was_not_short() {
         assert!(!MACHINE.admits(Load::Usual, true, &[NEW, NEW], Some(2.0)));
         assert!(MACHINE.admits(Load::Usual, true, &[OLD, OLD, NEW], None));
+    }
+
+    #[test]
+    fn there_is_at_most_one_heavy_test_per_core() {
+        let heavy = (Load::Heavy, Duration::ZERO);
+        assert!(MACHINE.admits(Load::Heavy, false, &[heavy, OLD, OLD], None));
+        assert!(!MACHINE.admits(Load::Heavy, false, &[heavy, heavy], Some(2.0)));
     }
 
     #[test]

@@ -15,6 +15,8 @@ pub enum Tier {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Load {
     Usual,
+    /// It first waits for downloads and then needs a whole core, so idle time at its start says nothing.
+    Heavy,
     /// It disturbs other tests or is disturbed by them.
     Alone,
     /// It computes on all cores and has no time limits, so it takes the processor time that the others leave.
@@ -51,10 +53,12 @@ impl Tiers {
                 [] => continue,
                 ["quick", pattern] => (Setting::Tier(Tier::Quick), pattern),
                 ["full", pattern] => (Setting::Tier(Tier::Full), pattern),
+                ["heavy", pattern] => (Setting::Load(Load::Heavy), pattern),
                 ["alone", pattern] => (Setting::Load(Load::Alone), pattern),
                 ["background", pattern] => (Setting::Load(Load::Background), pattern),
                 _ => {
-                    let reason = "expected `quick`, `full`, `alone` or `background`, and one pattern".to_owned();
+                    let reason =
+                        "expected `quick`, `full`, `heavy`, `alone` or `background`, and one pattern".to_owned();
                     return Err(Error::Line { file: file.to_owned(), line, reason });
                 }
             };

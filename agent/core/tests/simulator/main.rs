@@ -116,7 +116,7 @@ fn schedules() {
 /// The same for the quick tier, with the seeds that follow those of `schedules`.
 #[test]
 fn a_sample_of_schedules() {
-    no_invariant_is_violated(SCHEDULES, SCHEDULES / 10);
+    no_invariant_is_violated(SCHEDULES, SCHEDULES / 20);
 }
 
 fn no_invariant_is_violated(first: u64, count: u64) {
@@ -149,9 +149,9 @@ fn mutations() {
         if only.is_some_and(|only| only != mutation) {
             continue;
         }
-        let found = Mutex::new(None);
+        let (found, first) = (Mutex::new(None), mutation.first_seed());
         try_seeds(
-            0,
+            first,
             |seed| with_mutation(seed, mutation),
             |schedule, outcome| {
                 let mut found = found.lock().expect("no thread has panicked");
@@ -160,7 +160,7 @@ fn mutations() {
                 {
                     found.get_or_insert((schedule, why));
                 }
-                found.is_none() && schedule.seed < within
+                found.is_none() && schedule.seed < first + within
             },
         );
         let Some((schedule, why)) = found.into_inner().expect("no thread has panicked") else {

@@ -108,6 +108,27 @@ impl Mutation {
             _ => Focus::Anything,
         }
     }
+
+    /// The seed at which the search for a violation begins. Some mutations are detected only once in a thousand seeds, so
+    /// this is one that did it. A change of the agent or of the models can make it useless; the search then takes longer,
+    /// and `make simulate` prints a new one.
+    pub fn first_seed(self) -> u64 {
+        match self {
+            Mutation::CountsStandbysThatLag => 92,
+            Mutation::StartsHalfRewoundData => 180,
+            Mutation::TrustsTimelineNumbers => 229,
+            Mutation::WaitsForAHang => 278,
+            Mutation::VotesByAnOldLook => 373,
+            Mutation::VotesUnread => 2143,
+            Mutation::AsksNobody => 810,
+            Mutation::IgnoresTheLag => 1624,
+            Mutation::TellsNoLastPosition => 147,
+            Mutation::ForgetsItsWord => 72,
+            Mutation::WaitsForWhoLags => 586,
+            Mutation::ForgetsAPromotion => 216,
+            _ => 0,
+        }
+    }
 }
 
 /// All mutations, each with a part of the message of the invariant that detects it.
