@@ -12,4 +12,4 @@ diagnosis:
   by: check
   check: standby-reads
   verdict: inconclusive
-  says: with only one standby
+  says: With only one standby

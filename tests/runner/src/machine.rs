@@ -7,7 +7,7 @@ use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
 
 /// Long enough for a test that has just started to show its load.
-const WINDOW: Duration = Duration::from_millis(1500);
+const WINDOW: Duration = Duration::from_millis(800);
 
 /// Measures the idle processor time in consecutive windows.
 pub struct IdleMeter {

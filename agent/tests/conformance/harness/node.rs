@@ -1,6 +1,7 @@
 //! A PostgreSQL node: its folder, its agent, and the operations on it.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Mutex;
@@ -198,6 +199,9 @@ impl Node {
     pub fn postgres_program(&self, name: &str) -> Command {
         let mut command = Command::new(machine::postgres_bin().join(name));
         command.current_dir(&self.dir);
+        if let Some(user) = machine::unprivileged_user() {
+            command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
+        }
         command
     }
 
