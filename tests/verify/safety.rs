@@ -38,7 +38,7 @@ fn an_asynchronous_failover_loses_acknowledged_writes() {
 fn the_leader_stays_when_the_ensemble_loses_its_own() {
     let (_sandbox, run) = passed("ensemble");
     assert_safe(&run, "ensemble-leader-lost");
-    assert_eq!(failovers(&run), [""; 0]);
+    assert_eq!(failovers(&run), [""; 0], "{:#?}", run.outages);
 }
 
 #[test]

@@ -74,14 +74,14 @@ pub fn marks(observed: &Observed<'_>, fault_us: u64, first_ack_us: Option<u64>, 
 }
 
 impl Observed<'_> {
-    /// The member that held the leader key at the time of the fault.
+    /// The member that held the leader key at the time of the fault. If the key had not been read by then, it is the first
+    /// one that was seen: only a change that was observed counts as an election.
     pub fn leader_at(&self, fault_us: u64) -> Option<&str> {
-        let before = self.samples.iter().rev().filter(|sample| sample.at_us <= fault_us);
-        let mut holders = before.filter_map(|sample| match &sample.seen {
-            SampleData::Keys { leader, .. } => Some(leader.as_deref()),
+        let mut holders = self.samples.iter().filter_map(|sample| match &sample.seen {
+            SampleData::Keys { leader, .. } => Some((sample.at_us, leader.as_deref())),
             _ => None,
         });
-        holders.next().flatten()
+        holders.clone().rfind(|(at_us, _)| *at_us <= fault_us).or_else(|| holders.next())?.1
     }
 
     /// The node of a member.
@@ -235,6 +235,12 @@ mod tests {
     fn without_an_election_there_are_only_the_fault_and_the_acknowledgement() {
         let samples = [(10, keys(Some("m0"))), (1_200, keys(Some("m0")))];
         assert_eq!(names(&found(&samples, 1_000, 1_010, "proxy")), [("fault", 1_000), ("first_ack", 1_010)]);
+    }
+
+    #[test]
+    fn a_key_that_is_first_read_after_the_fault_has_not_changed() {
+        let samples = [(1_200, keys(Some("m0")))];
+        assert_eq!(names(&found(&samples, 1_000, 1_300, "direct")), [("fault", 1_000), ("first_ack", 1_300)]);
     }
 
     #[test]
