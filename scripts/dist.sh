@@ -3,6 +3,7 @@
 # docs/operators/install.md describes the files.
 #   LABRUN_DIST_PROFILE   cargo's profile: release, or dev for a quick try
 #   LABRUN_DIST_BASE      the base of the container image
+#   LABRUN_DIST_IMAGE     no: leave out the container image
 set -eu
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}
@@ -21,6 +22,6 @@ sh $parts/licences.sh >"$work/THIRD-PARTY-LICENCES"
 sh $parts/tarball.sh "$work" "$version" "$dist"
 sh $parts/deb.sh labrun "$work" "$version" "$dist"
 sh $parts/deb.sh labrun-agent "$work" "$version" "$dist"
-sh $parts/image.sh "$work" "$version" "$dist"
+[ "${LABRUN_DIST_IMAGE:-yes}" = no ] || sh $parts/image.sh "$work" "$version" "$dist"
 (cd "$dist" && sha256sum -- * >"$work/SHA256SUMS" && mv "$work/SHA256SUMS" .)
 ls -lh "$dist"
