@@ -33,6 +33,9 @@ fn main() {
             "{skipped} scenarios are skipped: they need etcd, or Patroni (LABRUN_PATRONI_DIR is its virtual environment)"
         );
     }
+    if harness::cast::released_agent().is_none() {
+        eprintln!("the scenario with an older labrun-agent is skipped: LABRUN_RELEASED_AGENT names that program");
+    }
     run(&Arguments::from_args(), trials).exit();
 }
 
@@ -269,6 +272,10 @@ scenarios! {
     etcd_client::etcd_certificate (labrun, etcd);
     etcd::etcd_server_lost (labrun, etcd);
     etcd::etcd_with_patroni (labrun, etcd, ctl);
+    machines::machine_of_a_standby_lost (labrun, etcd, network);
+    machines::machine_of_the_primary_lost (labrun, etcd, network);
+    versions::takeover_beside_a_released_agent (labrun, network, released);
+    versions::takeover_beside_patroni (labrun, network, ctl);
     faults::random_faults (network);
     faults::faults_are_noticed (network);
     overload::overload (overload);

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use libtest_mimic::Trial;
 
-use crate::harness::cast::{patroni_bin, patroni_has_etcd};
+use crate::harness::cast::{patroni_bin, patroni_has_etcd, released_agent};
 use crate::harness::store::Kind;
 use crate::harness::{self, Cast, machine};
 
@@ -35,6 +35,8 @@ pub struct Traits {
     pub network: bool,
     /// It occupies the whole machine, so it runs only if `LABRUN_OVERLOAD_MINUTES` is set.
     pub overload: bool,
+    /// It needs an older labrun-agent, so it runs only if `LABRUN_RELEASED_AGENT` is set.
+    pub released: bool,
 }
 
 impl Traits {
@@ -46,6 +48,7 @@ impl Traits {
         etcd: false,
         network: false,
         overload: false,
+        released: false,
     };
 }
 
@@ -105,6 +108,7 @@ pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> 
                 let skip = !has_store || ((cast.has_patroni() || scenario.traits.ctl) && !has_patroni);
                 skipped += usize::from(skip);
                 let unwanted = scenario.traits.overload && std::env::var_os("LABRUN_OVERLOAD_MINUTES").is_none();
+                let unwanted = unwanted || (scenario.traits.released && released_agent().is_none());
                 let trial = Trial::test(format!("{store}::{cast}::{}", scenario.name), move || {
                     run(scenario, cast, store);
                     Ok(())

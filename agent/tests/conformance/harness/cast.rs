@@ -58,6 +58,11 @@ pub fn patroni_bin() -> Option<PathBuf> {
     [dir.join("bin"), dir].into_iter().find(|bin| bin.join("patroni").is_file())
 }
 
+/// An older labrun-agent, from `LABRUN_RELEASED_AGENT`.
+pub fn released_agent() -> Option<PathBuf> {
+    std::env::var_os("LABRUN_RELEASED_AGENT").filter(|path| !path.is_empty()).map(PathBuf::from)
+}
+
 /// Whether Patroni is installed with its client for etcd, which is optional.
 pub fn patroni_has_etcd() -> bool {
     let libraries = patroni_bin().and_then(|bin| std::fs::read_dir(bin.join("../lib")).ok());

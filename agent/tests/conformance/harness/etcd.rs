@@ -16,6 +16,8 @@ use super::{Authority, until};
 pub struct Etcd {
     dir: PathBuf,
     pub address: Ipv4Addr,
+    /// The group of its process, if its connections to the other servers can be cut.
+    pub group: Option<u32>,
     arguments: Vec<String>,
     server: Mutex<Option<Running>>,
 }
@@ -26,7 +28,7 @@ impl Etcd {
         let addresses: Vec<_> = places.iter().map(|(_, address)| address.to_string()).collect();
         let server = |(index, (dir, address)): (usize, (PathBuf, Ipv4Addr))| {
             let arguments = arguments(&addresses, index);
-            Etcd { dir, address, arguments, server: Mutex::new(None) }
+            Etcd { dir, address, group: None, arguments, server: Mutex::new(None) }
         };
         places.into_iter().enumerate().map(server).collect()
     }
@@ -58,7 +60,8 @@ impl Etcd {
     pub fn launch(&self) {
         let mut command = Command::new("etcd");
         command.args(&self.arguments);
-        *self.server.lock().unwrap() = Some(Running::start(command, &self.dir, &self.dir.join("etcd.log")));
+        let server = Running::start_in_group(command, &self.dir, &self.dir.join("etcd.log"), self.group);
+        *self.server.lock().unwrap() = Some(server);
     }
 
     /// Waits until the server can read a key, which needs a quorum.

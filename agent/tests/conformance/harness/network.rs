@@ -13,18 +13,24 @@ use std::process::Command;
 
 use nix::sched::{CloneFlags, unshare};
 
-use super::process;
+use super::store::Server;
+use super::{Node, process};
 
 /// The table with the rules. It exists only in a scenario's own network.
 const TABLE: &str = "inet labrun_conformance";
 /// The group of the first node. Nobody else uses such a number.
 const FIRST_GROUP: u32 = 61_900;
-/// The largest number of nodes.
+/// The largest number of nodes and servers of the store together.
 const NODES: u32 = 15;
 
 /// The group for the processes of node `index`.
 pub fn group(index: usize) -> u32 {
     FIRST_GROUP + index as u32
+}
+
+/// The group for the server `index` of the store.
+pub fn server_group(index: usize) -> u32 {
+    FIRST_GROUP + NODES - 1 - index as u32
 }
 
 /// Moves this thread, and the threads and processes that it starts, to its own network, if that is possible.
@@ -73,6 +79,18 @@ impl Network {
         let script = format!("add chain {chain} {{ {hook} }}\nflush chain {chain}\n{rules}");
         nft(&script).unwrap_or_else(|error| panic!("nft: {error}\n{script}"));
     }
+}
+
+/// The pairs of sender and recipient for all packets between two sides.
+pub fn between(one: &[Party], other: &[Party]) -> Vec<(Party, Party)> {
+    one.iter().flat_map(|one| other.iter().flat_map(|other| [(*one, *other), (*other, *one)])).collect()
+}
+
+/// The pairs that cut a machine off: the node `index` and the server `index`, which still reach each other.
+pub fn around_machine(nodes: &[Node], servers: &[Server], index: usize) -> Vec<(Party, Party)> {
+    let machine = [nodes[index].party(), servers[index].party()];
+    let all = nodes.iter().map(Node::party).chain(servers.iter().map(Server::party));
+    between(&machine, &all.filter(|party| !machine.contains(party)).collect::<Vec<_>>())
 }
 
 /// The rules for packets of connections that `from` has opened, and of those that `to` has opened.

@@ -11,6 +11,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
+use super::network::Party;
 use super::process::{self, Running};
 use super::rest::{Answer, Ask};
 use super::wait::{ensure, until};
@@ -25,7 +26,7 @@ pub struct Node {
     pub dir: PathBuf,
     program: Mutex<Program>,
     /// The labrun-agent program, in a place where the unprivileged user can run it.
-    labrun: PathBuf,
+    labrun: Mutex<PathBuf>,
     settings: Mutex<Value>,
     environment: Vec<(String, String)>,
     /// The group of the node's processes, if it has its own.
@@ -40,7 +41,7 @@ impl Node {
             address,
             dir,
             program: Mutex::new(program),
-            labrun: labrun.to_owned(),
+            labrun: Mutex::new(labrun.to_owned()),
             settings: Mutex::new(settings),
             environment: Vec::new(),
             group: None,
@@ -55,6 +56,10 @@ impl Node {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
+    pub fn party(&self) -> Party {
+        Party { address: self.address, group: self.group }
+    }
+
     // ---- the agent's process
 
     pub fn program(&self) -> Program {
@@ -66,10 +71,15 @@ impl Node {
         *self.program.lock().unwrap() = program;
     }
 
+    /// Uses another build of labrun-agent from the next start on.
+    pub fn use_labrun(&self, program: &Path) {
+        program.clone_into(&mut self.labrun.lock().unwrap());
+    }
+
     /// Starts the agent.
     pub fn start(&self) {
         let mut command = match self.program() {
-            Program::Labrun => Command::new(&self.labrun),
+            Program::Labrun => Command::new(&*self.labrun.lock().unwrap()),
             Program::Patroni => Command::new(cast::patroni_bin().unwrap().join("patroni")),
         };
         command.arg(self.yaml()).envs(self.environment.iter().map(|(name, value)| (name, value)));

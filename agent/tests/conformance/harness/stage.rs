@@ -11,6 +11,7 @@ use nix::sys::signal::Signal;
 use super::address::Block;
 use super::cluster::Plan;
 use super::machine::unprivileged_user;
+use super::network::{self, Network};
 use super::store::{Kind, Server};
 use super::{Cast, process, shared_memory, until};
 
@@ -37,10 +38,7 @@ impl Stage {
         let folder = tempfile::Builder::new().prefix("labrun-conformance-").tempdir().unwrap();
         FOLDERS.lock().unwrap().push(folder.path().to_owned());
         make_ours(folder.path());
-        let labrun = folder.path().join("labrun-agent");
-        let built = env!("CARGO_BIN_EXE_labrun-agent");
-        // The program is large. A link is not written, and all scenarios share its pages.
-        std::fs::hard_link(built, &labrun).or_else(|_| std::fs::copy(built, &labrun).map(drop)).unwrap();
+        let labrun = link(Path::new(env!("CARGO_BIN_EXE_labrun-agent")), folder.path().join("labrun-agent"));
         let addresses = Block::claim(&format!("{name} {cast}"));
         let store_folder = folder.path().join("store");
         std::fs::create_dir(&store_folder).unwrap();
@@ -53,8 +51,18 @@ impl Stage {
 
     /// Starts an additional ensemble of `size` servers of the same store.
     pub async fn ensemble(&self, size: usize) -> Vec<Server> {
+        self.ensemble_in(size, None).await
+    }
+
+    /// Like [`Self::ensemble`]. In a network, the servers of etcd can be cut off from each other.
+    pub async fn ensemble_in(&self, size: usize, network: Option<&Network>) -> Vec<Server> {
         let place = |index| (self.folder(&format!("ensemble/{index}")), self.next_address());
-        let servers = self.store.kind().servers((1..=size).map(place).collect());
+        let mut servers = self.store.kind().servers((1..=size).map(place).collect());
+        for (index, server) in servers.iter_mut().enumerate() {
+            if let Server::Etcd(server) = server {
+                server.group = network.map(|_| network::server_group(index));
+            }
+        }
         servers.iter().for_each(Server::launch);
         for server in &servers {
             server.served().await;
@@ -87,6 +95,11 @@ impl Stage {
             make_ours(&path);
         }
         path
+    }
+
+    /// Puts a program in a place where the unprivileged user can run it.
+    pub fn install(&self, program: &Path, name: &str) -> PathBuf {
+        link(program, self.path().join(name))
     }
 
     /// Creates an executable file for the servers' user.
@@ -161,6 +174,13 @@ fn end_with_us() {
             std::process::exit(128 + kind.as_raw_value());
         });
     }
+}
+
+/// Programs are large. A link is not written, and all scenarios share its pages.
+fn link(program: &Path, place: PathBuf) -> PathBuf {
+    let linked = std::fs::hard_link(program, &place).or_else(|_| std::fs::copy(program, &place).map(drop));
+    linked.unwrap_or_else(|error| panic!("cannot copy {}: {error}", program.display()));
+    place
 }
 
 /// Changes the owner of a folder to the servers' user.

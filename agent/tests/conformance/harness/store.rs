@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use super::dcs::Dcs;
 use super::etcd::Etcd;
+use super::network::Party;
 use super::zookeeper::ZooKeeper;
 
 /// The kind of a store.
@@ -77,6 +78,14 @@ impl Server {
             Server::ZooKeeper(server) => server.address,
             Server::Etcd(server) => server.address,
         }
+    }
+
+    pub fn party(&self) -> Party {
+        let group = match self {
+            Server::ZooKeeper(_) => None,
+            Server::Etcd(server) => server.group,
+        };
+        Party { address: self.address(), group }
     }
 
     /// The keys below `base`.

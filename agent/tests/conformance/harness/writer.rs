@@ -250,6 +250,20 @@ impl Record {
         }
         found.into_iter().collect()
     }
+
+    /// The writes that were sent after another node had acknowledged one on a later timeline. Their node had been
+    /// replaced, and still accepted them.
+    pub fn superseded(&self) -> Vec<Acknowledged> {
+        let mut first: BTreeMap<(usize, u32), Instant> = BTreeMap::new();
+        for write in &self.acknowledged {
+            first.entry((write.target, write.timeline)).or_insert(write.at);
+        }
+        let is_superseded = |write: &Acknowledged| {
+            let mut others = first.iter().filter(|((target, _), _)| *target != write.target);
+            others.any(|((_, timeline), at)| *timeline > write.timeline && *at < write.sent)
+        };
+        self.acknowledged.iter().copied().filter(is_superseded).collect()
+    }
 }
 
 /// The ids in the table on the node at `address`.

@@ -1,135 +1,79 @@
-//! Random faults in a cluster of three nodes under load. No acknowledged write may be lost, two nodes must never accept
-//! writes at the same time, a primary must never answer without the latest acknowledged write, and after each fault all
-//! three nodes must become healthy again.
+//! Random faults in a cluster of three nodes under load. Two nodes must never accept writes at the same time, a primary
+//! must never answer without the latest acknowledged write, and after each fault all three nodes must become healthy
+//! again. No acknowledged write may be lost, except in asynchronous mode, where the losses are counted.
 //!
-//! On etcd, the store has three servers, and a fault of the store concerns one of them or all.
+//! On etcd, the store has three servers, and a fault of the store concerns one of them or all. Each server shares a
+//! machine with a node, and some faults concern a whole machine.
 //!
 //! `LABRUN_FAULTS` sets the number of faults (by default a few; `make soak-faults` uses 200), `LABRUN_FAULTS_SEED` the
-//! random seed, `LABRUN_FAULTS_LONGEST` their longest duration in seconds, and `LABRUN_FAULTS_TAKEOVER` the setting
-//! `takeover_after`.
+//! random seed, `LABRUN_FAULTS_LONGEST` their longest duration in seconds, `LABRUN_FAULTS_MODE` the replication mode
+//! (by default synchronous), and `LABRUN_FAULTS_TAKEOVER` the setting `takeover_after`.
 
-use std::fmt::{self, Display, Formatter};
+use std::collections::{BTreeMap, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::Signal;
 use serde_json::json;
 
+use super::fault_kinds::Fault::{self, Pause, StoreAway, StoreHangs};
+use super::fault_kinds::happen;
+use super::modes::{Mode, successor};
 use super::random::{Random, number};
 use crate::harness::network::{self, Network, Party};
 use crate::harness::reader::Reader;
-use crate::harness::store::{Kind, Server};
-use crate::harness::wait::ensure;
-use crate::harness::{Cluster, Stage, process, sql, until};
+use crate::harness::store::Kind;
+use crate::harness::wait::{attempt, ensure};
+use crate::harness::writer::{self, Target, Writer};
+use crate::harness::{Cluster, Node, Stage, sql, until};
 
 /// The default number.
 const FEW: u64 = 4;
-
-/// A fault of a node or of the store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fault {
-    /// SIGTERM to the agent, which is then restarted.
-    Stop,
-    /// SIGKILL to all processes on the node; the agent is then restarted.
-    Kill,
-    /// SIGKILL only to the agent, which is then restarted.
-    KillAgent,
-    /// SIGKILL only to the postmaster.
-    Crash,
-    /// SIGSTOP only to the agent.
-    FreezeAgent,
-    /// SIGSTOP to all PostgreSQL processes.
-    FreezePostgres,
-    /// SIGSTOP to all processes on the node.
-    Pause,
-    /// SIGSTOP to the store.
-    StoreHangs,
-    /// SIGKILL to the store.
-    StoreAway,
-    /// The node's packets are dropped.
-    CutOff(Cut),
-}
-
-/// The packets that a node loses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Cut {
-    store: bool,
-    nodes: bool,
-    /// Packets that the node sends, and those that are sent to it.
-    sent: bool,
-    received: bool,
-}
-
-impl Cut {
-    fn random(random: &mut Random) -> Cut {
-        let [(store, nodes), (sent, received)] =
-            [(); 2].map(|()| [(true, true), (true, false), (false, true)][random.next(3) as usize]);
-        Cut { store, nodes, sent, received }
-    }
-
-    /// The pairs of sender and recipient for the node `index`.
-    fn pairs(self, cluster: &Cluster, index: usize, servers: &[Server]) -> Vec<(Party, Party)> {
-        let party = |index: usize| Party { address: cluster[index].address, group: cluster[index].group };
-        let node = party(index);
-        let nodes = (0..cluster.nodes.len()).filter(|other| self.nodes && *other != index).map(party);
-        let store =
-            servers.iter().filter(|_| self.store).map(|server| Party { address: server.address(), group: None });
-        let others: Vec<_> = nodes.chain(store).collect();
-        let sent = others.iter().filter(|_| self.sent).map(|other| (node, *other));
-        let received = others.iter().filter(|_| self.received).map(|other| (*other, node));
-        sent.chain(received).collect()
-    }
-}
-
-impl Display for Fault {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let CutOff(cut) = self else { return write!(f, "{self:?}") };
-        let whom = match (cut.store, cut.nodes) {
-            (true, true) => "store and nodes",
-            (true, false) => "store",
-            (false, _) => "nodes",
-        };
-        let what = match (cut.sent, cut.received) {
-            (true, true) => "",
-            (true, false) => ", only what it sends",
-            (false, _) => ", only what it receives",
-        };
-        write!(f, "cut off from {whom}{what}")
-    }
-}
-
-use Fault::*;
-
-const FAULTS: [Fault; 9] = [Stop, Kill, KillAgent, Crash, FreezeAgent, FreezePostgres, Pause, StoreHangs, StoreAway];
-
+/// The pause between two writes. Several runs share a machine, and the faults last much longer.
+const PACE: Duration = Duration::from_millis(30);
 /// A paused machine that resumes may answer requests that it has already received before its guard stops PostgreSQL.
 const AWAKE: Duration = Duration::from_secs(1);
+/// A healthy leader that has no takeover group after this time is resting.
+const FORMING: Duration = Duration::from_secs(8);
+
+/// What has happened so far.
+#[derive(Default)]
+struct Account {
+    faults: BTreeMap<String, usize>,
+    /// When each fault began.
+    starts: Vec<Instant>,
+    /// The nodes that were paused, until they were certainly awake.
+    paused: Vec<(String, Range<Instant>)>,
+    /// How often a leader's agent was restarted because it formed no takeover group.
+    rests: usize,
+}
 
 pub async fn random_faults(stage: &Stage) {
     let count = number("LABRUN_FAULTS").unwrap_or(FEW);
     let seed = number("LABRUN_FAULTS_SEED").unwrap_or(1);
     let longest = number("LABRUN_FAULTS_LONGEST").unwrap_or(60).max(1) * 1000;
+    let mode = Mode::chosen().unwrap_or(Mode::Synchronous);
+    let after = std::env::var("LABRUN_FAULTS_TAKEOVER").ok().filter(|seconds| !seconds.is_empty());
+    let after = after.map(|seconds| seconds.parse().expect("LABRUN_FAULTS_TAKEOVER must be a number of seconds"));
     let mut random = Random(seed);
+    let network = Network::new().inspect_err(|why| eprintln!("nodes are not cut off: {why}")).ok();
     let several = match stage.store.kind() {
         Kind::ZooKeeper => Vec::new(),
-        Kind::Etcd => stage.ensemble(3).await,
+        Kind::Etcd => {
+            stage.store.stop();
+            stage.ensemble_in(3, network.as_ref()).await
+        }
     };
     let servers = if several.is_empty() { std::slice::from_ref(&stage.store) } else { &several };
-    let takeover_after = std::env::var("LABRUN_FAULTS_TAKEOVER").ok();
-    let settings = json!({"synchronous_mode": true, "takeover_after": takeover_after});
-    let network = Network::new().inspect_err(|why| eprintln!("nodes are not cut off: {why}")).ok();
-    let cluster = stage.cluster(3).dcs(settings).with_store(servers).with_network(network.as_ref()).started().await;
-    let early = takeover_after.is_some();
-    let mut leader = healthy(&cluster, early).await;
-    let writer = cluster.writer(leader).await;
+    let plan = stage.cluster(3).dcs(mode.settings(after)).with_store(servers).with_network(network.as_ref());
+    let cluster = plan.started().await;
+    let mut account = Account::default();
+    let mut leader = healthy(&cluster, mode, after.is_some(), &mut account).await;
+    let writer = slow_writer(&cluster, leader).await;
     let reader = Reader::start(&cluster.nodes, &writer.latest());
-    let mut resumed = Vec::new();
     for turn in 1..=count {
-        let fault = match random.next(3) {
-            0 if network.is_some() => CutOff(Cut::random(&mut random)),
-            _ => FAULTS[random.next(FAULTS.len() as u64) as usize],
-        };
+        let fault = Fault::random(&mut random, network.is_some(), !several.is_empty());
         // The leader is chosen as often as both replicas together.
         let index = [leader, leader, (leader + 1) % 3, (leader + 2) % 3][random.next(4) as usize];
         let whose = if index == leader { "leader" } else { "replica" };
@@ -148,89 +92,102 @@ pub async fn random_faults(stage: &Stage) {
         };
         eprintln!("seed {seed}, {turn} of {count}: {fault} for {span:.1?}, {whom}");
         let start = Instant::now();
+        account.starts.push(start);
+        *account.faults.entry(fault.to_string()).or_default() += 1;
         happen(&cluster, index, affected, network.as_ref(), fault, span).await;
         if fault == Pause {
-            resumed.push((cluster[index].name.clone(), start..Instant::now() + AWAKE));
+            account.paused.push((cluster[index].name.clone(), start..Instant::now() + AWAKE));
         }
-        leader = healthy(&cluster, early).await;
-        writer.progresses().await;
+        leader = healthy(&cluster, mode, after.is_some(), &mut account).await;
+        acknowledges(|| writer.count()).await;
         eprintln!("    healthy {:.1?} after its start, {} is the leader", start.elapsed(), cluster[leader].name);
     }
-    let (reads, mut stale) = reader.finish();
-    stale.retain(|read| !resumed.iter().any(|(node, span)| *node == read.node && span.contains(&read.answered)));
-    cluster.nothing_lost(writer, leader).await;
-    assert!(reads > 0, "nothing was read");
-    assert!(stale.is_empty(), "{} of {reads} reads were stale: {:?}", stale.len(), stale[0]);
+    eprintln!("summary of seed {seed}, {mode:?}: {count} faults");
+    account.judge(&cluster, mode, leader, writer, reader).await;
 }
 
-/// Injects a fault and undoes it.
-async fn happen(
-    cluster: &Cluster,
-    index: usize,
-    servers: &[Server],
-    network: Option<&Network>,
-    fault: Fault,
-    span: Duration,
-) {
-    let node = &cluster[index];
-    let wait = || tokio::time::sleep(span);
-    match fault {
-        Stop => {
-            node.stop().await;
-            wait().await;
-            node.start();
+impl Account {
+    /// Stops the clients, prints the summary, and checks what they have seen.
+    async fn judge(&self, cluster: &Cluster, mode: Mode, leader: usize, writer: Writer, reader: Reader) {
+        let is_waking = |node: &str, at| self.paused.iter().any(|(name, span)| name == node && span.contains(&at));
+        let turn = |at| self.starts.partition_point(|start| *start <= at);
+        let (reads, mut stale) = reader.finish();
+        let mut record = writer.finish();
+        let present = writer::present(cluster[leader].address).await.unwrap();
+        let (written, lost) = (record.acknowledged.len(), HashSet::<i64>::from_iter(record.lost(&present)));
+        // Without a watchdog, nothing stops a paused machine before it resumes, and its commits wait for no standby.
+        let mut waking = record.superseded();
+        waking.retain(|write| mode == Mode::Asynchronous && is_waking(&cluster[write.target].name, write.at));
+        record.acknowledged.retain(|write| waking.iter().all(|other| other.id != write.id));
+        let superseded: Vec<_> = record.superseded().iter().map(|write| turn(write.sent)).collect();
+        stale.retain(|read| !is_waking(&read.node, read.answered) && !lost.contains(&read.id));
+
+        let leaders: BTreeMap<_, _> = record.acknowledged.iter().map(|write| (write.timeline, write.target)).collect();
+        let changes = leaders.values().zip(leaders.values().skip(1)).filter(|(old, new)| old != new).count();
+        let history = cluster.dcs.json("history").await.unwrap_or_default();
+        let early = history.as_array().into_iter().flatten().filter(|line| line[2] == "early takeover").count();
+        for (fault, count) in &self.faults {
+            eprintln!("{count:7} {fault}");
         }
-        Kill => {
-            node.kill();
-            wait().await;
-            node.start();
-        }
-        KillAgent => {
-            node.kill_agent();
-            wait().await;
-            node.start();
-        }
-        Crash => node.signal_postmaster(Signal::SIGKILL),
-        FreezeAgent => {
-            node.signal(Signal::SIGSTOP);
-            wait().await;
-            node.signal(Signal::SIGCONT);
-        }
-        FreezePostgres => {
-            node.signal_postgres(Signal::SIGSTOP);
-            wait().await;
-            node.signal_postgres(Signal::SIGCONT);
-        }
-        Pause => {
-            process::signal_all(&node.dir, Signal::SIGSTOP);
-            wait().await;
-            process::signal_all(&node.dir, Signal::SIGCONT);
-        }
-        StoreHangs => {
-            servers.iter().for_each(Server::freeze);
-            wait().await;
-            servers.iter().for_each(Server::thaw);
-        }
-        StoreAway => {
-            servers.iter().for_each(Server::stop);
-            wait().await;
-            servers.iter().for_each(Server::launch);
-            for server in servers {
-                server.served().await;
-            }
-        }
-        CutOff(cut) => {
-            let network = network.expect("the scenario has its own network");
-            network.cut(&cut.pairs(cluster, index, servers));
-            wait().await;
-            network.cut(&[]);
-        }
+        eprintln!("    changes of the leader: {changes}; early takeovers: {early}; rests cut short: {}", self.rests);
+        eprintln!("    acknowledged writes: {written}; lost: {}; stale reads: {} of {reads}", lost.len(), stale.len());
+        eprintln!(
+            "    writes on a replaced leader: {}; on one resuming from a pause: {}",
+            superseded.len(),
+            waking.len()
+        );
+
+        assert!(superseded.is_empty(), "a replaced leader acknowledged writes in the faults {superseded:?}");
+        assert_eq!(record.overlaps(), [], "two nodes accepted writes at the same time");
+        assert!(lost.is_empty() || mode == Mode::Asynchronous, "{} acknowledged writes are lost", lost.len());
+        assert!(reads > 0, "nothing was read");
+        assert!(stale.is_empty(), "a read was stale in fault {}: {:?}", turn(stale[0].answered), stale[0]);
     }
 }
 
-/// The harness finds what the scenario above looks for: a stale read, and a node that others cannot reach.
+async fn slow_writer(cluster: &Cluster, leader: usize) -> Writer {
+    cluster[leader].execute(writer::TABLE).await;
+    let patience = Duration::from_secs(30);
+    let target = |node: &Node| Target { name: node.name.clone(), address: node.address, port: sql::PORT, patience };
+    let writer = Writer::paced(cluster.nodes.iter().map(target).collect(), PACE);
+    writer.progresses().await;
+    writer
+}
+
+/// Waits for a write that is sent from now on. The next one to be acknowledged may be older.
+async fn acknowledges(count: impl Fn() -> usize) {
+    let before = count();
+    until("writes are acknowledged", async || ensure(count() > before + 1, || "none is".to_owned())).await;
+}
+
+/// Waits until the cluster is healthy and, with `early`, all standbys are in the takeover group. Returns the leader, which
+/// may change meanwhile.
+async fn healthy(cluster: &Cluster, mode: Mode, early: bool, account: &mut Account) -> usize {
+    until("the cluster is healthy", async || {
+        let leader = mode.is_healthy(cluster).await?;
+        if !early || successor(cluster, leader).await.is_ok() {
+            return Ok(leader);
+        }
+        let is_settled = async || match cluster.leader().await {
+            Ok(now) if now == leader => successor(cluster, leader).await.map(drop),
+            _ => Ok(()),
+        };
+        let Err(reason) = attempt(FORMING, is_settled).await else { return Err("it has just changed".to_owned()) };
+        // A leader that has stopped for nothing relies on its lease for a minute. A new agent does not know about that.
+        if mode.is_healthy(cluster).await == Ok(leader) {
+            eprintln!("    {} forms no takeover group, so its agent is restarted", cluster[leader].name);
+            account.rests += 1;
+            cluster[leader].kill_agent();
+            cluster[leader].start();
+        }
+        Err(reason)
+    })
+    .await
+}
+
+/// The harness finds what the scenario above looks for: a stale read, two writers, and a node that others cannot reach.
 pub async fn faults_are_noticed(stage: &Stage) {
-    let cluster = stage.cluster(1).started().await;
+    let cluster = stage.cluster(2).started().await;
     let writer = cluster.writer(0).await;
     let reader = Reader::start(&cluster.nodes, &writer.latest());
     reader.progresses().await;
@@ -240,6 +197,23 @@ pub async fn faults_are_noticed(stage: &Stage) {
     reader.progresses().await;
     let (_, stale) = reader.finish();
     assert_eq!((stale[0].node.as_str(), stale[0].id), ("pg1", -1));
+
+    assert_eq!(writer.count_on(1), 0);
+    // In a pause, the agents leave a second primary alone.
+    cluster.edit_config(json!({"pause": true})).await;
+    for index in 0..2 {
+        until("the agent is paused", async || ensure(cluster.member(index).await?["pause"] == true, String::new)).await;
+    }
+    cluster.caught_up(1, 0).await;
+    cluster[1].execute("select pg_promote()").await;
+    for target in [1, 0] {
+        acknowledges(|| writer.count_on(target)).await;
+    }
+    let record = writer.finish();
+    let superseded = record.superseded();
+    assert!(!superseded.is_empty() && superseded.iter().all(|write| write.target == 0), "{superseded:?}");
+    assert_eq!(record.overlaps(), [("pg1".to_owned(), "pg2".to_owned())]);
+    assert!(!record.lost(&writer::present(cluster[1].address).await.unwrap()).is_empty());
 
     let network = match Network::new() {
         Ok(network) => network,
@@ -258,19 +232,4 @@ pub async fn faults_are_noticed(stage: &Stage) {
     }
     network.cut(&[]);
     assert_eq!(reached(), (true, true));
-}
-
-/// Waits until there is a leader, the others stream, and one of them is synchronous and, with `early`, ready to take over.
-/// Meanwhile the leader may change.
-async fn healthy(cluster: &Cluster, early: bool) -> usize {
-    until("the cluster is healthy", async || {
-        let leader = cluster.is_ready_without(&[]).await?;
-        let sync = cluster.dcs.json("sync").await?;
-        let named = sync["leader"] == *cluster[leader].name && sync["sync_standby"].is_string();
-        ensure(named, || format!("/sync contains {sync}"))?;
-        let status = cluster[leader].status().await?;
-        ensure(!early || status["successor"].is_string(), || format!("no standby is ready to take over: {status}"))?;
-        Ok(leader)
-    })
-    .await
 }

@@ -16,7 +16,7 @@ impl Client {
     }
 
     pub async fn get(&self, path: &str) -> Result<Option<Key>, String> {
-        let answer = self.call("kv/range", &one(path)).await?;
+        let answer = self.call("kv/range", &one(path), Repeat::Always).await?;
         Ok(keys(&answer).next().map(|key| Key {
             data: String::from_utf8_lossy(&key.value).into_owned(),
             session: key.lease,
@@ -37,11 +37,11 @@ impl Client {
     pub async fn put(&self, path: &str, data: &str) -> Result<(), String> {
         let mut request = one(path);
         request["value"] = json!(base64::encode(data.as_bytes()));
-        self.call("kv/put", &request).await.map(drop)
+        self.call("kv/put", &request, Repeat::Never).await.map(drop)
     }
 
     pub async fn delete(&self, path: &str) -> Result<(), String> {
-        match number(&self.call("kv/deleterange", &one(path)).await?["deleted"]) {
+        match number(&self.call("kv/deleterange", &one(path), Repeat::Never).await?["deleted"]) {
             0 => Err(format!("{path} does not exist")),
             _ => Ok(()),
         }
@@ -50,13 +50,13 @@ impl Client {
     /// The first parts of the keys' names below the path.
     pub async fn children(&self, path: &str) -> Result<Vec<String>, String> {
         let folder = format!("{path}/");
-        let answer = self.call("kv/range", &below(&folder)).await?;
+        let answer = self.call("kv/range", &below(&folder), Repeat::Always).await?;
         let names = keys(&answer).filter_map(|key| Some(key.name.strip_prefix(&folder)?.split('/').next()?.to_owned()));
         Ok(names.collect())
     }
 
-    async fn call(&self, method: &str, request: &Value) -> Result<Value, String> {
-        match tokio::time::timeout(DEADLINE, self.0.call(method, request, Repeat::Always)).await {
+    async fn call(&self, method: &str, request: &Value, repeat: Repeat) -> Result<Value, String> {
+        match tokio::time::timeout(DEADLINE, self.0.call(method, request, repeat)).await {
             Ok(answer) => answer.map_err(|error| format!("etcd: {error}")),
             Err(_) => Err("etcd does not answer".to_owned()),
         }
