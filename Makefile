@@ -64,7 +64,7 @@ soak: ## Simulate the agent with new seeds until you stop it.
 conformance: packages patroni ## Run all scenarios with labrun-agent, with Patroni, and with both in one cluster (two hours).
 	LABRUN_CONFORMANCE=full LABRUN_CONFORMANCE_DCS=$${LABRUN_CONFORMANCE_DCS:-zookeeper} $(CARGO) test -p labrun-agent --test conformance -- --test-threads 3
 
-soak-faults: ## Inject random faults into a cluster of three nodes under load. LABRUN_FAULTS: how many (200); also LABRUN_FAULTS_SEED, LABRUN_FAULTS_LONGEST, LABRUN_FAULTS_TAKEOVER, LABRUN_CONFORMANCE_DCS=etcd.
+soak-faults: ## Inject random faults into a cluster of three nodes under load. LABRUN_FAULTS: how many (200); also LABRUN_FAULTS_SEED, LABRUN_FAULTS_LONGEST, LABRUN_FAULTS_MODE (synchronous, quorum or asynchronous), LABRUN_FAULTS_TAKEOVER, LABRUN_CONFORMANCE_DCS=etcd.
 	LABRUN_FAULTS=$${LABRUN_FAULTS:-200} $(CARGO) test -p labrun-agent --test conformance -- --exact $${LABRUN_CONFORMANCE_DCS:-zookeeper}::labrun::random_faults
 
 attached: packages build ## Attach to twelve faulty compose projects, verify each, and print the findings (half an hour). LABRUN_VARIANT: only one.

@@ -1,4 +1,6 @@
-//! Sends requests to the etcd cluster: to one of its servers, and to the next one if it does not answer.
+//! Sends requests to the etcd cluster: to one of its servers, and to others if it does not answer.
+
+mod race;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -12,8 +14,11 @@ use super::addresses::prefer_next_address;
 use super::answer::{DENIED, NO_USERS, Outcome, outcome};
 use super::connection::{Connection, Failure};
 use super::dns::Resolver;
+use super::hedging::Budget;
 use super::servers::{Servers, members};
+use super::unusable::{Unusable, unavailable};
 use super::{Endpoint, Error, Settings, locked};
+use race::Connected;
 
 /// Creates the TLS configuration from the settings, or returns the reason why it cannot.
 pub type Tls = fn(&Settings) -> Result<Arc<ClientConfig>, String>;
@@ -33,6 +38,7 @@ pub struct Client {
     /// When a request last succeeded.
     answered: Mutex<Instant>,
     token: Mutex<Option<String>>,
+    budget: Mutex<Budget>,
     /// Counts how often a server was abandoned.
     abandoned: watch::Sender<u64>,
 }
@@ -40,6 +46,7 @@ pub struct Client {
 /// Whether a request may be sent again if it is unknown whether a server has executed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Repeat {
+    /// Several servers may get it at the same time, and may still execute it after one of them has answered.
     Always,
     Never,
 }
@@ -78,6 +85,7 @@ impl Client {
             idle: Mutex::default(),
             answered: Mutex::new(Instant::now()),
             token: Mutex::default(),
+            budget: Mutex::new(Budget::new(Instant::now())),
             abandoned: watch::Sender::new(0),
         }
     }
@@ -105,7 +113,7 @@ impl Client {
     pub async fn call(&self, method: &str, body: &Value, repeat: Repeat) -> Result<Value, Error> {
         let had_token = self.token().is_some();
         let answer = self.try_all(method, body, repeat).await;
-        // In both cases the request was not executed.
+        // In both cases this attempt was not executed.
         let needs_login = match &answer {
             Err(Error::Login(_)) => true,
             // With `--client-cert-auth`, etcd takes a request without a token for one of the user in its own certificate.
@@ -133,42 +141,25 @@ impl Client {
         Ok(())
     }
 
-    /// Sends a request to one server after another until one answers.
+    /// Sends a request to the servers until one answers.
     async fn try_all(&self, method: &str, body: &Value, repeat: Repeat) -> Result<Value, Error> {
         if self.is_outdated.load(Ordering::Relaxed) {
             self.look_up(Resolver::of_system()).await?;
             self.is_outdated.store(false, Ordering::Relaxed);
         }
-        let (servers, mut reasons, mut others) = (self.servers(), Vec::new(), Vec::new());
-        for server in &servers {
-            let (reason, may_be_done) = match self.ask(server, method, body).await {
-                Ok(Outcome::Success(answer)) => {
-                    *locked(&self.answered) = Instant::now();
-                    return Ok(answer);
-                }
-                Ok(Outcome::Token(reason)) => return Err(Error::Login(reason)),
-                Ok(Outcome::Failure(error)) => return Err(error),
-                Err(Unusable::Tls(reason)) => return Err(Error::Tls(reason)),
-                Ok(Outcome::Elsewhere(reason)) | Err(Unusable::Failure(Failure::NoAnswer(reason))) => (reason, true),
-                Err(Unusable::Failure(Failure::NotSent(reason))) => (reason, false),
-                Err(Unusable::OtherCluster) => {
-                    others.push(server);
-                    ("belongs to another etcd cluster than before".into(), false)
-                }
-            };
-            self.abandon(server);
-            reasons.push(format!("{server} {reason}"));
-            if may_be_done && repeat == Repeat::Never {
-                break;
-            }
-        }
-        if self.was_replaced(&others, servers.len()) {
+        let ask = |server: Endpoint, connected| async move { self.ask(&server, connected, method, body).await };
+        let failures = match self.race(repeat, ask).await {
+            Ok(answer) => return answer.inspect(|_| *locked(&self.answered) = Instant::now()),
+            Err(failures) => failures,
+        };
+        let others = failures.iter().filter(|(_, failure)| matches!(failure, Unusable::OtherCluster));
+        if self.was_replaced(&others.map(|(server, _)| server).collect::<Vec<_>>(), self.servers().len()) {
             return Err(Error::Expired);
         }
         // The servers may have moved, or have new certificates.
         self.is_outdated.store(self.settings.domain.is_some(), Ordering::Relaxed);
         self.renew_tls();
-        Err(Error::Unavailable(reasons.join("; ")))
+        Err(unavailable(failures))
     }
 
     /// Whether the etcd cluster was replaced by a new one, if no server could be used and these belong to another one.
@@ -180,7 +171,14 @@ impl Client {
         is_named && (others.len() == all || locked(&self.answered).elapsed() > self.ttl)
     }
 
-    async fn ask(&self, server: &Endpoint, method: &str, body: &Value) -> Result<Outcome, Unusable> {
+    /// One attempt. The inner error is one that each server would answer.
+    async fn ask(
+        &self,
+        server: &Endpoint,
+        connected: Connected,
+        method: &str,
+        body: &Value,
+    ) -> Result<Result<Value, Error>, Unusable> {
         let mut connection = match self.idle(server).await {
             Some(connection) => connection,
             None => self.open(server).await?,
@@ -189,13 +187,21 @@ impl Client {
         if connection.listed.is_none_or(|listed| listed.elapsed() > self.ttl) {
             self.list_members(&mut connection).await?;
         }
+        connected.store(true, Ordering::Relaxed);
         let token = self.token().filter(|_| method != LOGIN);
         let (status, answer) = connection.ask(method, body, token.as_deref()).await?;
-        let answer = self.of_our_cluster(server, outcome(status, &answer))?;
+        let answer = match self.of_our_cluster(server, outcome(status, &answer))? {
+            Outcome::Success(answer) => Ok(answer),
+            Outcome::Token(reason) => Err(Error::Login(reason)),
+            Outcome::Failure(error) => Err(error),
+            Outcome::Elsewhere(reason) => return Err(Failure::NoAnswer(reason).into()),
+        };
         let mut idle = locked(&self.idle);
-        if idle.len() < IDLE {
-            idle.push(connection);
+        // The oldest one may lead to a server that is no longer in use.
+        if idle.len() == IDLE {
+            idle.remove(0);
         }
+        idle.push(connection);
         Ok(answer)
     }
 
@@ -265,20 +271,6 @@ impl Client {
     /// Changes when a server was abandoned.
     pub fn abandoned(&self) -> watch::Receiver<u64> {
         self.abandoned.subscribe()
-    }
-}
-
-/// Why a server cannot be used.
-#[derive(Debug)]
-pub(crate) enum Unusable {
-    OtherCluster,
-    Failure(Failure),
-    Tls(String),
-}
-
-impl From<Failure> for Unusable {
-    fn from(failure: Failure) -> Unusable {
-        Unusable::Failure(failure)
     }
 }
 

@@ -7,8 +7,10 @@ mod client;
 mod connection;
 mod discovery;
 mod dns;
+mod hedging;
 mod keys;
 mod servers;
+mod unusable;
 mod watch;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -65,6 +65,13 @@ impl Servers {
         self.named = named;
     }
 
+    /// Uses this server from now on.
+    pub fn prefer(&mut self, server: &Endpoint) {
+        if let Some(place) = self.all.iter().position(|one| one == server) {
+            self.all[..=place].rotate_right(1);
+        }
+    }
+
     /// Uses this server only if no other one answers.
     pub fn abandon(&mut self, server: &Endpoint) {
         if let Some(place) = self.all.iter().position(|one| one == server) {

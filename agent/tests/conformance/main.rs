@@ -272,6 +272,8 @@ scenarios! {
     etcd_client::etcd_certificate (labrun, etcd);
     etcd::etcd_server_lost (labrun, etcd);
     etcd::etcd_with_patroni (labrun, etcd, ctl);
+    etcd_loss::etcd_leader_hangs (labrun, etcd);
+    etcd_loss::etcd_answer_is_lost (labrun, etcd);
     machines::machine_of_a_standby_lost (labrun, etcd, network);
     machines::machine_of_the_primary_lost (labrun, etcd, network);
     versions::takeover_beside_a_released_agent (labrun, network, released);

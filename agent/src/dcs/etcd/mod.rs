@@ -23,20 +23,25 @@
 //! If both terms are the same, the newest leader has renewed the lease. [`Store::snapshot`] reads the keys anyway, so this
 //! needs no additional request.
 //!
+//! The client may send either request to several servers. The time is taken before the first keep-alive is sent, the term
+//! is that of the answer which is used, and every read is sent after this answer. The other keep-alives can only extend
+//! the lease.
+//!
 //! Servers before 3.4.31 and 3.5.13 have another fault, which no client can prevent: a former leader whose disk was
 //! hanging may delete leases that the new leader has renewed.
 
 mod changes;
 mod snapshot;
+mod transaction;
 mod write;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use labrun_etcd::{Client, Repeat, number};
 use rustls::ClientConfig;
-use serde_json::json;
+use serde_json::{Value, json};
 use thiserror::Error;
 use tokio::sync::watch;
 
@@ -66,6 +71,8 @@ pub struct Store {
     name: String,
     /// Our lease owned the leader key when it was last read or written.
     leads: Arc<AtomicBool>,
+    /// The latest revision of the store that this session has seen.
+    revision: Arc<AtomicI64>,
 }
 
 /// An etcd lease. It is revoked when this is dropped.
@@ -101,7 +108,10 @@ impl Store {
             has_expired: watch::Sender::new(false),
             is_left: AtomicBool::new(false),
         };
-        Ok(Store { client, lease: Arc::new(lease), paths: paths.clone(), name: name.to_owned(), leads: Arc::default() })
+        let (paths, name, revision) = (paths.clone(), name.to_owned(), Arc::default());
+        let store = Store { client, lease: Arc::new(lease), paths, name, leads: Arc::default(), revision };
+        store.note_revision(&granted);
+        Ok(store)
     }
 
     pub fn session(&self) -> i64 {
@@ -120,6 +130,13 @@ impl Store {
     pub async fn close(self) {
         self.lease.is_left.store(true, Ordering::Relaxed);
         let _ = tokio::time::timeout(CLOSE, revoke(&self.client, self.lease.id)).await;
+    }
+
+    /// Remembers the revision of an answer, and returns it.
+    fn note_revision(&self, answer: &Value) -> i64 {
+        let revision = number(&answer["header"]["revision"]);
+        self.revision.fetch_max(revision, Ordering::Relaxed);
+        revision
     }
 
     /// Passes a result on. If etcd does not know our lease any more, the session has ended.

@@ -24,6 +24,7 @@ impl Store {
             let (session_until, renewed_in) = self.noted(self.renew().await)?;
             let answer = self.client.call("kv/range", &below(&self.paths.key("")), Repeat::Always).await?;
             if term(&answer) == renewed_in {
+                self.note_revision(&answer);
                 let cluster = keys::cluster(&entries(&self.paths, &answer));
                 let leads = cluster.leader.as_ref().is_some_and(|leader| leader.session == self.session());
                 self.leads.store(leads, Ordering::Relaxed);

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use labrun_etcd::{Repeat, base64, number};
+use labrun_etcd::base64;
 use serde_json::{Value, json};
 
 use super::{Error, Store};
@@ -19,7 +19,8 @@ impl Store {
         match write {
             Write::Member(data) => {
                 let key = format!("members/{}", self.name);
-                self.commit(&key, &[], self.put_owned(&key, &data.to_json())).await?;
+                // With this condition the write can be repeated: a late copy cannot replace a newer value.
+                self.commit(&key, &[self.is_not_newer(&key)], self.put_owned(&key, &data.to_json())).await?;
             }
             Write::CreateInitialize => {
                 let created = self.put("initialize", "", None).await?;
@@ -136,17 +137,7 @@ impl Store {
         }
     }
 
-    /// Performs all `requests` if all conditions are true. Returns the revision.
-    async fn commit(&self, key: &str, compare: &[Value], requests: Value) -> Result<i64, Error> {
-        let body = json!({"compare": compare, "success": requests});
-        let answer = self.client.call("kv/txn", &body, Repeat::Never).await?;
-        match answer["succeeded"].as_bool() {
-            Some(true) => Ok(number(&answer["header"]["revision"])),
-            _ => Err(Error::Conflict { key: key.into() }),
-        }
-    }
-
-    fn key(&self, name: &str) -> String {
+    pub(super) fn key(&self, name: &str) -> String {
         base64::encode(self.paths.key(name).as_bytes())
     }
 }

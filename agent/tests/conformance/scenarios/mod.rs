@@ -18,6 +18,7 @@ pub mod dynamic;
 pub mod etcd;
 pub mod etcd_client;
 pub mod etcd_login;
+pub mod etcd_loss;
 pub mod etcd_members;
 pub mod failover;
 pub mod fault_kinds;

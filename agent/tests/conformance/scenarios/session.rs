@@ -31,6 +31,11 @@ impl Events {
         tokio::time::timeout(LIMIT, self.receiver.recv()).await.unwrap().unwrap()
     }
 
+    /// Waits until no event has come for a second.
+    pub async fn fall_silent(&mut self) {
+        while tokio::time::timeout(Duration::from_secs(1), self.receiver.recv()).await.is_ok() {}
+    }
+
     /// Waits until the next session is open.
     pub async fn connected(&mut self) -> Store {
         loop {
