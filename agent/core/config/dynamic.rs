@@ -62,6 +62,7 @@ const CLUSTER: &[(&str, Rule)] = &[
     ("synchronous_node_count", Number(Quantity::Pieces, 1)),
     ("failsafe_mode", Flag),
     ("takeover_after", Checked(takeover_after::mistakes)),
+    ("takeover_asynchronous", Flag),
     ("pause", Flag),
     ("member_slots_ttl", Number(Quantity::Seconds, 0)),
     ("slots", Checked(slots::mistakes)),

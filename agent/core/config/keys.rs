@@ -244,6 +244,7 @@ const DYNAMIC: &[&str] = &[
     "synchronous_node_count",
     "failsafe_mode",
     "takeover_after",
+    "takeover_asynchronous",
     "pause",
     "member_slots_ttl",
     "slots",

@@ -47,7 +47,7 @@ pub struct Settings {
     pub check_timeline: bool,
     /// The leader continues without the DCS as long as all members agree.
     pub failsafe_mode: bool,
-    /// Early takeover: how long a synchronous standby waits for a leader that does not respond; `None` if it is off.
+    /// Early takeover: how long the standbys wait for a leader that does not respond; `None` if it is off.
     pub takeover_after: Option<Duration>,
     /// How long the leader's PostgreSQL may take to start before another node takes over.
     pub primary_start_timeout: Duration,
@@ -127,7 +127,7 @@ impl Settings {
             maximum_lag_on_syncnode: size("maximum_lag_on_syncnode").filter(|lag| *lag > 0),
             check_timeline: flag(dynamic.get("check_timeline")).unwrap_or(false),
             failsafe_mode: flag(dynamic.get("failsafe_mode")).unwrap_or(false),
-            takeover_after: takeover_after::of(dynamic),
+            takeover_after: takeover_after::of(dynamic, sync_mode(dynamic)),
             primary_start_timeout: Duration::from_secs(
                 either("primary_start_timeout", "master_start_timeout").unwrap_or(300),
             ),

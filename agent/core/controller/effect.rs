@@ -13,6 +13,8 @@ pub struct Times {
     pub ttl: Duration,
     pub lease: Duration,
     pub loop_wait: Duration,
+    /// The timeout that an early takeover needs at present, if it does.
+    pub early: Option<Duration>,
 }
 
 /// One thing for the driver to do. The controller does not wait for it. If there is a result, it arrives as the
@@ -38,7 +40,7 @@ pub enum Effect {
     EndFormerGuards,
     /// Arm the watchdog before this job makes PostgreSQL writable. `Event::WatchdogArmed`, immediately.
     ArmWatchdog(Job),
-    /// The lease was extended: send a keepalive to the watchdog if it is armed.
+    /// The time for which this node may lead was extended: send a keepalive to the watchdog if it is armed.
     KeepWatchdogAlive(Times),
     /// Start a slow job. `Event::JobDone`, with `id`; `Event::PostmasterStarted` and `PostmasterEnded` for each
     /// PostgreSQL that it starts.
@@ -56,9 +58,9 @@ pub enum Effect {
     AskPeers(Vec<(String, String, Option<Duration>)>),
     /// Ask these members (name, api_url) whether they agree to follow this node. `Event::Failsafe`, with `asked`.
     AskFailsafe { members: Vec<(String, String)>, call: Call, asked: Moment },
-    /// Send this request to the successor, after the guard has confirmed its last order. `Event::SuccessorAnswered`, with
+    /// Send this request to a standby, after the guard has confirmed its last order. `Event::StandbyAnswered`, with
     /// `asked`.
-    AskSuccessor { call: takeover::Call, asked: Moment },
+    AskStandby { call: takeover::Call, asked: Moment },
     /// Read the timeline and its history from the leader. `created` identifies the leader key. `Event::LeaderTimeline`.
     AskLeader { from: Upstream, created: i64 },
     /// The ttl for sessions has changed, or is the same as before.

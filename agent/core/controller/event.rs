@@ -63,11 +63,11 @@ pub enum Event {
     LeaderTimeline(Result<LeaderTimeline, String>),
     /// The members' answers in failsafe mode.
     Failsafe(decide::failsafe::Answers),
-    /// Whether the successor has agreed in time to the request that was sent at `asked`.
-    SuccessorAnswered {
-        request: takeover::Request,
+    /// A standby's answer to the request that was sent at `asked`; `None` if there was none in time.
+    StandbyAnswered {
+        call: takeover::Call,
         asked: Moment,
-        agreed: bool,
+        answer: Option<takeover::Readiness>,
     },
     /// The URL of another running node with our name, if there is one.
     DuplicateChecked(Option<String>),

@@ -35,7 +35,7 @@ impl<R: Rules> Controller<R> {
             }
             Event::LeaderTimeline(result) => self.leader_timeline(result),
             Event::Failsafe(answers) => self.failsafe_answered(answers),
-            Event::SuccessorAnswered { request, asked, agreed } => self.successor_answered(&request, asked, agreed),
+            Event::StandbyAnswered { call, asked, answer } => self.standby_answered(&call, asked, answer),
             Event::DuplicateChecked(found) => self.duplicate_checked(found),
             Event::WatchdogArmed { job, armed } => self.watchdog_armed(job, armed),
             Event::ObservationRequested => self.need.observation = self.is_up(),

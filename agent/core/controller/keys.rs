@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Controller, Effect, Rules};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
-use crate::decide::FailedWrites;
+use crate::decide::{FailedWrites, takeover};
 
 /// The time between a failed read and the next one.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
@@ -93,7 +93,7 @@ impl<R: Rules> Controller<R> {
             // The members' promises of the failsafe mode are no longer needed.
             self.view.dcs.failsafe_until = Moment::default();
             self.view.facts.failsafe_refusals = 0;
-            self.effects.push(Effect::KeepWatchdogAlive(self.watchdog_times()));
+            self.lease_extended();
         }
     }
 
@@ -110,7 +110,9 @@ impl<R: Rules> Controller<R> {
     pub(super) fn keys_not_read(&mut self, reason: &str) {
         self.busy.snapshot = false;
         self.view.dcs.reachable = false;
-        (self.need.snapshot, self.need.snapshot_at) = (false, self.now + RETRY_AFTER);
+        // The store may be electing a new leader because it has lost the same machine.
+        let pause = if takeover::is_leader_late(&self.view, self.now) { RETRY_AFTER / 5 } else { RETRY_AFTER };
+        (self.need.snapshot, self.need.snapshot_at) = (false, self.now + pause);
         if self.is_connected() && self.unreachable != reason {
             tracing::warn!("cannot read the keys: {reason}");
             self.unreachable = reason.to_owned();

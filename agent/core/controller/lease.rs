@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Times;
 use super::{Controller, Effect, Rules};
 use crate::clock::Moment;
-use crate::decide::{self, Watchdog};
+use crate::decide::{self, Watchdog, takeover};
 
 /// What to do with the watchdog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,6 +24,36 @@ impl<R: Rules> Controller<R> {
         if self.former_guards && decide::knows_lease_end(&self.view) {
             self.former_guards = false;
             self.effects.push(Effect::EndFormerGuards);
+        }
+        self.follow_limit_with_watchdog();
+    }
+
+    /// The lease was extended, so the watchdog gets a keepalive, unless it follows the limit of an early takeover.
+    pub(super) fn lease_extended(&mut self) {
+        if self.early_timeout().is_none() {
+            self.is_watchdog_short = false;
+            self.effects.push(Effect::KeepWatchdogAlive(self.watchdog_times()));
+        }
+    }
+
+    /// The watchdog's timeout while it has to reset the machine before a standby takes over.
+    fn early_timeout(&self) -> Option<Duration> {
+        let applies = takeover::last_keepalive(&self.view).is_some() && decide::may_take_writes(&self.view);
+        takeover::watchdog_timeout(&self.view).filter(|_| applies)
+    }
+
+    /// Sends a keepalive only if the reset would still come in time.
+    fn follow_limit_with_watchdog(&mut self) {
+        let (view, now) = (&self.view, self.now);
+        let Some((timeout, (_, latest))) = self.early_timeout().zip(takeover::last_keepalive(view)) else {
+            if self.is_watchdog_short && (view.holds_lease(now) || !decide::may_take_writes(view)) {
+                self.lease_extended();
+            }
+            return;
+        };
+        if now <= latest && view.holds_lease(now + timeout) {
+            self.is_watchdog_short = true;
+            self.effects.push(Effect::KeepWatchdogAlive(Times { early: Some(timeout), ..self.watchdog_times() }));
         }
     }
 
@@ -55,6 +85,6 @@ impl<R: Rules> Controller<R> {
         let settings = &self.view.settings;
         let negotiated = Duration::from_millis(self.view.dcs.session_timeout);
         let lease = if negotiated.is_zero() { settings.ttl } else { settings.ttl.min(negotiated) };
-        Times { ttl: settings.ttl, lease, loop_wait: settings.loop_wait }
+        Times { ttl: settings.ttl, lease, loop_wait: settings.loop_wait, early: None }
     }
 }

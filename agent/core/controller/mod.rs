@@ -32,7 +32,7 @@ mod succession;
 mod testing;
 mod writes;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub use start::Found;
 use crate::clock::Moment;
 use crate::cluster::DynamicConfig;
 use crate::config::Config;
-use crate::decide::{self, Process, View};
+use crate::decide::{self, Process, View, takeover};
 
 /// Errors with this log target are critical: the agent exits because of them.
 pub const CRITICAL: &str = "labrun_agent::critical";
@@ -93,6 +93,10 @@ pub struct Controller<R = InForce> {
     rejected: Option<&'static str>,
     /// The last status in the log.
     logged_status: String,
+    /// The standbys that are ready for an early takeover, according to the log.
+    logged_group: HashMap<String, takeover::Readiness>,
+    /// The watchdog has the short timeout of an early takeover.
+    is_watchdog_short: bool,
     /// The last reason in the log why the DCS is not accessible.
     unreachable: String,
 }
@@ -109,7 +113,6 @@ struct Busy {
     asking_peers: bool,
     answers_are_new: bool,
     asking_leader: bool,
-    asking_successor: bool,
     checking_for_duplicate: bool,
     removing_old_data: bool,
     chores: HashSet<&'static str>,
@@ -161,9 +164,8 @@ impl<R: Rules> Controller<R> {
         if self.busy.observing && !self.is_late() {
             until = until.min(self.observing_since + observations::LATE);
         }
-        if let Some(due) = self.next_request_to_successor() {
-            until = until.min(due);
-        }
+        let keepalive = takeover::last_keepalive(&self.view).map(|(due, _)| due).filter(|due| *due > now);
+        until = takeover::request_due(&self.view).into_iter().chain(keepalive).fold(until, Moment::min);
         if self.is_connected() && !self.busy.snapshot {
             until = until.min(self.need.snapshot_at);
         }

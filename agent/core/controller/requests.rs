@@ -97,7 +97,7 @@ impl<R: Rules> Controller<R> {
             tracing::warn!("not all members accept this node as the leader: {reason}");
         }
         if self.view.learn_failsafe(answers, self.now) {
-            self.effects.push(Effect::KeepWatchdogAlive(self.watchdog_times()));
+            self.lease_extended();
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::clock::Moment;
 use crate::cluster::Cluster;
-use crate::decide::{self, Decision, Permit, View, Write, takeover};
+use crate::decide::takeover::{self, Call, Limit, Readiness};
+use crate::decide::{self, Decision, Permit, View, Write};
 
 /// The rules. There is one set of them; the simulator weakens one rule at a time to check that its invariants detect
 /// it.
@@ -10,13 +11,19 @@ pub trait Rules {
     fn decide(&mut self, view: &View, now: Moment) -> Decision;
     fn guard(&mut self, view: &View, now: Moment) -> Option<Decision>;
     fn permit(&mut self, view: &View) -> Permit;
-    /// When the next request to the successor is due.
-    fn request_due(&mut self, view: &View) -> Option<Moment>;
+    /// The limit by which the leader binds itself now: [`takeover::new_limit`].
+    fn new_limit(&self, view: &View, now: Moment) -> Option<Limit> {
+        takeover::new_limit(view, now)
+    }
+    /// Records a standby's answer: [`takeover::learn_answer`].
+    fn learn_answer(&self, view: &mut View, call: &Call, asked: Moment, answer: Option<Readiness>, now: Moment) {
+        takeover::learn_answer(view, call, asked, answer, now);
+    }
     /// Whether work in PostgreSQL must wait, if it may be repeated at `allowed_at`.
     fn must_wait(&self, allowed_at: Moment, now: Moment) -> bool {
         now < allowed_at
     }
-    /// The write that frees the leader from a successor that does not agree: [`takeover::release`].
+    /// The write that frees the leader from its takeover group: [`takeover::release`].
     fn release(&self, view: &View, now: Moment) -> Option<Write> {
         takeover::release(view, now)
     }
@@ -49,9 +56,5 @@ impl Rules for InForce {
 
     fn permit(&mut self, view: &View) -> Permit {
         decide::permit(view)
-    }
-
-    fn request_due(&mut self, view: &View) -> Option<Moment> {
-        takeover::request_due(view)
     }
 }

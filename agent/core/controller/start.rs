@@ -58,6 +58,8 @@ impl<R: Rules> Controller<R> {
             is_config_saved: true,
             rejected: None,
             logged_status: String::new(),
+            logged_group: Default::default(),
+            is_watchdog_short: false,
             unreachable: String::new(),
         }
     }

@@ -1,51 +1,51 @@
-//! Early takeover: the leader regularly confirms to its successor that it still leads.
+//! Early takeover: the leader regularly confirms to its standbys that it still leads.
 
 use super::{Controller, Effect, Rules};
 use crate::clock::Moment;
-use crate::decide::takeover::{self, Promise, Request};
+use crate::decide::takeover::{self, Call, Promise, Readiness, Request};
 
 impl<R: Rules> Controller<R> {
-    /// Sends the next request to the successor when it is due. If the successor does not agree in time, writes the sync
-    /// key instead. The guard gets its order before the request, because the request binds this node.
+    /// Sends the requests to the standbys that are due. If one does not agree in time, writes the sync key. The guard and
+    /// the watchdog are informed before the requests, because these bind this node.
     pub(super) fn confirm_leadership(&mut self) {
+        takeover::learn_silence(&mut self.view, self.now);
         takeover::learn_end(&mut self.view, self.now);
-        let call = self.next_request_to_successor().filter(|due| self.now >= *due);
-        let call = call.and_then(|_| takeover::next_request(&self.view));
-        if let Some(call) = &call {
-            self.busy.asking_successor = true;
-            self.view.facts.succession.begin(call, self.now);
+        self.logged_group.retain(|name, _| self.view.facts.succession.standbys.contains_key(name));
+        if let Some(limit) = self.rules.new_limit(&self.view, self.now) {
+            self.view.facts.succession.limit = Some(limit);
         }
+        let calls = takeover::begin_requests(&mut self.view, self.now);
         self.update_guard();
-        self.effects.extend(call.map(|call| Effect::AskSuccessor { call, asked: self.now }));
+        self.effects.extend(calls.into_iter().map(|call| Effect::AskStandby { call, asked: self.now }));
         if let Some(write) = self.rules.release(&self.view, self.now).filter(|_| !self.busy.writing) {
             self.write(vec![write], Vec::new());
         }
     }
 
-    /// When the next request to the successor is due.
-    pub(super) fn next_request_to_successor(&mut self) -> Option<Moment> {
-        self.rules.request_due(&self.view).filter(|_| !self.busy.asking_successor)
-    }
-
-    pub(super) fn successor_answered(&mut self, request: &Request, asked: Moment, agreed: bool) {
-        self.busy.asking_successor = false;
-        let succession = &mut self.view.facts.succession;
-        let before = succession.settled().map(str::to_owned);
-        succession.end(request, asked, agreed);
-        match (before, succession.settled()) {
-            (None, Some(name)) => tracing::info!("{name} is ready to take over early"),
-            (Some(name), None) => tracing::info!("{name} does not confirm any more that it is ready to take over"),
-            _ => {}
+    pub(super) fn standby_answered(&mut self, call: &Call, asked: Moment, answer: Option<Readiness>) {
+        self.rules.learn_answer(&mut self.view, call, asked, answer, self.now);
+        let name = &call.standby;
+        let group = takeover::ready_group(&self.view);
+        let is_bound = call.request.binding && answer.is_some_and(|answer| answer != Readiness::Refused);
+        if !is_bound && self.logged_group.remove(name).is_some() {
+            tracing::info!("{name} does not confirm any more that it waits for this leader");
+        }
+        for (name, readiness) in group {
+            match (self.logged_group.insert(name.to_owned(), readiness) == Some(readiness), readiness) {
+                (true, _) => {}
+                (false, Readiness::Witness) => tracing::info!("{name} is ready to confirm an early takeover"),
+                (false, _) => tracing::info!("{name} is ready to take over early"),
+            }
         }
     }
 
-    /// The leader asks this standby to wait before it takes over. Returns whether it agrees.
-    pub fn wait_for_leader(&mut self, request: Request, now: Moment) -> bool {
+    /// The leader asks this standby to wait before it takes over.
+    pub fn wait_for_leader(&mut self, request: Request, now: Moment) -> Readiness {
         self.now = now;
-        let agrees = !self.busy.acquiring && takeover::agrees(&self.view, &request);
-        if agrees && request.binding {
+        let answer = if self.busy.acquiring { Readiness::Refused } else { takeover::answer(&self.view, &request) };
+        if answer != Readiness::Refused && request.binding {
             self.view.facts.takeover_promise = Some(Promise { at: now, request });
         }
-        agrees
+        answer
     }
 }

@@ -128,11 +128,15 @@ pub enum Write {
         sync: Option<i64>,
         status: Option<i64>,
     },
-    /// Replaces the leader key of a node that no longer responds, and makes this node the only one in the sync key. The
-    /// sync key and the dynamic configuration must still have these versions.
+    /// Replaces the leader key of a node that no longer responds, and makes this node the only one in the sync key; in
+    /// asynchronous mode that key is written empty. The sync key and the dynamic configuration must still have these
+    /// versions. The leader key must still be the one that the transaction `leader` has created, because in asynchronous
+    /// mode Patroni acquires it without a change of the sync key.
     TakeOver {
+        leader: i64,
         sync: i64,
         config: i64,
+        is_synchronous: bool,
     },
     /// Deletes the leader key if our session owns it.
     ReleaseLeader,
@@ -267,6 +271,11 @@ impl Write {
             sync: cluster.sync.as_ref().map(|sync| sync.version),
             status: cluster.status.as_ref().map(|status| status.version),
         }
+    }
+
+    /// The sync key that the node `name` writes when it takes over early.
+    pub fn sync_after_takeover(name: &str, is_synchronous: bool) -> Sync {
+        if is_synchronous { Sync::new(name, []) } else { Sync::default() }
     }
 
     /// Takes over the lease of an earlier session.

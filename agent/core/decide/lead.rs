@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Action, Chore, Decision, Job, JobKind, Process, Server, StopMode, View, Write, failover, failsafe, publish, race,
-    retry, slots, standby, sync,
+    retry, slots, standby, sync, takeover,
 };
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Failover, History, HistoryLine, Initialize, Member};
@@ -26,6 +26,9 @@ pub(super) fn with_lease(view: &View, cluster: &Cluster, server: &Server, now: M
     // The request for the lease was pending when we promised to follow another leader in failsafe mode.
     if server.in_recovery && failsafe::promised_leader(view, now).is_some_and(|leader| leader.name != view.me.name) {
         return Decision::act("another node is the leader in failsafe mode: releasing the lease", Write::ReleaseLeader);
+    }
+    if server.in_recovery && takeover::is_about_to_end(view, now) {
+        return Decision::wait("the standbys do not respond: writing the sync key before PostgreSQL is promoted");
     }
     if server.in_recovery {
         return promote(view, cluster, server);

@@ -1,6 +1,7 @@
 //! How events change the view. These are pure functions, so that the simulator can use them too.
 
 use super::sync::SyncOverride;
+use super::takeover::Versions;
 use super::{
     Chore, Job, JobFailure, JobKind, JobView, Process, Role, Server, StartAs, StopMode, SyncSetting, View, Write,
     slot_name,
@@ -55,7 +56,9 @@ impl View {
     pub fn learn_write_begins(&mut self, write: &Write) {
         match write {
             Write::Failsafe { members, version } => self.facts.failsafe_sent = Some((members.clone(), *version)),
-            Write::TakeOver { sync, .. } => self.facts.takeover_attempted = Some(*sync),
+            Write::TakeOver { sync, config, .. } => {
+                self.facts.takeover_begun = Some(Versions { sync: *sync, config: *config })
+            }
             _ => {}
         }
     }

@@ -159,9 +159,8 @@ pub(super) fn guard(view: &View, now: Moment) -> Option<Decision> {
     if view.settings.pause || !writable(view) {
         return None;
     }
-    let successor_may_lead = takeover::stop_at(view).is_some_and(|at| now >= at);
-    if successor_may_lead && running_stop(view).map_or(0, severity) < severity(StopMode::Immediate) {
-        let why = "neither the successor nor the DCS confirms that this node still leads: demoting immediately";
+    if takeover::has_ended(view, now) && running_stop(view).map_or(0, severity) < severity(StopMode::Immediate) {
+        let why = "neither the standbys nor the DCS confirm that this node still leads: demoting immediately";
         return Some(Decision::act(why, Job::Stop { mode: StopMode::Immediate }));
     }
     let at_once = StopMode::Fast { checkpoint: false };

@@ -171,8 +171,7 @@ fn policy(view: &View, now: Moment) -> Decision {
             None => loss::before_race(view, cluster, server, now)
                 .unwrap_or_else(|| race::without_leader(view, cluster, server, now)),
             Some(leader) if view.is_mine(leader) => lead::with_lease(view, cluster, server, now),
-            Some(_) => takeover::take_over(view, cluster, server, now)
-                .unwrap_or_else(|| follow::other_leader(view, cluster, server, now)),
+            Some(_) => takeover::other_leader(view, cluster, server, now),
         },
     }
 }

@@ -119,8 +119,8 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         }
         return as_standby(view, cluster, standby::remote(&view.settings), now);
     }
-    if takeover::is_overdue(view, now) {
-        return Decision::wait("the successor does not respond: writing the sync key before PostgreSQL starts");
+    if takeover::is_about_to_end(view, now) {
+        return Decision::wait("the standbys do not respond: writing the sync key before PostgreSQL starts");
     }
     if view.pg.standby_signal {
         return start(view, StartAs::Standby(None), "starting as a standby, to be promoted", now);

@@ -50,8 +50,13 @@ impl Agent {
         self.update_watchdog(now);
         self.controller.step(now, jiff::Timestamp::now().as_second());
         self.perform();
-        self.published.send_replace(Arc::new(self.controller.view().clone()));
+        self.publish();
         self.controller.exit()
+    }
+
+    /// Gives the REST API the current view.
+    pub(super) fn publish(&self) {
+        self.published.send_replace(Arc::new(self.controller.view().clone()));
     }
 
     fn update_watchdog(&mut self, now: Moment) {
@@ -64,7 +69,13 @@ impl Agent {
             WatchdogUse::Arm => !self.watchdog.arm(times),
             WatchdogUse::Leave => self.controller.view().watchdog.failed,
         };
-        self.controller.learn_watchdog(decide::Watchdog { failed, unusable: !self.watchdog.is_usable(times) });
+        let early = decide::takeover::watchdog_timeout(self.controller.view());
+        let is_too_slow = early.is_some_and(|timeout| self.watchdog.is_too_slow(timeout));
+        self.controller.learn_watchdog(decide::Watchdog {
+            failed,
+            unusable: !self.watchdog.is_usable(times),
+            is_too_slow,
+        });
     }
 
     pub(super) fn handle(&mut self, event: Event) {

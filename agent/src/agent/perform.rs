@@ -58,7 +58,7 @@ impl Agent {
                 self.ask_peers(list.into_iter().map(with_limit).collect());
             }
             Effect::AskFailsafe { members, call, asked } => self.ask_failsafe(members, &call, asked),
-            Effect::AskSuccessor { call, asked } => self.ask_successor(call, asked),
+            Effect::AskStandby { call, asked } => self.ask_standby(call, asked),
             Effect::AskLeader { from, created } => self.ask_leader(from, created),
             Effect::SetTtl(ttl) => drop(self.ttl.send_replace(ttl)),
             Effect::ApplySettings { json, postmaster, force } => self.apply_settings(json, postmaster, force),

@@ -17,7 +17,10 @@ impl Agent {
             Request::Reload => self.reload(),
             Request::Failsafe(leader, answer) => self.failsafe_asked(leader, answer),
             Request::WaitForLeader(request, answer) => {
-                let _ = answer.send(self.controller.wait_for_leader(request, clock::now()));
+                let readiness = self.controller.wait_for_leader(request, clock::now());
+                // Once the leader relies on the promise, no other standby may be told that the leader is silent.
+                self.publish();
+                let _ = answer.send(readiness);
             }
             Request::PatchConfig(patch, answer) => self.patch_config(&patch, answer),
             Request::ReplaceConfig(config, answer) => self.replace_config(config, answer),

@@ -7,6 +7,7 @@ use super::answer::{Answer, Body};
 use super::{Request as Ask, Shared, http, restart, switchover};
 use crate::config::dynamic::{self, Mistake};
 use crate::decide::failsafe;
+use crate::decide::takeover::Readiness;
 
 /// The requests, identified by method and first part of the path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,9 +118,8 @@ async fn takeover(request: &mut http::Request, shared: &Shared) -> Result<Answer
     };
     let (sender, receiver) = oneshot::channel();
     let _ = shared.requests.send(Ask::WaitForLeader(request, sender)).await;
-    Ok(match receiver.await {
-        Ok(true) => Answer::text(200, "Accepted"),
-        Ok(false) => Answer::text(412, "Not ready to take over"),
+    Ok(match receiver.await.map(Readiness::to_http) {
+        Ok((status, text)) => Answer::text(status, text),
         Err(_) => Answer::error(503, "Service Unavailable"),
     })
 }

@@ -66,8 +66,8 @@ pub enum Request {
     /// A leader that has lost the connection to the DCS asks whether we accept it as the leader. The answer is our WAL
     /// position, or the reason for a rejection.
     Failsafe(Call, oneshot::Sender<Result<Option<Lsn>, &'static str>>),
-    /// Early takeover: the leader asks this standby to wait. The answer is whether it agrees.
-    WaitForLeader(takeover::Request, oneshot::Sender<bool>),
+    /// Early takeover: the leader asks this standby to wait.
+    WaitForLeader(takeover::Request, oneshot::Sender<takeover::Readiness>),
     /// Restart PostgreSQL. The answer is sent when it has restarted, or contains the reason for a failure.
     Restart(Filter, oneshot::Sender<Result<(), String>>),
     /// The answer is false if another restart is already scheduled.

@@ -12,9 +12,10 @@ use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use crate::clock;
+use crate::clock::{self, Moment};
 use crate::cluster::{Lsn, MemberData};
 use crate::config::PeerAccess;
+use crate::decide::takeover::Silence;
 use crate::decide::{Peer, Peers};
 use crate::tls;
 
@@ -62,12 +63,12 @@ pub async fn ask(access: &Access, peers: Vec<(Duration, String, String)>) -> Pee
         let access = access.clone();
         tasks.spawn(async move {
             let answer = tokio::time::timeout(limit, exchange(&access, "GET", &url, None)).await;
-            (name, answer.ok().flatten())
+            (name, answer.ok().flatten().map(|reply| parse(&reply.body, clock::now())))
         });
     }
     while let Some(joined) = tasks.join_next().await {
         if let Ok((name, answer)) = joined {
-            answers.insert(name, answer.map(|reply| parse(&reply.body)));
+            answers.insert(name, answer);
         }
     }
     Peers { asked, answers }
@@ -116,8 +117,8 @@ async fn exchange(access: &Access, method: &str, url: &str, body: Option<String>
     Some(Reply { code: head.status.as_u16(), headers: head.headers, body: body.to_vec() })
 }
 
-/// Parses the status of another member.
-fn parse(body: &[u8]) -> Peer {
+/// Parses the status of another member, and converts its times to our clock.
+fn parse(body: &[u8], arrived: Moment) -> Peer {
     let status: Value = serde_json::from_slice(body).unwrap_or_default();
     // Versions before 2.0 use the name `wal`.
     let xlog = status.get("xlog").or_else(|| status.get("wal"));
@@ -127,18 +128,33 @@ fn parse(body: &[u8]) -> Peer {
     let tags = status.get("tags").and_then(|tags| serde_json::from_value(tags.clone()).ok()).unwrap_or_default();
     let data = MemberData { tags, ..MemberData::default() };
     let watchdog_failed = status.get("watchdog_failed").is_some_and(|failed| failed != &Value::Bool(false));
+    let silence = &status["leader_silence"];
     Peer {
         is_primary: position("location").is_some() || matches!(role, "primary" | "master"),
         position: position("location").or(received),
         timeline: status.get("timeline").and_then(Value::as_u64).map(|timeline| timeline as u32),
         may_lead: data.may_lead() && !watchdog_failed,
         priority: data.failover_priority(),
+        // The answer was given before it arrived, so the silence has not begun later than this.
+        silence: silence["ms"]
+            .as_u64()
+            .map(|ms| Silence { since: Moment(arrived.0.saturating_sub(ms)), detached: silence["detached"].as_i64() }),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn parse(body: &[u8]) -> Peer {
+        super::parse(body, Moment(10_000))
+    }
+
+    #[test]
+    fn the_silence_of_the_leader_is_counted_back_from_the_arrival_of_the_answer() {
+        let silence = parse(br#"{"leader_silence": {"ms": 1600, "detached": 7}}"#).silence;
+        assert_eq!((silence, parse(b"{}").silence), (Some(Silence { since: Moment(8400), detached: Some(7) }), None));
+    }
 
     #[test]
     fn captured_answers_are_parsed() {

@@ -45,6 +45,12 @@ pub fn status(health: &Health, scope: &str) -> Value {
     }
     if let Some(successor) = decide::takeover::ready_successor(view) {
         put("successor", successor.into());
+        put("takeover_group", decide::takeover::ready_group(view).into_iter().map(|(name, _)| name).collect());
+    }
+    // The view can be seconds old, but it is replaced before each promise to the leader.
+    let now = crate::clock::now();
+    if let Some(silence) = decide::takeover::silence(view, now) {
+        put("leader_silence", json!({"ms": now.since(silence.since).as_millis() as u64, "detached": silence.detached}));
     }
     put("dcs_last_seen", health.dcs_last_seen().into());
     let tags = decide::tags(view);

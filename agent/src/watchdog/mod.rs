@@ -4,7 +4,8 @@
 //! Rules and messages are those of Patroni (`watchdog/base.py`). The watchdog is armed while this node is the leader,
 //! receives a keepalive each time the lease is renewed, and is disarmed when PostgreSQL is stopped or the cluster is
 //! paused. An agent that is killed leaves it armed: either a restarted agent takes it over, or the machine is reset.
-//! Unlike with Patroni, the reset comes no later than the end of the negotiated lease.
+//! Unlike with Patroni, the reset comes no later than the end of the negotiated lease. While a standby may take over
+//! early in asynchronous mode, the timeout is much shorter (`decide::takeover`).
 
 mod device;
 mod ioctl;
@@ -25,11 +26,13 @@ pub struct Watchdog {
     /// When a required watchdog could last not be armed, and the pause until the next attempt. Otherwise a node whose
     /// device is writable but busy would acquire and release the lease all the time.
     failed: Option<(Instant, Duration)>,
+    /// The short timeout that was last tried on the open device, and whether the device has accepted it.
+    tried: Option<(Duration, bool)>,
 }
 
 impl Watchdog {
     pub fn new(config: WatchdogConfig) -> Watchdog {
-        Watchdog { config, open: None, times: None, given_up: false, failed: None }
+        Watchdog { config, open: None, times: None, given_up: false, failed: None, tried: None }
     }
 
     /// Applies a changed configuration.
@@ -84,7 +87,7 @@ impl Watchdog {
                         "Watchdog implementation can't be disabled. Watchdog will trigger after Patroni loses leader key."
                     );
                 }
-                (self.open, self.times, self.failed) = (Some(device), Some(times), None);
+                (self.open, self.times, self.failed, self.tried) = (Some(device), Some(times), None, None);
                 true
             }
             Err(reason) if self.is_required() => {
@@ -132,10 +135,37 @@ impl Watchdog {
         Err(reason)
     }
 
-    /// Sends a keepalive after the lease was renewed, and applies changed times.
+    /// Whether a required watchdog cannot be relied on to have this timeout. Each device has its own shortest one, so this
+    /// is tried once, and the former timeout is set again.
+    pub fn is_too_slow(&mut self, timeout: Duration) -> bool {
+        let is_required = self.is_required();
+        let Some(device) = &mut self.open else { return is_required };
+        if self.tried.is_none_or(|(tried, _)| tried != timeout) {
+            let seconds = timeout.as_secs() as i64;
+            let before = device.timeout();
+            let works = device.set_timeout(seconds).and_then(|()| device.timeout()) == Ok(seconds);
+            if let Err(reason) = before.and_then(|before| device.set_timeout(before)) {
+                tracing::error!("{reason}");
+            }
+            if !works {
+                let result = if is_required { "only the lease counts" } else { "only the guard process does" };
+                tracing::warn!(
+                    "{} cannot have a timeout of {seconds} s, so it does not enforce takeover_after, and {result}. \
+                     Choose a longer takeover_after",
+                    device.name()
+                );
+            }
+            self.tried = Some((timeout, works));
+        }
+        is_required && self.tried != Some((timeout, true))
+    }
+
+    /// Sends a keepalive, and applies changed times.
     pub fn keepalive(&mut self, times: Times) {
         let Some(device) = &mut self.open else { return };
-        let timeout = self.config.timeout(times.ttl, times.lease);
+        let times = Times { early: times.early.filter(|early| self.tried == Some((*early, true))), ..times };
+        let usual = self.config.timeout(times.ttl, times.lease);
+        let timeout = times.early.map_or(usual, |early| usual.min(early.as_secs() as i64));
         let mut result = device.keepalive();
         if result.is_ok() && self.times != Some(times) {
             result = device.set_timeout(timeout);
@@ -165,8 +195,12 @@ mod tests {
     use super::*;
     use crate::config::WatchdogDriver;
 
-    const TIMES: Times =
-        Times { ttl: Duration::from_secs(20), lease: Duration::from_secs(18), loop_wait: Duration::from_secs(2) };
+    const TIMES: Times = Times {
+        ttl: Duration::from_secs(20),
+        lease: Duration::from_secs(18),
+        loop_wait: Duration::from_secs(2),
+        early: None,
+    };
 
     fn watchdog(mode: WatchdogMode, device: std::path::PathBuf) -> Watchdog {
         let driver = WatchdogDriver::Testing;

@@ -20,7 +20,11 @@ fn sync_in_force(view: &View, cluster: &Cluster) -> Option<Sync> {
 
 /// The members whose answers count: all others, or in synchronous mode those in the sync key and the candidate of
 /// a manual failover.
-pub(super) fn rivals<'a>(view: &'a View, cluster: &'a Cluster, now: Moment) -> impl Iterator<Item = &'a Member> {
+pub(in super::super) fn rivals<'a>(
+    view: &'a View,
+    cluster: &'a Cluster,
+    now: Moment,
+) -> impl Iterator<Item = &'a Member> {
     let sync = sync_in_force(view, cluster);
     let request = failover::in_a_race(view, cluster, now);
     let handover = request.and_then(|failover| failover.leader.as_deref());

@@ -5,11 +5,12 @@ mod fitness;
 
 use std::time::Duration;
 
-use super::{Action, Decision, Job, Peers, Server, StopMode, View, Write, failover, failsafe, standby};
+use super::{Action, Decision, Job, Peer, Peers, Server, StopMode, View, Write, failover, failsafe, standby, takeover};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Sync};
 use crate::config::SyncMode;
 use ballot::Verdict;
+pub(super) use ballot::rivals;
 pub(super) use fitness::{is_overtaken, may_lead_by_sync_key, unfit};
 
 /// How long the answers of other members are valid after they were requested. A member that does not answer takes 2 s
@@ -70,6 +71,20 @@ pub(super) fn without_leader(view: &View, cluster: &Cluster, server: &Server, no
     }
 }
 
+/// Why these answers of other members do not let this node lead.
+pub(super) fn objection(
+    view: &View,
+    cluster: &Cluster,
+    server: &Server,
+    answers: &[(&str, &Peer)],
+    now: Moment,
+) -> Option<String> {
+    match ballot::count(view, cluster, server, answers, now) {
+        Verdict::Defer(why) => Some(why),
+        Verdict::Lead(_) => None,
+    }
+}
+
 /// The lease can stay free for a long time: in failsafe mode, or if no node is fit to lead.
 fn stay_standby(view: &View, server: &Server, status: String, now: Moment) -> Decision {
     let mut decision = Decision::wait(status).recheck(RETRY_AFTER);
@@ -92,7 +107,8 @@ fn vanished_leader(view: &View, cluster: &Cluster, now: Moment) -> Option<(Strin
 /// most likely down and may not even refuse connections. In failsafe mode, however, it may still be the leader.
 pub fn answers_within(view: &View, name: &str) -> Option<Duration> {
     let gone = !view.dcs.cluster.as_ref()?.members.contains_key(name) && !view.settings.failsafe_mode;
-    (gone && view.facts.last_leader.as_deref() == Some(name)).then_some(Duration::from_millis(300))
+    let is_gone_leader = gone && view.facts.last_leader.as_deref() == Some(name);
+    is_gone_leader.then_some(Duration::from_millis(300)).or_else(|| takeover::answers_within(view))
 }
 
 /// Another node has acquired the lease while this node was querying the others. Returns why this node would not have
@@ -108,10 +124,7 @@ pub fn why_race_was_lost(view: &View, now: Moment) -> Option<String> {
     // The new leader is not the one that has left.
     let mut before = view.clone();
     before.facts.last_leader = None;
-    match ballot::count(&before, cluster, server, &known, now) {
-        Verdict::Defer(why) => Some(why),
-        Verdict::Lead(_) => None,
-    }
+    objection(&before, cluster, server, &known, now)
 }
 
 /// Whether other members may get our WAL position in a leader race. In quorum mode it is a vote: we have not

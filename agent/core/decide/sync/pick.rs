@@ -59,6 +59,12 @@ pub(super) fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, sende
         };
         able.retain(|able| newest.since(able.position) <= limit);
     }
+    // Commits would wait for a lost machine until its member key expires. Its agent's silence is only a reason to replace
+    // it, and never to do without a synchronous standby.
+    let responds = |able: &Able| !view.facts.succession.is_unresponsive(&able.member.name);
+    if able.iter().filter(|able| responds(able)).count() >= view.settings.sync_node_count {
+        able.retain(responds);
+    }
     able
 }
 

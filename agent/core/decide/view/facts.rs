@@ -4,7 +4,7 @@ use indexmap::IndexMap;
 
 use super::super::failsafe::FailsafePromise;
 use super::super::sync::SyncOverride;
-use super::super::takeover::{Promise, Succession};
+use super::super::takeover::{Promise, Succession, Versions};
 use super::super::{FailedWrites, KnownConfig, Loss, StopMode};
 use super::{Control, JobKind, Upstream};
 use crate::clock::Moment;
@@ -67,11 +67,11 @@ pub struct Facts {
     pub failsafe_positions: IndexMap<String, Lsn>,
     /// The leader that we have last promised to follow in failsafe mode.
     pub failsafe_promise: Option<FailsafePromise>,
-    /// Early takeover: what this node has agreed with its successor as the leader, and what it has promised as one.
+    /// Early takeover: what this node has agreed with its standbys as the leader, and what it has promised as one.
     pub succession: Succession,
     pub takeover_promise: Option<Promise>,
-    /// The version of the sync key with which this node last tried to take over.
-    pub takeover_attempted: Option<i64>,
+    /// The versions with which this node last tried to take over, or stopped receiving WAL in order to vote.
+    pub takeover_begun: Option<Versions>,
     /// This node became the leader by an early takeover.
     pub took_over: bool,
     /// Since when there has been no leader, as far as we know.

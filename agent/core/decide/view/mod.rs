@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 use serde_json::Value;
 
 use super::UserRequests;
+use super::takeover::Silence;
 use crate::clock::Moment;
 use crate::cluster::{Cluster, LeaderKey, Lsn, Member};
 use crate::config::Settings;
@@ -63,6 +64,8 @@ pub struct Watchdog {
     pub unusable: bool,
     /// It was needed but could not be armed.
     pub failed: bool,
+    /// It cannot reset the machine before an early takeover in asynchronous mode, or is not known to.
+    pub is_too_slow: bool,
 }
 
 /// The known state of the DCS.
@@ -136,6 +139,8 @@ pub struct Peer {
     pub timeline: Option<u32>,
     pub may_lead: bool,
     pub priority: i64,
+    /// It no longer gets the leader's requests to wait.
+    pub silence: Option<Silence>,
 }
 
 impl View {

@@ -38,8 +38,8 @@ pub struct Agent {
     /// Running rounds of requests in failsafe mode.
     pub failsafe_rounds: Vec<FailsafeRound>,
     pub last_failsafe_round: u64,
-    /// When the successor was asked, while there is no answer yet.
-    pub asking_successor: Option<u64>,
+    /// The standbys that have not answered a request to wait yet, and when they were asked.
+    pub asking_standbys: BTreeSet<(String, u64)>,
     /// The controller has processed an event since its last step.
     pub awake: bool,
     /// The number of the current timer. Earlier ones are ignored.
@@ -116,7 +116,7 @@ impl World {
             peer_requests: Vec::new(),
             failsafe_rounds: Vec::new(),
             last_failsafe_round: 0,
-            asking_successor: None,
+            asking_standbys: BTreeSet::new(),
             awake: false,
             alarm: 0,
             logged_status: String::new(),

@@ -172,17 +172,17 @@ pub enum Event {
         tried: u32,
     },
     /// A leader requests `POST /takeover`.
-    SuccessorAsked {
+    StandbyAsked {
         by: usize,
         incarnation: u64,
-        request: takeover::Request,
+        call: Box<takeover::Call>,
         asked: u64,
     },
-    /// The successor's answer, or the end of the time limit.
-    SuccessorAnswered {
-        request: takeover::Request,
+    /// The standby's answer, or the end of the time limit.
+    StandbyAnswered {
+        call: Box<takeover::Call>,
         asked: u64,
-        agreed: bool,
+        answer: Option<takeover::Readiness>,
     },
     /// The leader's timeline and history, and whether it contains this node's timeline. `None` without an answer.
     LeaderTimeline {

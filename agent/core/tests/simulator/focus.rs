@@ -25,7 +25,7 @@ pub enum Focus {
     Timelines,
     /// In failsafe mode, a former leader that is no longer in the failsafe key, but has more WAL than the others.
     Excluded,
-    /// Early takeovers, while the leader loses its successor, ZooKeeper or both.
+    /// Early takeovers in all three modes, while the leader loses standbys, ZooKeeper or both.
     Takeovers,
     /// The store loses keys or rejects writes.
     Store,
@@ -83,7 +83,7 @@ impl Focus {
 
 impl Focus {
     /// Changes the settings so that the situation can occur.
-    pub fn prepare(self, plan: &mut Plan) {
+    pub fn prepare(self, plan: &mut Plan, seed: u64) {
         let mut set = |key: &str, value: Value| plan.dynamic.insert(key.into(), value);
         match self {
             Focus::Anything => {}
@@ -127,14 +127,16 @@ impl Focus {
                 (plan.write_pause, plan.fault_pause, plan.faults_last) = (plan.write_pause.max(200), 4000, 100_000);
             }
             Focus::Losses => {
-                Focus::Store.prepare(plan);
+                Focus::Store.prepare(plan, seed);
                 (plan.nodes, plan.fault_pause) = (plan.nodes.min(3), 3000);
             }
             Focus::Takeovers => {
-                set("synchronous_mode", json!(true));
-                set("takeover_after", json!(1.5));
                 set("maximum_lag_on_failover", json!(1 << 30));
-                plan.synchronous = true;
+                // Each mode occurs with both stores, also among the seeds that have the same last digit.
+                let mode = [json!(true), json!("quorum"), json!(false)][(seed / 30 + seed % 10) as usize % 3].clone();
+                plan.synchronous = mode != false;
+                plan.set("synchronous_mode", mode);
+                plan.take_over_early();
                 (plan.write_pause, plan.fault_pause) = (50, 2000);
             }
         }
@@ -169,7 +171,7 @@ impl World {
                 [cut_off, cut_off, Fault::HangPostgres(node), Fault::HangPostgres(node), Fault::StopAgent(node)]
             }
             Focus::Promotions => return Some(Fault::Switchover(None)),
-            // The leader loses its successor or ZooKeeper, and often both.
+            // The leader loses a standby or ZooKeeper, and often both.
             Focus::Takeovers => {
                 let zookeeper = self.network.zookeeper();
                 let slow = Fault::Slow(node, other, self.random.between(100, 1500));
@@ -184,6 +186,8 @@ impl World {
                     Fault::Slow(node, zookeeper, 1500),
                     Fault::FreezeZooKeeper,
                     Fault::Isolate(node),
+                    Fault::IsolatePair(node, other),
+                    Fault::KillAgent(other),
                     Fault::FreezeAgent(node),
                     Fault::FreezeAgent(other),
                     Fault::PauseNode(node),

@@ -57,11 +57,11 @@ impl World {
             }
             Event::FailsafeAnswered { number, from, answer } => self.failsafe_answered(node, number, from, answer),
             Event::FailsafeTimeout { number, from, tried } => self.failsafe_timeout(node, number, from, tried),
-            Event::SuccessorAsked { by, incarnation, request, asked } => {
-                self.successor_asked(node, by, incarnation, request, asked);
+            Event::StandbyAsked { by, incarnation, call, asked } => {
+                self.standby_asked(node, by, incarnation, call, asked);
             }
-            Event::SuccessorAnswered { request, asked, agreed } => {
-                self.successor_answered(node, request, asked, agreed);
+            Event::StandbyAnswered { call, asked, answer } => {
+                self.standby_answered(node, *call, asked, answer);
             }
             Event::ObservationRequested => self.inform(node, controller::Event::ObservationRequested),
             Event::ObservationTimeout { by, round } => self.observation_timeout(node, by, round),

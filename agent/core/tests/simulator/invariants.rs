@@ -151,6 +151,9 @@ impl World {
         if self.now > self.ledger.last + ACKNOWLEDGED_WITHIN {
             return Some("no commit is acknowledged".into());
         }
+        if self.lacks_successor(leader) {
+            return Some("no standby is ready to take over early".into());
+        }
         if !self.plan.synchronous {
             return None;
         }
@@ -159,9 +162,6 @@ impl World {
         let (voters, quorum) = if self.is_quorum_mode() { (others, others - wanted) } else { (wanted, 0) };
         if !sync.is_leader(name) || sync.standbys.len() != voters || sync.quorum as usize != quorum {
             return Some(format!("the sync key is {}", sync.to_json()));
-        }
-        if self.lacks_successor(leader) {
-            return Some("no standby is ready to take over early".into());
         }
         let (count, mut of) = primary.required_standbys();
         of.sort();

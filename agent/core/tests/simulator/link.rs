@@ -140,6 +140,8 @@ impl World {
             if *write == Write::ReleaseLeader && matches!(reply, Reply::Written(Outcome::Done(_))) {
                 self.lease.released_by = Some(node);
             }
+            self.lease.is_taken_over =
+                matches!((write, &reply), (Write::TakeOver { .. }, Reply::Written(Outcome::Done(_))));
         }
         if let Reply::Connected { session, .. } = reply {
             self.links.iter_mut().filter(|l| l.session == Some(session)).for_each(|l| l.closed_by_server = true);

@@ -39,12 +39,14 @@ pub struct Node {
     pub promised_to: Option<(usize, u64)>,
     /// The same promise as the agent has stored it (agent: `agent::promise`).
     pub stored_promise: Option<FailsafePromise>,
-    /// The versions of the sync key and of the configuration in the last binding request to the successor.
+    /// The versions of the sync key and of the configuration in the last binding request to a standby.
     pub bound_by: (i64, i64),
-    /// When the agent stopped PostgreSQL because its successor could have taken over, although it did not.
+    /// When the agent stopped PostgreSQL because a standby could have taken over, although it did not.
     pub stopped_in_vain: Option<u64>,
     /// When the agent last read another version of the sync key, on the node's clock.
     pub read_new_sync_key: u64,
+    /// When the watchdog would reset the machine, on the node's clock.
+    pub watchdog_due: Option<u64>,
     pub agent_frozen: bool,
     pub server_frozen: bool,
     pub hang: Option<Hang>,
@@ -85,6 +87,7 @@ impl Node {
             bound_by: (0, 0),
             stopped_in_vain: None,
             read_new_sync_key: 0,
+            watchdog_due: None,
             agent_frozen: false,
             server_frozen: false,
             hang: None,

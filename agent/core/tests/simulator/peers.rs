@@ -6,6 +6,7 @@ use std::time::Duration;
 use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::MemberRole;
 use labrun_agent_core::controller;
+use labrun_agent_core::decide::takeover::{self, Silence};
 use labrun_agent_core::decide::{self, Peer, Peers, Process, Server as ServerView};
 
 use crate::event::{Event, Target};
@@ -115,7 +116,8 @@ impl World {
         let data = decide::member(agent.view());
         let server = agent.view().pg.server.as_ref().filter(|_| data.is_running());
         let unread = self.plan.mutation == Some(Mutation::VotesUnread);
-        let may_report = unread || decide::may_report_position(agent.view(), Moment(self.clock(node)));
+        let now = Moment(self.clock(node));
+        let may_report = unread || decide::may_report_position(agent.view(), now);
         let observed = server.filter(|_| fresh);
         let peer = Peer {
             is_primary: observed.is_some_and(|server| !server.in_recovery) || data.role == MemberRole::Primary.as_str(),
@@ -123,13 +125,18 @@ impl World {
             timeline: server.map(|server| server.timeline),
             may_lead: data.may_lead(),
             priority: data.failover_priority(),
+            // `since` is the length of the silence until the answer arrives.
+            silence: takeover::silence(agent.view(), now).map(|it| Silence { since: Moment(now.0 - it.since.0), ..it }),
         };
         let delay = self.network.delay(&mut self.random, node, by);
         let target = Target::Agent(by, request.incarnation);
         self.after(delay, target, Event::PeerAnswered { round: request.round, from: node, peer: Some(Box::new(peer)) });
     }
 
-    pub fn peer_answered(&mut self, node: usize, round: u64, from: usize, peer: Option<Peer>) {
+    pub fn peer_answered(&mut self, node: usize, round: u64, from: usize, mut peer: Option<Peer>) {
+        if let Some(silence) = peer.as_mut().and_then(|peer| peer.silence.as_mut()) {
+            silence.since = Moment(self.clock(node).saturating_sub(silence.since.0));
+        }
         let Some(agent) = self.nodes[node].agent.as_mut().filter(|agent| agent.round == round) else { return };
         if agent.waiting.remove(&from) {
             agent.answers.insert(from, peer);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use labrun_agent_core::cluster::{DynamicConfig, Lsn};
 use labrun_agent_core::controller::{self, Effect};
-use labrun_agent_core::decide::{Action, Chore, Job, StopMode, Upstream, Write};
+use labrun_agent_core::decide::{Action, Chore, Job, StartAs, StopMode, Upstream, Write};
 
 use crate::agent::{Purpose, Writes};
 use crate::data::Content;
@@ -50,6 +50,9 @@ impl World {
                 if matches!(job, Job::Stop { mode: StopMode::Immediate }) {
                     self.learn_stop(node);
                 }
+                if job == Job::Start(StartAs::Primary) {
+                    self.check_start_after_limit(node);
+                }
                 self.start_job(node, id, job);
             }
             Effect::CancelJob => self.cancel_job(node),
@@ -63,7 +66,8 @@ impl World {
             }
             Effect::AskPeers(list) => self.ask_peers(node, list),
             Effect::AskFailsafe { members, call, asked } => self.ask_failsafe(node, &members, call, asked),
-            Effect::AskSuccessor { call, asked } => self.ask_successor(node, call, asked.0),
+            Effect::AskStandby { call, asked } => self.ask_standby(node, call, asked.0),
+            Effect::KeepWatchdogAlive(times) => self.keep_watchdog_alive(node, times),
             Effect::AskLeader { from, created } => self.ask_leader(node, from, created),
             Effect::ApplySettings { json, postmaster, .. } => {
                 self.nodes[node].dynamic = DynamicConfig::parse(json.as_bytes());
@@ -83,11 +87,10 @@ impl World {
                 self.nodes[node].aside.clear();
                 self.changed = true;
             }
-            // The model's client has one session at a time, and its ttl does not change. There is no watchdog, there
-            // are no callbacks, and no restarts are requested. A PostgreSQL that ends leaves no processes behind.
+            // The model's client has one session at a time, and its ttl does not change. There are no callbacks, and no
+            // restarts are requested. A PostgreSQL that ends leaves no processes behind.
             Effect::EndFormerSession
             | Effect::SetTtl(_)
-            | Effect::KeepWatchdogAlive(_)
             | Effect::Callback { .. }
             | Effect::AnswerRestart(_)
             | Effect::KillOrphans => {}

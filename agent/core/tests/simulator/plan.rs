@@ -96,9 +96,9 @@ impl Plan {
             mutation: schedule.mutation,
         };
         if schedule.seed / 10 % 4 == 1 || (plan.focus == Focus::Losses && schedule.seed % 2 == 1) {
-            plan.dynamic.insert("takeover_after".into(), json!(1.5));
+            plan.take_over_early();
         }
-        plan.focus.prepare(&mut plan);
+        plan.focus.prepare(&mut plan, schedule.seed);
         plan.stop_timeout = (primary_stop_timeout > 0 && plan.synchronous).then_some(primary_stop_timeout * 1000);
         plan
     }
@@ -106,6 +106,12 @@ impl Plan {
     /// Changes the dynamic configuration.
     pub fn set(&mut self, key: &str, value: Value) {
         self.dynamic.insert(key.into(), value);
+    }
+
+    /// In any mode.
+    pub fn take_over_early(&mut self) {
+        self.set("takeover_after", json!(1.5));
+        self.set("takeover_asynchronous", json!(true));
     }
 
     /// Quorum mode stays.

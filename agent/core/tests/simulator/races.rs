@@ -41,6 +41,8 @@ pub struct Lease {
     stopped_at: Option<Lsn>,
     /// The node that has released the lease in this step.
     pub released_by: Option<usize>,
+    /// A node has taken over early in this step.
+    pub is_taken_over: bool,
 }
 
 struct Rival {
@@ -72,7 +74,8 @@ impl World {
             self.lease.undisturbed = self.is_undisturbed();
             self.lease.rivals = if self.lease.undisturbed { self.rivals() } else { Vec::new() };
         } else if before.is_some() {
-            if let Some(what) = self.taken_over_needlessly(holder_before) {
+            let replaced = holder.zip(holder_before).filter(|(winner, former)| winner != former);
+            if let Some(what) = replaced.and_then(|(winner, former)| self.wrong_takeover(winner, former)) {
                 self.report_violation(what);
             }
         } else {
@@ -99,12 +102,20 @@ impl World {
         self.lease.last_fault = self.now;
     }
 
-    /// An early takeover replaces a leader that nothing prevents from answering.
-    fn taken_over_needlessly(&self, former: Option<usize>) -> Option<String> {
-        let (winner, former) = (self.lease.holder?, former?);
-        let calm = self.now > self.lease.last_fault + CALM && self.is_undisturbed();
-        (winner != former && calm && self.nodes[former].agent.is_some())
-            .then(|| format!("{} takes over although {} leads undisturbed", self.names[winner], self.names[former]))
+    pub fn is_calm(&self) -> bool {
+        self.now > self.lease.last_fault + CALM && self.is_undisturbed()
+    }
+
+    /// The leader key was replaced: by an early takeover, or with the store's other keys.
+    fn wrong_takeover(&mut self, winner: usize, former: usize) -> Option<String> {
+        if self.is_calm() && self.nodes[former].agent.is_some() {
+            return Some(format!(
+                "{} takes over although {} leads undisturbed",
+                self.names[winner], self.names[former]
+            ));
+        }
+        std::mem::take(&mut self.lease.is_taken_over).then_some(())?;
+        self.unfenced_leader(former)
     }
 
     fn stopped(&self, node: usize) -> Option<Lsn> {

@@ -1,17 +1,21 @@
-//! Early takeover: a leader asks its successor to wait (agent: `agent::succession`).
+//! Early takeover: a leader asks its standbys to wait (agent: `agent::succession`).
 //!
-//! * **A leader that has stopped in vain rests** before it binds itself again.
+//! * **A leader that has stopped in vain rests** before it binds itself again, and it frees itself before it starts again.
 //! * **Another version of the sync key ends the limit.** The leader does not stop for a request that it has sent before.
-//! * **Early takeover is possible again** after the store has lost keys.
+//! * **Early takeover is possible again** after the last fault, also if the store has lost keys.
+//! * **In asynchronous mode, the watchdog fences.** If the former leader still has a primary at an early takeover, its
+//!   watchdog is due by then. It is never due while nothing disturbs the leader. The model does not reset the machine, so
+//!   that the guard is tested on its own.
 
 use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::Cluster;
-use labrun_agent_core::controller;
-use labrun_agent_core::decide::takeover::{self, Call, Request};
+use labrun_agent_core::controller::{self, Times};
+use labrun_agent_core::decide::takeover::{self, Call, Readiness};
 
 use crate::agent::Agent;
 use crate::event::{Event, Target};
 use crate::focus::Focus;
+use crate::mutations::Mutation;
 use crate::world::World;
 
 /// While the connection is cut, the leader's machine sends the request again after this time, even if the agent does not
@@ -39,6 +43,16 @@ impl World {
         }
     }
 
+    /// The agent starts PostgreSQL as a primary.
+    pub fn check_start_after_limit(&mut self, node: usize) {
+        let at = &self.nodes[node];
+        let is_bound = at.agent.as_ref().is_some_and(|agent| agent.view().facts.succession.limit.is_some());
+        if is_bound && at.stopped_in_vain.is_some_and(|stopped| stopped > at.read_new_sync_key) {
+            let name = &self.names[node];
+            self.report_violation(format!("{name} starts again although its standbys may have decided to take over"));
+        }
+    }
+
     /// Called before the agent gets a snapshot.
     pub fn watch_sync_version(&mut self, node: usize, found: &Cluster) {
         let version = |keys: &Cluster| keys.sync.as_ref().map(|key| key.version);
@@ -48,17 +62,43 @@ impl World {
         }
     }
 
-    /// Whether no standby is ready to take over early at the end of a schedule with losses, although one should be.
-    pub fn lacks_successor(&self, leader: usize) -> bool {
-        let dynamic = &self.plan.dynamic;
-        let is_enabled = dynamic.contains_key("takeover_after") && dynamic["synchronous_mode"] == true;
-        let ready = self.nodes[leader].agent.as_ref().and_then(|agent| takeover::ready_successor(agent.view()));
-        self.plan.focus == Focus::Losses && self.faults_ended && is_enabled && ready.is_none()
+    /// Whether the leader's takeover group has all standbys, and one of them can take over.
+    pub fn has_whole_group(&self, leader: usize) -> bool {
+        self.nodes[leader].agent.as_ref().map(Agent::view).is_some_and(|view| {
+            takeover::ready_successor(view).is_some() && takeover::ready_group(view).len() == self.members() - 1
+        })
     }
 
-    pub fn ask_successor(&mut self, node: usize, call: Call, asked: u64) {
+    /// Whether an early takeover is not possible at the end of a schedule, although it should be.
+    pub fn lacks_successor(&self, leader: usize) -> bool {
+        let is_enabled =
+            self.nodes[leader].agent.as_ref().is_some_and(|it| it.view().settings.takeover_after.is_some());
+        let matters = matches!(self.plan.focus, Focus::Losses | Focus::Takeovers);
+        matters && self.faults_ended && is_enabled && !self.has_whole_group(leader)
+    }
+
+    pub fn keep_watchdog_alive(&mut self, node: usize, times: Times) {
+        let early = times.early.filter(|_| self.plan.mutation != Some(Mutation::KeepsTheUsualWatchdogTimeout));
+        if self.is_watchdog_due(node) && early.is_some() && self.is_calm() {
+            self.report_violation(format!("the watchdog resets {}, which leads undisturbed", self.names[node]));
+        }
+        self.nodes[node].watchdog_due = Some(self.clock(node) + early.unwrap_or(times.lease).as_millis() as u64);
+    }
+
+    fn is_watchdog_due(&self, node: usize) -> bool {
+        self.nodes[node].watchdog_due.is_some_and(|due| self.clock(node) >= due)
+    }
+
+    /// Called when another node has taken over early from this one.
+    pub fn unfenced_leader(&self, former: usize) -> Option<String> {
+        let has_primary = self.server(former).is_some_and(|server| server.is_primary());
+        (!self.plan.synchronous && has_primary && !self.is_watchdog_due(former))
+            .then(|| format!("{} is replaced before its watchdog has reset it", self.names[former]))
+    }
+
+    pub fn ask_standby(&mut self, node: usize, call: Call, asked: u64) {
         if call.request.binding {
-            // It repeats the request until its successor cannot take over any more.
+            // It repeats the request until nobody can take over any more.
             let versions = (call.request.sync, call.request.config);
             let is_new = std::mem::replace(&mut self.nodes[node].bound_by, versions) != versions;
             if is_new && self.nodes[node].stopped_in_vain.is_some_and(|stopped| asked < stopped + REST) {
@@ -68,42 +108,44 @@ impl World {
         }
         let target = self.agent_target(node);
         let Some(agent) = &mut self.nodes[node].agent else { return };
-        agent.asking_successor = Some(asked);
-        let Call { successor, request, within, .. } = call;
-        let late = Event::SuccessorAnswered { request: request.clone(), asked, agreed: false };
-        self.after_ticks(node, within.as_millis() as u64, target, late);
-        if let Some(peer) = self.names.iter().position(|name| *name == successor) {
+        agent.asking_standbys.insert((call.standby.clone(), asked));
+        let (within, call) = (call.within.as_millis() as u64, Box::new(call));
+        self.after_ticks(node, within, target, Event::StandbyAnswered { call: call.clone(), asked, answer: None });
+        if let Some(peer) = self.names.iter().position(|name| *name == call.standby) {
             let delay = self.network.delay(&mut self.random, node, peer);
             let incarnation = self.nodes[node].incarnation;
             let there = self.agent_target(peer);
-            self.after(delay, there, Event::SuccessorAsked { by: node, incarnation, request, asked });
+            self.after(delay, there, Event::StandbyAsked { by: node, incarnation, call, asked });
         }
     }
 
-    pub fn successor_asked(&mut self, node: usize, by: usize, incarnation: u64, request: Request, asked: u64) {
+    pub fn standby_asked(&mut self, node: usize, by: usize, incarnation: u64, call: Box<Call>, asked: u64) {
         if !self.network.is_open(by, node) {
             if self.clock(by) < asked + LOST {
-                let again = Event::SuccessorAsked { by, incarnation, request, asked };
-                self.after(RESEND, self.agent_target(node), again);
+                self.after(RESEND, self.agent_target(node), Event::StandbyAsked { by, incarnation, call, asked });
             }
             return;
         }
         let now = Moment(self.clock(node));
         let Some(agent) = &mut self.nodes[node].agent else { return };
-        let agreed = agent.controller.wait_for_leader(request.clone(), now);
+        let known = agent.view().dcs.cluster.as_ref().and_then(|keys| keys.sync.as_ref()).map(|key| key.version);
+        let answer = match self.plan.mutation {
+            Some(Mutation::RefusesAnOldVersion) if known > Some(call.request.sync) => Readiness::Refused,
+            _ => agent.controller.wait_for_leader(call.request.clone(), now),
+        };
         agent.awake = true;
         if self.network.is_open(node, by) {
             let delay = self.network.delay(&mut self.random, node, by);
-            let answer = Event::SuccessorAnswered { request, asked, agreed };
+            let answer = Event::StandbyAnswered { call, asked, answer: Some(answer) };
             self.after(delay, Target::Agent(by, incarnation), answer);
         }
     }
 
     /// Only the first answer to a request counts.
-    pub fn successor_answered(&mut self, node: usize, request: Request, asked: u64, agreed: bool) {
+    pub fn standby_answered(&mut self, node: usize, call: Call, asked: u64, answer: Option<Readiness>) {
         let Some(agent) = &mut self.nodes[node].agent else { return };
-        if agent.asking_successor.take_if(|waiting| *waiting == asked).is_some() {
-            self.inform(node, controller::Event::SuccessorAnswered { request, asked: Moment(asked), agreed });
+        if agent.asking_standbys.remove(&(call.standby.clone(), asked)) {
+            self.inform(node, controller::Event::StandbyAnswered { call, asked: Moment(asked), answer });
         }
     }
 }

@@ -270,14 +270,14 @@ impl ZooKeeper {
                 }
                 mine
             }
-            Write::TakeOver { sync, config } => {
+            Write::TakeOver { leader: created, sync, config, is_synchronous } => {
                 let unchanged = keys.config.as_ref().is_some_and(|key| key.version == *config)
                     && keys.sync.as_ref().is_some_and(|key| key.version == *sync);
-                let possible = unchanged && keys.leader.is_some();
+                let possible = unchanged && keys.leader.as_ref().is_some_and(|key| key.created == *created);
                 if possible {
                     keys.leader = Some(leader());
                     let version = next(Some(*sync));
-                    keys.sync = Some(Versioned { value: Sync::new(name, []), version });
+                    keys.sync = Some(Versioned { value: Write::sync_after_takeover(name, *is_synchronous), version });
                 }
                 possible
             }
@@ -396,7 +396,8 @@ mod tests {
         assert!(write(&mut server, leader, Write::AcquireLeader { sync: None, status: None }));
         assert!(write(&mut server, leader, sync(None)) && write(&mut server, leader, sync(Some(0))));
         for (sync, config, expected) in [(0, 0, false), (1, 1, false), (1, 0, true), (1, 0, false)] {
-            let done = write(&mut server, standby, Write::TakeOver { sync, config });
+            let leader = server.keys.leader.as_ref().unwrap().created;
+            let done = write(&mut server, standby, Write::TakeOver { leader, sync, config, is_synchronous: true });
             assert_eq!(done, expected, "{sync} {config}");
         }
         assert_eq!(server.keys.leader.as_ref().map(|leader| leader.session), Some(standby));

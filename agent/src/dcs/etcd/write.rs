@@ -6,7 +6,6 @@ use labrun_etcd::base64;
 use serde_json::{Value, json};
 
 use super::{Error, Store};
-use crate::cluster::Sync;
 use crate::dcs::Written;
 use crate::decide::{ANY_VERSION, Write};
 
@@ -45,9 +44,10 @@ impl Store {
                 self.leads.store(true, Ordering::Relaxed);
             }
             Write::ReclaimLeader { sync, status } => self.reclaim(*sync, *status).await?,
-            Write::TakeOver { sync, config } => {
-                let compare = [self.is_at("sync", Some(*sync)), self.is_at("config", Some(*config))];
-                let only = base64::encode(Sync::new(&self.name, []).to_json().as_bytes());
+            Write::TakeOver { leader, sync, config, is_synchronous } => {
+                let compare = [("leader", leader), ("sync", sync), ("config", config)]
+                    .map(|(key, at)| self.is_at(key, Some(*at)));
+                let only = base64::encode(Write::sync_after_takeover(&self.name, *is_synchronous).to_json().as_bytes());
                 let mut puts = self.put_owned("leader", &self.name);
                 if let Value::Array(puts) = &mut puts {
                     puts.push(json!({"request_put": {"key": self.key("sync"), "value": only}}));

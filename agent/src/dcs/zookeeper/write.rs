@@ -32,12 +32,12 @@ impl Store {
                 self.settle("initialize", within(self.client.delete(&path, known(*version))).await)?;
             }
             Write::Config { json, version } => self.put("config", json.as_bytes(), *version).await?,
-            Write::AcquireLeader { sync: None, status: None } => {
-                self.create("leader", self.name.as_bytes(), Kind::Ours).await?;
-            }
             Write::AcquireLeader { sync, status } => self.acquire(*sync, *status).await?,
             Write::ReclaimLeader { sync, status } => self.reclaim(*sync, *status).await?,
-            Write::TakeOver { sync, config } => self.take_over(*sync, *config).await?,
+            Write::TakeOver { leader, sync, config, is_synchronous } => {
+                self.take_over(*leader, *sync, *config, &Write::sync_after_takeover(&self.name, *is_synchronous))
+                    .await?;
+            }
             Write::ReleaseLeader => self.delete_leader(|stat| stat.owner == self.session()).await?,
             Write::DropLeader { created } => self.delete_leader(|stat| stat.created == *created).await?,
             Write::Status { status, version } => self.put("status", status.to_json().as_bytes(), *version).await?,
@@ -105,14 +105,14 @@ impl Store {
         let path = self.paths.member(&self.name);
         match within(self.client.stat(&path)).await? {
             Some(stat) if stat.owner == self.session() => within(self.client.set(&path, data, stat.version)).await,
-            Some(stat) => self.replace(Transaction::default(), &path, stat.version, data).await,
+            Some(stat) => self.replace(&path, stat.version, data).await,
             None => self.create(&format!("members/{}", self.name), data, Kind::Ours).await.map(|_| ()),
         }
     }
 
-    /// Commits `transaction`, and replaces a key from an earlier session with our own at the same time.
-    async fn replace(&self, transaction: Transaction, path: &str, version: i32, data: &[u8]) -> Result<(), Error> {
-        let transaction = transaction.delete(path, version).create(path, data, &self.acls, Kind::Ours);
+    /// Replaces a key from an earlier session with our own.
+    async fn replace(&self, path: &str, version: i32, data: &[u8]) -> Result<(), Error> {
+        let transaction = Transaction::default().delete(path, version).create(path, data, &self.acls, Kind::Ours);
         self.settle(path, within(transaction.commit(&self.client)).await)
     }
 
@@ -123,7 +123,24 @@ impl Store {
         if let Some(version) = status {
             transaction = transaction.check(&self.paths.key("status"), known(version));
         }
-        let transaction = transaction.create(&self.paths.key("leader"), self.name.as_bytes(), &self.acls, Kind::Ours);
+        let mut result = within(self.with_leader_key(transaction).commit(&self.client)).await;
+        if let (Err(Error::Refused(Refusal::Missing)), None, None) = (&result, sync, status) {
+            self.create_parents(&self.paths.key("leader")).await?;
+            result = within(self.with_leader_key(Transaction::default()).commit(&self.client)).await;
+        }
+        self.settle("leader", result)
+    }
+
+    /// Adds the creation of our leader key, with version 1. A transaction can only compare versions, and not which
+    /// transaction has created a key. Patroni's leader keys have version 0, so a delayed takeover cannot replace one.
+    fn with_leader_key(&self, transaction: Transaction) -> Transaction {
+        let (path, name) = (self.paths.key("leader"), self.name.as_bytes());
+        transaction.create(&path, name, &self.acls, Kind::Ours).set(&path, name, 0)
+    }
+
+    /// Commits `transaction`, and replaces the leader key that has this version with our own at the same time.
+    async fn replace_leader(&self, transaction: Transaction, version: i32) -> Result<(), Error> {
+        let transaction = self.with_leader_key(transaction.delete(&self.paths.key("leader"), version));
         self.settle("leader", within(transaction.commit(&self.client)).await)
     }
 
@@ -153,7 +170,7 @@ impl Store {
             Some(_) => self.renew("sync", sync).await?,
             None => self.renew("status", status).await?,
         };
-        self.replace(transaction, &path, stat.version, self.name.as_bytes()).await
+        self.replace_leader(transaction, stat.version).await
     }
 
     /// A transaction that gives a key a new version, if it still has this one.
@@ -164,15 +181,17 @@ impl Store {
         Ok(Transaction::default().set(&path, &data, known(version)))
     }
 
-    /// Replaces the leader key of another node, and makes this node the only one in the sync key.
-    async fn take_over(&self, sync: i64, config: i64) -> Result<(), Error> {
-        let only = Sync::new(&self.name, []).to_json();
+    /// Replaces the leader key that the transaction `leader` has created, and writes the sync key.
+    async fn take_over(&self, leader: i64, sync: i64, config: i64, value: &Sync) -> Result<(), Error> {
+        let stat = within(self.client.stat(&self.paths.key("leader"))).await?;
+        let stat =
+            stat.filter(|stat| stat.created == leader).ok_or_else(|| Error::Conflict { key: "leader".into() })?;
         let transaction = Transaction::default().check(&self.paths.key("config"), known(config)).set(
             &self.paths.key("sync"),
-            only.as_bytes(),
+            value.to_json().as_bytes(),
             known(sync),
         );
-        self.replace(transaction, &self.paths.key("leader"), ANY, self.name.as_bytes()).await
+        self.replace_leader(transaction, stat.version).await
     }
 
     async fn delete_leader(&self, is_meant: impl FnOnce(&Stat) -> bool) -> Result<(), Error> {

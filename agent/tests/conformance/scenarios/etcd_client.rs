@@ -57,9 +57,11 @@ pub async fn etcd_writes(stage: &Stage) {
     let (sync, config) = (taken.sync.unwrap().version, taken.config.unwrap().version);
     assert!(sync > version);
 
-    assert!(other.is_refused(Write::TakeOver { sync: version, config }).await);
-    assert!(other.is_refused(Write::TakeOver { sync, config: config - 1 }).await);
-    other.store.write(&Write::TakeOver { sync, config }).await.unwrap();
+    let take_over = |leader, sync, config| Write::TakeOver { leader, sync, config, is_synchronous: true };
+    assert!(other.is_refused(take_over(key.created, version, config)).await);
+    assert!(other.is_refused(take_over(key.created, sync, config - 1)).await);
+    assert!(other.is_refused(take_over(leader.created, sync, config)).await);
+    other.store.write(&take_over(key.created, sync, config)).await.unwrap();
     assert_eq!(keys.get("leader").await.unwrap().session, other.store.session());
     let sync = Sync::parse(keys.get("sync").await.unwrap().data.as_bytes());
     assert!(sync.is_leader("pg2") && sync.standbys.is_empty());

@@ -63,16 +63,15 @@ async fn works(server: &impl ToString) {
     again.store.write(&Write::Member(Box::default())).await.unwrap();
     assert!(one.is_refused(sync(Some(1))).await && !one.is_refused(Write::ReleaseLeader).await);
     let taken = other.store.snapshot(vec!["pg1".into()], false).await.unwrap().cluster;
-    assert_eq!(
-        (taken.leader.unwrap().session, taken.members["pg1"].session),
-        (again.store.session(), again.store.session())
-    );
+    let key = taken.leader.unwrap();
+    assert_eq!((key.session, taken.members["pg1"].session), (again.store.session(), again.store.session()));
 
     other.store.write(&Write::Config { json: "{}".into(), version: None }).await.unwrap();
-    for (sync, config) in [(1, 0), (2, 1)] {
-        assert!(other.is_refused(Write::TakeOver { sync, config }).await);
+    let take_over = |leader, sync, config| Write::TakeOver { leader, sync, config, is_synchronous: true };
+    for (leader, sync, config) in [(key.created, 1, 0), (key.created, 2, 1), (key.created - 1, 2, 0)] {
+        assert!(other.is_refused(take_over(leader, sync, config)).await);
     }
-    other.store.write(&Write::TakeOver { sync: 2, config: 0 }).await.unwrap();
+    other.store.write(&take_over(key.created, 2, 0)).await.unwrap();
     let cluster = other.store.snapshot(Vec::new(), true).await.unwrap().cluster;
     assert_eq!(cluster.leader.as_ref().unwrap().session, other.store.session());
     assert!(cluster.sync().is_leader("pg2") && cluster.sync().standbys.is_empty());

@@ -82,18 +82,19 @@ fn a_request_for_the_lease_does_not_confirm_a_restored_sync_key() {
 fn what_was_agreed_for_a_takeover_does_not_return_with_the_version_of_a_deleted_sync_key() {
     let mut view = running(primary());
     view.settings.takeover_after = Some(Duration::from_secs(2));
-    view.facts.succession.limit = Some(takeover::Limit { sync: 9, config: 0, since: EARLIER });
-    view.facts.takeover_attempted = Some(8);
+    view.facts.succession.limit =
+        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, ["pg2".into()], EARLIER));
+    view.facts.takeover_begun = Some(takeover::Versions { sync: 8, config: 0 });
     let key = view.dcs.cluster.clone().unwrap().sync;
     read(&mut view, EARLIER, |keys| keys.sync = None);
     read(&mut view, NOW, |keys| keys.sync = key);
-    assert_eq!((guard(&view, NOW), view.facts.takeover_attempted), (None, None));
+    assert_eq!((guard(&view, NOW), view.facts.takeover_begun), (None, None));
 }
 
 #[test]
 fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
     let mut view = running(replica());
-    let request = takeover::Request { leader: "pg2".into(), sync: 11, config: 0, binding: true };
+    let request = takeover::Request { leader: "pg2".into(), sync: 11, config: 0, binding: true, others: Vec::new() };
     view.facts.takeover_promise = Some(takeover::Promise { at: EARLIER, request });
     read(&mut view, NOW, |keys| keys.sync.as_mut().unwrap().version = 10);
     assert_eq!(view.facts.takeover_promise, None);
@@ -102,7 +103,8 @@ fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
 #[test]
 fn a_leader_reads_the_keys_again_before_it_frees_itself_from_its_successor() {
     let mut view = running(primary());
-    view.facts.succession.limit = Some(takeover::Limit { sync: 9, config: 0, since: EARLIER });
+    view.facts.succession.limit =
+        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, ["pg2".into()], EARLIER));
     assert!(takeover::release(&view, NOW).is_some());
     view.dcs.reachable = false;
     assert_eq!(takeover::release(&view, NOW), None);

@@ -1,6 +1,6 @@
 //! Mutations: rules of the agent that are weakened, one at a time, to check that the simulator detects it. A mutation
 //! changes the view that `decide` gets (`view`), the actions that it returns (`actions`), or what the agent remembers of
-//! the store's keys (`store`). `requests`, `postgres` and `standby` do both for the rules of their topic.
+//! the store's keys (`store`). `requests`, `postgres`, `standby` and `takeover` do both for the rules of their topic.
 
 mod actions;
 mod postgres;
@@ -9,6 +9,7 @@ mod rules;
 mod standby;
 mod store;
 mod table;
+mod takeover;
 mod view;
 
 use std::fmt;
@@ -97,6 +98,30 @@ pub enum Mutation {
     TakesOverRegardless,
     /// A leader that has stopped although nobody had replaced it binds itself to its successor again at once.
     NeverRests,
+    /// A standby takes over without the others of its group.
+    TakesOverAlone,
+    /// Counts a standby of the group that has not been silent for long enough.
+    CountsAShortSilence,
+    /// A leader continues as long as one standby agrees, although the others are a majority.
+    ReliesOnOneStandby,
+    /// A leader stops if one standby of its group and the store do not answer.
+    NeedsAllStandbys,
+    /// A standby does not agree to wait if it knows a newer sync key than the leader.
+    RefusesAnOldVersion,
+    /// A leader starts PostgreSQL again because standbys agree to wait after its limit has ended.
+    ExtendsAnEndedLimit,
+    /// Commits wait for a standby whose agent no longer answers until its member key expires.
+    WaitsForALostStandby,
+    /// In quorum mode, a standby takes over early without comparing WAL positions.
+    TakesOverWithoutVotes,
+    /// In quorum mode, a voter goes on receiving and acknowledging WAL.
+    VotesWhileStreaming,
+    /// In asynchronous mode, a standby takes over early although another one has more WAL.
+    TakesOverBehindAnother,
+    /// A standby takes over early no matter how far it lags behind.
+    TakesOverDespiteItsLag,
+    /// In asynchronous mode, the watchdog's timeout follows only the lease.
+    KeepsTheUsualWatchdogTimeout,
     /// Repeats a write that the store rejects without a pause.
     RetriesAtOnce,
     /// A primary whose leader key was lost continues although the store does not let it write a new one.

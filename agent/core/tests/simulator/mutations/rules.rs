@@ -3,7 +3,8 @@
 use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::Cluster;
 use labrun_agent_core::controller::Rules;
-use labrun_agent_core::decide::{self, Decision, Permit, View, Write, takeover};
+use labrun_agent_core::decide::takeover::{self, Call, Limit, Readiness};
+use labrun_agent_core::decide::{self, Decision, Permit, View, Write};
 
 use super::Mutation;
 
@@ -45,6 +46,7 @@ impl Rules for SimulatedRules {
                 let seen = mutation.change_view(view);
                 let mut decision = decide::decide(&seen, now);
                 mutation.change_actions(&seen, &mut decision.actions);
+                mutation.change_takeover_actions(&mut decision.actions);
                 decision
             }
         };
@@ -109,10 +111,17 @@ impl Rules for SimulatedRules {
         }
     }
 
-    fn request_due(&mut self, view: &View) -> Option<Moment> {
+    fn new_limit(&self, view: &View, now: Moment) -> Option<Limit> {
         match self.mutation {
-            Some(Mutation::NeverRests) => takeover::request_due(&Mutation::NeverRests.change_view(view)),
-            _ => takeover::request_due(view),
+            Some(Mutation::NeverRests) => takeover::new_limit(&Mutation::NeverRests.change_view(view), now),
+            _ => takeover::new_limit(view, now),
+        }
+    }
+
+    fn learn_answer(&self, view: &mut View, call: &Call, asked: Moment, answer: Option<Readiness>, now: Moment) {
+        match self.mutation {
+            None => takeover::learn_answer(view, call, asked, answer, now),
+            Some(mutation) => mutation.learn_answer(view, call, asked, answer, now),
         }
     }
 }

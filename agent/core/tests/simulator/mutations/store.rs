@@ -2,7 +2,7 @@
 
 use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::Cluster;
-use labrun_agent_core::decide::takeover::Limit;
+use labrun_agent_core::decide::takeover::{Limit, Versions};
 use labrun_agent_core::decide::{Action, DataDir, FailedWrites, View, Write, margin};
 
 use super::{Mutation, is_primary};
@@ -61,7 +61,7 @@ impl Mutation {
         now: Moment,
         highest_bound: &mut i64,
     ) -> Option<&'static str> {
-        let (limit, attempted) = (view.facts.succession.limit, view.facts.takeover_attempted);
+        let (limit, attempted) = (view.facts.succession.limit.clone(), view.facts.takeover_begun);
         let (promise, failed_writes) = (view.facts.takeover_promise.clone(), view.facts.failed_writes.clone());
         let (stored, is_active) = (cluster.sync.clone(), cluster.sync().is_active());
         let (is_first, reachable, old_lease) =
@@ -79,12 +79,13 @@ impl Mutation {
             Mutation::RevivesAnEndedLimit => facts.succession.limit = limit,
             Mutation::RevivesAnOldPromise => facts.takeover_promise = promise,
             Mutation::PausesDuringABootstrap => facts.failed_writes = failed_writes,
-            Mutation::RemembersALostTakeover => facts.takeover_attempted = attempted,
+            Mutation::RemembersALostTakeover => facts.takeover_begun = attempted,
             Mutation::WaitsForALostRevision => {
                 if let (Some(limit), Some(sync)) = (limit, stored) {
-                    *highest_bound = limit.sync.max(*highest_bound);
+                    *highest_bound = limit.versions.sync.max(*highest_bound);
                     if sync.version < *highest_bound {
-                        facts.succession.limit = Some(Limit { sync: sync.version, ..limit });
+                        facts.succession.limit =
+                            Some(Limit { versions: Versions { sync: sync.version, ..limit.versions }, ..limit });
                     }
                 }
             }

@@ -2,7 +2,7 @@
 
 use super::Mutation;
 use crate::focus::Focus;
-use crate::scenarios::{data, others, requests, restarts, restores, standby, stragglers};
+use crate::scenarios::{data, others, requests, restarts, restores, standby, stragglers, takeovers};
 
 impl Mutation {
     /// The focus without which the mutation would rarely matter.
@@ -16,7 +16,19 @@ impl Mutation {
             Mutation::OutstaysItsSuccessor
             | Mutation::TakesOverTooSoon
             | Mutation::TakesOverRegardless
+            | Mutation::TakesOverAlone
+            | Mutation::CountsAShortSilence
+            | Mutation::ReliesOnOneStandby
+            | Mutation::KeepsTheUsualWatchdogTimeout
             | Mutation::NeverRests => Focus::Takeovers,
+            Mutation::NeedsAllStandbys | Mutation::RefusesAnOldVersion | Mutation::WaitsForALostStandby => {
+                Focus::Scenario(&takeovers::STANDBY_MACHINE_LOST)
+            }
+            Mutation::ExtendsAnEndedLimit => Focus::Scenario(&takeovers::SHORT_ISOLATION),
+            Mutation::TakesOverWithoutVotes => Focus::Scenario(&takeovers::VOTER_BEHIND),
+            Mutation::VotesWhileStreaming => Focus::Scenario(&takeovers::UNFENCED_LEADER),
+            Mutation::TakesOverBehindAnother => Focus::Scenario(&takeovers::STANDBY_BEHIND),
+            Mutation::TakesOverDespiteItsLag => Focus::Scenario(&takeovers::ALL_BEHIND),
             Mutation::RetriesAtOnce
             | Mutation::ServesWithoutAKey
             | Mutation::OutstaysThePromises
@@ -149,6 +161,18 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesOverTooSoon, "accepts writes while", 2),
         (TakesOverRegardless, "accepts writes while", 2),
         (NeverRests, "binds itself again too soon", 4),
+        (TakesOverAlone, "accepts writes while", 0),
+        (CountsAShortSilence, "accepts writes while", 0),
+        (ReliesOnOneStandby, "accepts writes while", 0),
+        (NeedsAllStandbys, "machine stops the primary", 0),
+        (RefusesAnOldVersion, "machine stops the primary", 0),
+        (ExtendsAnEndedLimit, "may have decided to take over", 0),
+        (WaitsForALostStandby, "whose machine is lost", 0),
+        (TakesOverWithoutVotes, "but it lacks the commit acknowledged", 0),
+        (VotesWhileStreaming, "commit", 0),
+        (TakesOverBehindAnother, "another has more WAL", 0),
+        (TakesOverDespiteItsLag, "lags too far behind takes over", 0),
+        (KeepsTheUsualWatchdogTimeout, "before its watchdog has reset it", 0),
         (RetriesAtOnce, "repeats writes without a pause", 1),
         (ServesWithoutAKey, "accepts writes while", 13),
         (OutstaysThePromises, "accepts writes while", 322),

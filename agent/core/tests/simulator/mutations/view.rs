@@ -16,6 +16,7 @@ impl Mutation {
         self.change_request(&mut seen);
         self.change_postgres_view(&mut seen);
         self.change_standby_view(&mut seen);
+        self.change_takeover_view(&mut seen);
         let (me, session, leads) = (view.me.name.clone(), view.dcs.session, view.leads());
         let primary = is_primary(view);
         let Some(cluster) = &mut seen.dcs.cluster else { return seen };
@@ -71,18 +72,6 @@ impl Mutation {
                 let answered = || seen.peers.iter().flat_map(|peers| peers.answers.keys());
                 for key in cluster.failsafe.iter_mut().filter(|key| key.value.contains_key(&me)) {
                     key.value.extend(answered().map(|name| (name.clone(), String::new())));
-                }
-            }
-            Mutation::OutstaysItsSuccessor => seen.facts.succession = Default::default(),
-            Mutation::NeverRests => seen.facts.succession.rests_until = None,
-            Mutation::TakesOverTooSoon => {
-                if let Some(promise) = &mut seen.facts.takeover_promise {
-                    promise.at = Moment(promise.at.0.saturating_sub(1000));
-                }
-            }
-            Mutation::TakesOverRegardless => {
-                if let (Some(promise), Some(sync)) = (&mut seen.facts.takeover_promise, &cluster.sync) {
-                    promise.request.sync = sync.version;
                 }
             }
             Mutation::ReleasesBeforeTheWalIsSent => seen.pg.shutdown.iter_mut().for_each(|it| it.only_archives = true),

@@ -10,6 +10,7 @@ pub mod restores;
 mod script;
 pub mod standby;
 pub mod stragglers;
+pub mod takeovers;
 
 use std::fmt;
 
@@ -37,7 +38,7 @@ struct Cast {
 }
 
 pub fn all() -> impl Iterator<Item = &'static Scenario> {
-    [stragglers::ALL, restarts::ALL, restores::ALL, requests::ALL, others::ALL, data::ALL, standby::ALL]
+    [stragglers::ALL, restarts::ALL, restores::ALL, requests::ALL, others::ALL, data::ALL, standby::ALL, takeovers::ALL]
         .into_iter()
         .flatten()
 }

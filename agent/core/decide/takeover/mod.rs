@@ -1,0 +1,81 @@
+//! Early takeover (`takeover_after`): a standby replaces a leader that no longer responds, long before the leader's
+//! session expires. All replication modes use the same mechanism.
+//!
+//! The leader chooses a *takeover group* of standbys, and asks each of them every few hundred milliseconds to wait
+//! ([`succession`]). The group is fixed for one version of the sync key and of the dynamic configuration.
+//!
+//! # There is only one writer
+//! * A standby takes over only if a majority of the group has agreed to no request during the same `takeover_after`
+//!   ([`election`]). Each standby counts from the time at which it has agreed.
+//! * The leader goes on only as long as so many standbys agree that the others are no majority ([`limit`]). It counts
+//!   from the time at which it has sent the request, which is earlier.
+//!
+//! So at the end of the majority's silence, the leader's limit has ended and PostgreSQL has stopped. A limit that has
+//! ended is never extended, so it does not matter what the standbys agree to afterwards, or forget in a restart.
+//!
+//! The takeover is one transaction, which requires that the sync key, the configuration and the leader key have not
+//! changed. The leader *frees itself* by writing the sync key again with the same contents. It does so to change the
+//! group, and before it starts PostgreSQL after the end of a limit. In asynchronous mode it creates an empty key for this.
+//!
+//! With three nodes, either standby keeps the leader going without the store, and both together take over. The loss of
+//! one machine therefore never stops the leader, even if the store needs an election after it.
+//!
+//! # What the new leader has
+//! | mode | |
+//! | --- | --- |
+//! | synchronous | It is in the sync key, so every commit has waited for it |
+//! | quorum | It has the votes that the sync key demands, as in a leader race. It and its voters include one standby of every set that could have acknowledged a commit, and no voter is ahead. A voter has stopped receiving WAL before its vote, until the keys change ([`promise`]) |
+//! | asynchronous | No standby that answers and may lead is ahead. What was not replicated is lost |
+//!
+//! # What this relies on
+//! In the first two modes, a leader that failed to stop could not acknowledge a commit that the new leader lacks. In
+//! asynchronous mode only timing prevents that:
+//!
+//! * No clock is more than 3 % faster than another. The leader's clock also counts while its machine is suspended.
+//! * PostgreSQL ends in time: by the agent, otherwise by the guard process, otherwise by the watchdog, whose timeout
+//!   follows the limit in this mode ([`limit::watchdog_timeout`]).
+
+mod election;
+mod limit;
+mod promise;
+mod request;
+mod succession;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+pub(super) use election::{answers_within, other_leader};
+pub use limit::{Limit, Waiting, has_ended, last_keepalive, watchdog_timeout};
+pub(super) use limit::{is_about_to_end, patience, stop_at, term};
+pub(super) use promise::due_within;
+pub use promise::{Promise, Silence, answer, is_leader_late, learn_silence, silence};
+pub use request::{Call, Readiness, Request, Versions};
+pub use succession::{Standby, Succession, begin_requests, learn_answer, learn_end, new_limit};
+pub use succession::{ready_group, ready_successor, release, request_due};
+
+use super::View;
+use crate::cluster::Cluster;
+
+/// The duration for which a request binds both sides, if early takeovers are possible at all. In standby clusters and in
+/// pause mode, only the lease counts.
+fn duration(view: &View) -> Option<Duration> {
+    let settings = &view.settings;
+    settings.takeover_after.filter(|_| !settings.pause && settings.standby_cluster.is_none())
+}
+
+/// How many standbys of a group take over together.
+fn majority(group: usize) -> usize {
+    group / 2 + 1
+}
+
+/// Called with each new snapshot. The versions of a key that was lost are used again, and then mean something else. So
+/// what was agreed for other versions must not return with them.
+pub(super) fn forget_lost_versions(view: &mut View, found: &Cluster) {
+    let version = |keys: &Cluster| keys.sync.as_ref().map(|key| key.version);
+    let facts = &mut view.facts;
+    facts.succession.limit.take_if(|limit| Versions::of(found) != Some(limit.versions));
+    // If the snapshot is only older than the request, the leader's next request renews the promise.
+    facts.takeover_promise.take_if(|promise| version(found) < Some(promise.request.sync));
+    facts.takeover_begun.take_if(|_| version(found) < view.dcs.cluster.as_ref().and_then(version));
+}

@@ -1,0 +1,99 @@
+//! What the leader and its standbys say to each other.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::cluster::Cluster;
+
+/// The versions of the sync key and of the dynamic configuration, which contains the mode and `takeover_after`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Versions {
+    pub sync: i64,
+    pub config: i64,
+}
+
+impl Versions {
+    pub(super) fn of(cluster: &Cluster) -> Option<Versions> {
+        Some(Versions { sync: cluster.sync.as_ref()?.version, config: cluster.config.as_ref()?.version })
+    }
+}
+
+/// A leader's request to a standby: wait for `takeover_after`.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct Request {
+    pub leader: String,
+    pub sync: i64,
+    pub config: i64,
+    /// The standby is in the takeover group. Otherwise the leader only asks whether it is ready.
+    #[serde(default = "always")]
+    pub binding: bool,
+    /// The other standbys of the group.
+    #[serde(default)]
+    pub others: Vec<String>,
+}
+
+fn always() -> bool {
+    true
+}
+
+impl Request {
+    pub fn versions(&self) -> Versions {
+        Versions { sync: self.sync, config: self.config }
+    }
+
+    /// Earlier releases would ignore `others` and take over alone. They reject a request without `binding`.
+    pub fn to_json(&self) -> String {
+        let Request { leader, sync, config, binding, others } = self;
+        match others.is_empty() {
+            true => json!({"leader": leader, "sync": sync, "config": config, "binding": binding}).to_string(),
+            false => json!({"leader": leader, "sync": sync, "config": config, "others": others}).to_string(),
+        }
+    }
+}
+
+/// A request with its recipient and its time limit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Call {
+    pub standby: String,
+    pub api_url: String,
+    pub request: Request,
+    pub within: Duration,
+}
+
+/// A standby's answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Readiness {
+    /// It waits, and could become the leader.
+    Candidate,
+    /// It waits, but could only confirm the leader's silence to others.
+    Witness,
+    /// It waits, and has an earlier release, which takes over alone and only in synchronous mode.
+    Alone,
+    /// It does not wait. That includes Patroni.
+    Refused,
+}
+
+impl Readiness {
+    /// The status and the text of the HTTP answer. For a leader of an earlier release, only the status 200 is an agreement.
+    pub fn to_http(self) -> (u16, &'static str) {
+        match self {
+            Readiness::Candidate => (200, "Ready to take over"),
+            Readiness::Witness => (202, "Ready as a witness"),
+            Readiness::Alone => (200, "Accepted"),
+            Readiness::Refused => (412, "Not ready to take over"),
+        }
+    }
+
+    pub fn from_http(status: u16, text: &[u8]) -> Readiness {
+        let is_meant = |readiness: &Readiness| {
+            let expected = readiness.to_http();
+            (status, text.trim_ascii()) == (expected.0, expected.1.as_bytes())
+        };
+        [Readiness::Candidate, Readiness::Witness, Readiness::Alone]
+            .into_iter()
+            .find(is_meant)
+            .unwrap_or(Readiness::Refused)
+    }
+}

@@ -1,0 +1,129 @@
+//! Early takeovers on three machines, each of which also has a server of the store.
+
+use serde_json::json;
+
+use super::{Cast, Scenario, Script};
+use crate::faults::{Fault, Repair};
+use crate::plan::Plan;
+use crate::store_faults::StoreFault;
+use crate::world::World;
+
+pub const ALL: &[Scenario] = &[
+    STANDBY_MACHINE_LOST,
+    LEADER_MACHINE_LOST,
+    STANDBY_BEHIND,
+    ALL_BEHIND,
+    VOTER_BEHIND,
+    UNFENCED_LEADER,
+    SHORT_ISOLATION,
+];
+
+/// The longest election in etcd, with its default settings.
+const ELECTION: u64 = 2000;
+
+fn await_group(script: &mut Script, leader: usize) -> &mut Script {
+    script.wait(0, 2000).expect(10_000, move |world| world.has_whole_group(leader), "there is no takeover group")
+}
+
+/// The store needs an election after the loss of a standby's machine. The leader's connection to it may recover later
+/// than that of the other standby, which then sees a sync key that the leader does not know to have written.
+pub const STANDBY_MACHINE_LOST: Scenario = Scenario {
+    name: "StandbyMachineLost",
+    settings: Plan::take_over_early,
+    steps: |script, Cast { leader, standby, other }| {
+        let lost = script.random.pick(&[standby, standby, other]);
+        let has_stopped = move |world: &World| !world.nodes[leader].is_writable();
+        const STOPPED: &str = "the loss of a standby's machine stops the primary";
+        await_group(script, leader).inject(Fault::KillNode(lost)).inject(Fault::Isolate(lost));
+        script.inject(Fault::FreezeZooKeeper).act(move |world| world.network.cut(world.network.zookeeper(), leader));
+        let election = script.random.between(1000, ELECTION);
+        script.forbid(election, has_stopped, STOPPED).repair(Repair::ZooKeeper).forbid(2000, has_stopped, STOPPED);
+        script.repair(Repair::Network).inject(Fault::Isolate(lost)).forbid(3000, has_stopped, STOPPED);
+        let commits = |world: &World| world.now < world.ledger.last + 10;
+        script.expect(8000, commits, "commits wait for a standby whose machine is lost");
+    },
+};
+
+/// The store needs an election after the loss of the leader's machine.
+pub const LEADER_MACHINE_LOST: Scenario = Scenario {
+    name: "LeaderMachineLost",
+    settings: Plan::take_over_early,
+    steps: |script, Cast { leader, .. }| {
+        await_group(script, leader).inject(Fault::KillNode(leader)).inject(Fault::FreezeZooKeeper);
+        script.wait(1000, ELECTION).repair(Repair::ZooKeeper);
+        let is_taken = move |world: &World| !world.has_lease(leader);
+        script.expect(1000, is_taken, "no standby takes over soon after the election");
+    },
+};
+
+/// One standby misses the last commits of the leader.
+fn one_falls_behind(script: &mut Script, Cast { leader, standby, other }: Cast) {
+    await_group(script, leader).inject(Fault::Cut(leader, standby));
+    script.act(move |world| world.insert(leader, 800)).wait(100, 300).inject(Fault::KillNode(leader));
+    script.expect(3000, move |world| !world.has_lease(leader), "no standby takes over early");
+    script.forbid(1, move |world| !world.has_lease(other), "a standby takes over although another has more WAL");
+}
+
+pub const STANDBY_BEHIND: Scenario = Scenario {
+    name: "StandbyBehind",
+    settings: |plan| {
+        plan.make_asynchronous();
+        plan.take_over_early();
+    },
+    steps: one_falls_behind,
+};
+
+/// The leader has published a position that is too far ahead of both standbys.
+pub const ALL_BEHIND: Scenario = Scenario {
+    name: "AllBehind",
+    settings: |plan| {
+        (STANDBY_BEHIND.settings)(plan);
+        plan.set("maximum_lag_on_failover", json!(1 << 24));
+    },
+    steps: |script, Cast { leader, .. }| {
+        await_group(script, leader).act(move |world| {
+            world.insert(leader, 1 << 25);
+            world.inject(Fault::Isolate(leader));
+            let optime = world.wal.end(world.server(leader).expect("the leader runs").inserted);
+            world.edit(|keys| keys.status.iter_mut().for_each(|status| status.value.optime = optime));
+        });
+        let is_taken = move |world: &World| world.is_replaced(leader);
+        script.forbid(8000, is_taken, "a standby that lags too far behind takes over");
+    },
+};
+
+pub const VOTER_BEHIND: Scenario = Scenario { name: "VoterBehind", settings: in_quorum_mode, steps: one_falls_behind };
+
+fn in_quorum_mode(plan: &mut Plan) {
+    plan.make_synchronous();
+    plan.set("synchronous_mode", json!("quorum"));
+    plan.take_over_early();
+}
+
+/// Nothing stops the leader's PostgreSQL, and the voter does not follow the new leader. Still no commit is lost.
+pub const UNFENCED_LEADER: Scenario = Scenario {
+    name: "UnfencedLeader",
+    settings: in_quorum_mode,
+    steps: |script, Cast { leader, standby, other }| {
+        await_group(script, leader).act(move |world| {
+            world.remove_agent(leader);
+            world.nodes[leader].unguarded_until = u64::MAX;
+        });
+        script.expect(3000, move |world| !world.has_lease(leader), "no standby takes over early");
+        script.act(move |world| world.inject(Fault::FreezeAgent(if world.has_lease(other) { standby } else { other })));
+        script.wait(3000, 6000).inject(Fault::KillNode(leader));
+    },
+};
+
+/// The leader stops because it reaches nobody. The standbys hear it again just before they would take over, and its
+/// write of the sync key is slow.
+pub const SHORT_ISOLATION: Scenario = Scenario {
+    name: "ShortIsolation",
+    settings: Plan::take_over_early,
+    steps: |script, Cast { leader, standby, other }| {
+        await_group(script, leader).inject(Fault::Cut(standby, leader)).inject(Fault::Cut(other, leader));
+        script.inject(Fault::Store(StoreFault::RejectsWrites));
+        script.expect(2000, move |world| !world.nodes[leader].is_writable(), "the leader does not stop");
+        script.repair(Repair::Network).wait(2000, 5000).repair(Repair::Writes);
+    },
+};
