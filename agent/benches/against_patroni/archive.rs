@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use crate::refuse;
 use crate::results::figures::{Figures, Measurement};
-use crate::results::plan::{Round, Store, name};
+use crate::results::plan::{Round, Store, Table, name};
 
 const FILE: &str = "results.json";
 
@@ -32,19 +32,22 @@ impl Archive {
         self.figures.lock().unwrap().clone()
     }
 
-    /// Forgets what was measured on these stores, and everything from another machine or with other versions.
-    pub fn forget(&self, stores: &[Store], machine: String) {
-        let mut figures = self.figures.lock().unwrap();
-        let is_same = figures.machine == machine;
-        figures.measurements.retain(|done| is_same && !stores.contains(&done.round.store));
-        figures.machine = machine;
-        for store in stores {
-            let _ = std::fs::remove_dir_all(self.dir.join(name(store)));
+    /// See [`Figures::forget`]. The logs go too.
+    pub fn forget(&self, tables: &[Table], stores: &[Store], machine: String) {
+        self.figures.lock().unwrap().forget(tables, stores, machine);
+        for table in tables {
+            for store in stores {
+                let _ = std::fs::remove_dir_all(self.all_logs(*table, *store));
+            }
         }
     }
 
-    pub fn logs(&self, round: Round) -> PathBuf {
-        self.dir.join(format!("{}/logs/round-{}-{}", name(&round.store), round.number, round.subject))
+    pub fn logs(&self, table: Table, round: Round) -> PathBuf {
+        self.all_logs(table, round.store).join(format!("round-{}-{}", round.number, round.subject))
+    }
+
+    fn all_logs(&self, table: Table, store: Store) -> PathBuf {
+        self.dir.join(name(&store)).join("logs").join(name(&table))
     }
 
     pub fn add(&self, measurement: Measurement) {

@@ -8,9 +8,9 @@ use tokio::time::{sleep_until, timeout};
 
 use crate::harness::rest::Ask;
 use crate::harness::writer::Writer;
-use crate::harness::{Stage, until, wait};
+use crate::harness::{Cast, Stage, until, wait};
 use crate::lab::Lab;
-use crate::results::plan::{FROZEN, Fault, GIVE_UP, STORE_DOWN, TAKEOVER_AFTER, TTL};
+use crate::results::plan::{FROZEN, Fault, GIVE_UP, Mode, STORE_DOWN, TAKEOVER_AFTER, TTL, Table};
 
 impl Fault {
     /// Whether the old leader stops, so that its rejoin can be measured.
@@ -18,8 +18,25 @@ impl Fault {
         matches!(self, Fault::Stop | Fault::Kill | Fault::KillEarly)
     }
 
-    /// Changes the settings for this fault, or back.
-    pub async fn prepare(self, lab: &Lab, on: bool) {
+    /// Changes the settings for this fault, and waits until they are in effect.
+    pub async fn prepare(self, stage: &Stage, lab: &Lab) {
+        match self.table() {
+            Table::Modes => enter_mode(lab, self.mode(), stage.cast == Cast::Labrun).await,
+            Table::Faults => self.change_settings(lab, true).await,
+        }
+    }
+
+    /// Makes the cluster ready to be prepared for the next fault.
+    pub async fn clean_up(self, lab: &Lab) {
+        // With three nodes, the next fault has its own mode. Patroni would need several loops to restore this one first.
+        if self.table() == Table::Faults {
+            self.change_settings(lab, false).await;
+            lab.whole(Mode::Synchronous).await;
+        }
+    }
+
+    /// Changes the settings of two nodes for this fault, or back.
+    async fn change_settings(self, lab: &Lab, on: bool) {
         if self == Fault::FrozenAgentAsync {
             lab.cluster.edit_config(json!({"synchronous_mode": !on})).await;
             lab.leader_confirms(&format!("select (current_setting('synchronous_standby_names') = '') = {on}")).await;
@@ -37,16 +54,16 @@ impl Fault {
 
     /// Injects the fault and waits for its effect. Returns whether that came within [`GIVE_UP`].
     pub async fn happen(self, stage: &Stage, lab: &Lab, leader: usize, writer: &Writer) -> bool {
-        let (node, other) = (&lab.cluster[leader], 1 - leader);
+        let node = &lab.cluster[leader];
         let (start, sessions) = (tokio::time::Instant::now(), writer.sessions_on(leader));
         match self {
             Fault::Stop => node.signal(Signal::SIGTERM),
             Fault::Crash => node.signal_postmaster(Signal::SIGKILL),
-            Fault::Kill | Fault::KillEarly => node.kill(),
+            Fault::Kill | Fault::KillEarly | Fault::KillSync | Fault::KillQuorum | Fault::KillAsync => node.kill(),
             Fault::Switchover => switchover(lab, leader),
             Fault::HungPostgres | Fault::HungPostgresEarly => node.signal_postgres(Signal::SIGSTOP),
             Fault::FrozenAgent => node.signal(Signal::SIGSTOP),
-            Fault::CutOff => lab.cut_off(stage, Some(leader)),
+            Fault::CutOff | Fault::CutOffAsync => lab.cut_off(stage, Some(leader)),
             Fault::FrozenAgentAsync => {
                 node.signal(Signal::SIGSTOP);
                 sleep_until(start + FROZEN).await;
@@ -63,7 +80,8 @@ impl Fault {
         }
         // After a crash, either node may go on. A new session shows that the old one has ended.
         let restarted = || self == Fault::Crash && writer.sessions_on(leader) > sessions;
-        let effect = async || wait::ensure(writer.count_on(other) > 0 || restarted(), String::new);
+        let replaced = || lab.others(leader).any(|other| writer.count_on(other) > 0);
+        let effect = async || wait::ensure(replaced() || restarted(), String::new);
         wait::attempt(GIVE_UP, effect).await.is_ok()
     }
 
@@ -83,12 +101,36 @@ impl Fault {
                 node.ended().await;
                 node.start();
             }
-            Fault::Kill | Fault::KillEarly => node.start(),
+            Fault::Kill | Fault::KillEarly | Fault::KillSync | Fault::KillQuorum | Fault::KillAsync => node.start(),
             Fault::HungPostgres | Fault::HungPostgresEarly => node.signal_postgres(Signal::SIGCONT),
             Fault::FrozenAgent | Fault::FrozenAgentAsync => node.signal(Signal::SIGCONT),
-            Fault::CutOff => lab.cut_off(stage, None),
+            Fault::CutOff | Fault::CutOffAsync => lab.cut_off(stage, None),
             Fault::Crash | Fault::Switchover | Fault::StoreDown => {}
         }
+    }
+}
+
+/// Changes the replication mode of three nodes.
+async fn enter_mode(lab: &Lab, mode: Mode, takes_over_early: bool) {
+    let synchronous_mode = match mode {
+        Mode::Synchronous => json!(true),
+        Mode::Quorum => json!("quorum"),
+        Mode::Asynchronous => json!(false),
+    };
+    let settings = json!({
+        "synchronous_mode": synchronous_mode,
+        "takeover_after": takes_over_early.then_some(TAKEOVER_AFTER),
+        "takeover_asynchronous": (takes_over_early && mode == Mode::Asynchronous).then_some(true),
+    });
+    lab.cluster.edit_config(settings).await;
+    lab.whole(mode).await;
+    if takes_over_early {
+        until("both standbys are ready to take over", async || {
+            let status = lab.cluster[lab.cluster.leader().await?].status().await?;
+            let group = status["takeover_group"].as_array().map_or(0, Vec::len);
+            wait::ensure(group == 2 && status["successor"].is_string(), || format!("{status}"))
+        })
+        .await;
     }
 }
 

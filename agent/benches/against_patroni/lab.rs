@@ -1,5 +1,6 @@
-//! The reference lab with its settings: two nodes, a store and HAProxy.
+//! The reference lab with its settings: two or three nodes, a store and HAProxy.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
@@ -11,32 +12,32 @@ use crate::harness::wait::ensure;
 use crate::harness::writer::{self, Target, Writer};
 use crate::harness::{Cluster, Stage, sql, until};
 use crate::proxy::{self, Proxy};
-use crate::results::plan::{LOOP_WAIT, RETRY_TIMEOUT, TTL};
+use crate::results::plan::{Fault, LOOP_WAIT, Mode, RETRY_TIMEOUT, TTL};
 
 /// How long a client behind the proxy waits for a write before it opens another session.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The ways on which clients reach PostgreSQL, with the indices of their clients.
-pub const WAYS: [(&str, &[usize]); 3] = [("direct", &[0, 1]), ("proxy", &[2]), ("route", &[3])];
 
-pub const STREAMS: &str = "select count(*) = 1 from pg_stat_replication where state = 'streaming'";
 pub const IS_SYNCHRONOUS: &str =
     "select count(*) = 1 from pg_stat_replication where state = 'streaming' and sync_state = 'sync'";
+
+/// A way on which clients reach PostgreSQL: the name of its figure, and the indices of its clients.
+pub type Way = (&'static str, Range<usize>);
 
 /// The running servers of the lab.
 pub struct Lab {
     pub cluster: Cluster,
-    /// HAProxy alone, and HAProxy with `labrun-agent route`.
+    /// HAProxy with `labrun-agent route`, and HAProxy alone.
     proxies: Vec<Proxy>,
     network: Option<Network>,
-    /// The time from the start of both agents to a streaming synchronous standby.
+    /// The time from the start of all agents to a streaming synchronous standby.
     pub started_in: Duration,
 }
 
 impl Lab {
-    /// Starts both nodes at the same time, and then HAProxy.
-    pub async fn start(stage: &Stage) -> Lab {
+    /// Starts all nodes at the same time, and then HAProxy.
+    pub async fn start(stage: &Stage, nodes: usize) -> Lab {
         let network = Network::new().ok();
-        let cluster = stage.cluster(2).with(settings()).with_network(network.as_ref()).prepared();
+        let cluster = stage.cluster(nodes).with(settings()).with_network(network.as_ref()).prepared();
         let start = Instant::now();
         for node in &cluster.nodes {
             node.start();
@@ -44,8 +45,8 @@ impl Lab {
         let mut lab = Lab { cluster, proxies: Vec::new(), network, started_in: Duration::ZERO };
         lab.leader_confirms(IS_SYNCHRONOUS).await;
         lab.started_in = start.elapsed();
-        let group = lab.network.as_ref().map(|_| network::group(2));
-        lab.proxies = [false, true].map(|is_informed| Proxy::start(stage, &lab.cluster, is_informed, group)).into();
+        let group = lab.network.as_ref().map(|_| network::group(nodes));
+        lab.proxies = [true, false].map(|is_informed| Proxy::start(stage, &lab.cluster, is_informed, group)).into();
         lab
     }
 
@@ -73,31 +74,65 @@ impl Lab {
         .await;
     }
 
-    /// Waits until nothing is left of a fault: the standby is synchronous, and the keys and HAProxy agree.
-    pub async fn whole(&self) -> usize {
-        self.leader_confirms(IS_SYNCHRONOUS).await;
-        let leader = until("the keys and HAProxy show a healthy cluster", async || {
-            sleep(Duration::from_millis(500)).await;
-            let leader = self.cluster.leader().await?;
-            self.proxies[0].uses_only(&self.cluster[leader].name).await?;
-            self.cluster.is_ready_without(&[]).await
-        })
-        .await;
-        self.cluster.synchronous(leader, &[1 - leader]).await;
-        leader
+    /// All nodes except for `node`.
+    pub fn others(&self, node: usize) -> impl Iterator<Item = usize> {
+        (0..self.cluster.nodes.len()).filter(move |other| *other != node)
     }
 
-    /// Starts a client for each node and each proxy.
-    pub async fn writer(&self, leader: usize, pace: Duration) -> Writer {
+    /// Waits until all standbys stream.
+    pub async fn streams(&self) {
+        let standbys = self.cluster.nodes.len() - 1;
+        self.leader_confirms(&format!(
+            "select count(*) = {standbys} from pg_stat_replication where state = 'streaming'"
+        ))
+        .await;
+    }
+
+    /// Waits until nothing is left of a fault or of another mode: PostgreSQL, the keys and HAProxy agree.
+    pub async fn whole(&self, mode: Mode) {
+        let standbys = self.cluster.nodes.len() - 1;
+        let (state, count) = match mode {
+            Mode::Synchronous => ("sync", 1),
+            Mode::Quorum => ("quorum", standbys),
+            Mode::Asynchronous => ("async", standbys),
+        };
+        self.leader_confirms(&format!(
+            "select count(*) = {standbys} and count(*) filter (where sync_state = '{state}') = {count} \
+             from pg_stat_replication where state = 'streaming'"
+        ))
+        .await;
+        until("the keys and HAProxy show a healthy cluster", async || {
+            sleep(Duration::from_millis(500)).await;
+            let leader = &self.cluster[self.cluster.is_ready_without(&[]).await?];
+            self.proxies[1].uses_only(&leader.name).await?;
+            if mode == Mode::Asynchronous {
+                return Ok(());
+            }
+            let sync = self.cluster.dcs.json("sync").await?;
+            let named = sync["sync_standby"].as_str().map_or(0, |names| names.split(',').count());
+            ensure(sync["leader"] == *leader.name && named == count, || format!("/sync contains {sync}"))
+        })
+        .await;
+    }
+
+    /// The ways that are measured during a fault. The first is the direct one.
+    pub fn ways(&self, fault: Fault) -> Vec<Way> {
+        let nodes = self.cluster.nodes.len();
+        let proxy = fault.is_measured_without_route().then_some(("proxy", nodes + 1..nodes + 2));
+        [("direct", 0..nodes), ("route", nodes..nodes + 1)].into_iter().chain(proxy).collect()
+    }
+
+    /// Starts the clients of these ways.
+    pub async fn writer(&self, leader: usize, ways: &[Way], pace: Duration) -> Writer {
         // The clients of each fault start counting at 1 again.
         self.cluster[leader].execute(&format!("drop table if exists written; {}", writer::TABLE)).await;
         // A single client would notice a new leader only when its write to the old one times out, and measure its own
-        // time limit. These two never give up, because writes on the other node are counted in the meantime.
+        // time limit. These never give up, because writes on the other nodes are counted in the meantime.
         let patience = Duration::from_secs(300);
         let nodes = self.cluster.nodes.iter();
         let direct =
             nodes.map(|node| Target { name: node.name.clone(), address: node.address, port: sql::PORT, patience });
-        let proxied = self.proxies.iter().map(|proxy| Target {
+        let proxied = self.proxies.iter().take(ways.len() - 1).map(|proxy| Target {
             name: proxy.name.to_owned(),
             address: proxy.address,
             port: proxy::PORT,
@@ -113,7 +148,7 @@ impl Lab {
         if let Some(node) = node {
             let store = Party { address: stage.store.address(), group: None };
             let proxies = self.proxies.iter().map(|proxy| Party { address: proxy.address, group: proxy.group });
-            for other in proxies.chain([store, party(1 - node)]) {
+            for other in proxies.chain([store]).chain(self.others(node).map(party)) {
                 pairs.extend([(party(node), other), (other, party(node))]);
             }
         }

@@ -1,13 +1,14 @@
 //! Compares labrun-agent with Patroni from PyPI: same YAML, same machine, on ZooKeeper and on etcd.
 //!
-//! Two nodes run with the settings of the reference lab behind HAProxy. Clients write continuously, directly to each
+//! Two or three nodes run with the settings of the reference lab behind HAProxy. Clients write continuously, directly to each
 //! node and through the proxy, while faults are injected one after another. The benchmark measures the longest time
 //! without an acknowledged write, lost writes, the time to start and to rejoin, and the resources that an idle agent
-//! uses. Each round has its own cluster; `schedule.rs` decides what they do at the same time.
+//! uses. The tables of the page are measured one after the other. Each round has its own cluster; `schedule.rs` decides
+//! what they do at the same time.
 //!
 //! `output/bench/` gets `results.json` (every measurement), `results.md` (all figures), `results.svg` (the chart) and
-//! `STORE/logs/`. A complete measurement on a machine that did nothing else also writes `docs/benchmark.md` and its
-//! chart. Run `make bench`.
+//! `STORE/logs/`. A table that is complete, from a machine that did nothing else, replaces its section of
+//! `docs/benchmark.md`. Run `make bench`.
 
 #[allow(dead_code, unused_imports, reason = "the harness is shared with the conformance suite")]
 #[path = "../../tests/conformance/harness/mod.rs"]
@@ -34,8 +35,8 @@ use clap::{Parser, ValueEnum};
 
 use archive::{Archive, write};
 use harness::network::{self, Network};
-use results::figures::Refusal;
-use results::plan::{COLUMNS, Fault, Part, ROUNDS, Round, Store, Subject, name};
+use results::figures::{Figures, Refusal};
+use results::plan::{COLUMNS, Fault, Part, ROUNDS, Round, Store, Subject, Table, name};
 use results::{page, picture, table};
 use round::Job;
 use schedule::{Phase, Schedule};
@@ -44,11 +45,13 @@ use schedule::{Phase, Schedule};
 const DOCS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 /// How many clusters run at the same time.
 const CLUSTERS: usize = ROUNDS as usize * COLUMNS.len();
-const RESUME: &str = "LABRUN_BENCH_RESUME=true make bench";
 
 /// Compare labrun-agent and Patroni under faults.
 #[derive(Parser)]
 struct Arguments {
+    /// Measure and publish only this table.
+    #[arg(long, env = "LABRUN_BENCH_TABLE", value_enum)]
+    table: Option<Table>,
     /// The number of rounds.
     #[arg(long, env = "LABRUN_BENCH_ROUNDS", default_value_t = ROUNDS)]
     rounds: u32,
@@ -85,6 +88,10 @@ struct Arguments {
 }
 
 impl Arguments {
+    fn tables(&self) -> Vec<Table> {
+        self.table.map_or_else(|| Table::ALL.to_vec(), |table| vec![table])
+    }
+
     fn faults(&self) -> Vec<Fault> {
         if self.faults.is_empty() {
             return Fault::value_variants().to_vec();
@@ -105,7 +112,8 @@ impl Arguments {
     /// Whether the figures are meant for the page, and not only a trial.
     fn is_for_the_page(&self) -> bool {
         let has_both = self.has(Subject::Labrun) && self.has(Subject::Patroni);
-        self.docs || (self.rounds >= ROUNDS && self.faults.is_empty() && self.idle > 0 && has_both)
+        let has_idle = self.idle > 0 || self.table == Some(Table::Modes);
+        self.docs || (self.rounds >= ROUNDS && self.faults.is_empty() && has_idle && has_both)
     }
 
     /// This program is not optimised, so the agent that Cargo has built with it is not the one to measure.
@@ -127,39 +135,66 @@ fn main() {
     }
     write(&arguments.output, "results.md", &table::long(&figures));
     write(&arguments.output, "results.svg", &picture::svg(&figures));
-    println!("{}", table::short(&figures));
-    eprintln!("All figures are in {}.", arguments.output.join("results.md").display());
-    let problems = figures.problems();
-    for problem in &problems {
-        eprintln!("{problem}");
+    for table in arguments.tables() {
+        println!("{}", table::short(&figures, table));
     }
-    let why = match figures.refusal(arguments.docs) {
+    eprintln!("All figures are in {}.", arguments.output.join("results.md").display());
+    let mut has_failed = false;
+    for table in arguments.tables() {
+        let problems = figures.of(table).problems();
+        for problem in &problems {
+            eprintln!("{problem}");
+        }
+        has_failed |= !publish(&figures, table, arguments.docs) && !problems.is_empty();
+    }
+    std::process::exit(has_failed.into());
+}
+
+/// Replaces the section of a table in `docs/`, or says why not.
+fn publish(figures: &Figures, table: Table, may_be_incomplete: bool) -> bool {
+    let (docs, name) = (Path::new(DOCS), name(&table));
+    let why = match figures.refusal(table, may_be_incomplete) {
         Some(Refusal::Busy(count)) => format!("the machine was busy during {count} of the measurements"),
         Some(Refusal::Incomplete(count)) => format!("it lacks {count} of the measurements"),
         None => {
-            write(Path::new(DOCS), "benchmark.md", &page::page(&figures));
-            write(Path::new(DOCS), "benchmark.svg", &picture::svg(&figures));
-            return eprintln!("docs/benchmark.md is written.");
+            let published = std::fs::read_to_string(docs.join("benchmark.md"));
+            let published = published.unwrap_or_else(|error| {
+                refuse(&format!("docs/benchmark.md cannot be read: {error}. Restore it; it holds the other table."))
+            });
+            write(docs, "benchmark.md", &page::page(figures, &[table], &published));
+            if table == Table::Faults {
+                write(docs, "benchmark.svg", &picture::svg(figures));
+            }
+            eprintln!("The table `{name}` is written to docs/benchmark.md.");
+            return true;
         }
     };
-    eprintln!("docs/benchmark.md is not written: {why}. `{RESUME}` measures only what is needed.");
-    std::process::exit(i32::from(!problems.is_empty()));
+    eprintln!(
+        "The table `{name}` is not written to docs/benchmark.md: {why}. \
+         `LABRUN_BENCH_TABLE={name} LABRUN_BENCH_RESUME=true make bench` measures only what is needed."
+    );
+    false
 }
 
 fn measure(arguments: &Arguments, archive: &Archive) {
     let (mut faults, agent, machine) = (arguments.faults(), arguments.agent(), machine::describe());
     check(arguments, &agent);
-    if faults.contains(&Fault::CutOff) && !can_cut_off() {
+    if faults.iter().any(|fault| fault.needs_root()) && !can_cut_off() {
         eprintln!("No node is cut off from the network: this needs root, `ip` and `nft`.");
-        faults.retain(|fault| *fault != Fault::CutOff);
+        faults.retain(|fault| !fault.needs_root());
     }
     let earlier = archive.figures();
     if arguments.resume && !earlier.measurements.is_empty() && earlier.machine != machine {
         refuse(&format!("Cannot resume: the figures are from {}, and this is {machine}.", earlier.machine));
     }
     let stores = arguments.store.map_or_else(|| Store::value_variants().to_vec(), |store| vec![store]);
-    archive.forget(if arguments.resume { &[] } else { &stores }, machine);
+    archive.forget(&arguments.tables(), if arguments.resume { &[] } else { &stores }, machine);
+    for table in arguments.tables() {
+        measure_table(arguments, archive, table, &stores, &faults);
+    }
+}
 
+fn measure_table(arguments: &Arguments, archive: &Archive, table: Table, stores: &[Store], faults: &[Fault]) {
     let figures = archive.figures();
     let is_wanted = |part: &Part| match part {
         Part::Start => true,
@@ -167,24 +202,30 @@ fn measure(arguments: &Arguments, archive: &Archive) {
         Part::Fault(fault) => faults.contains(fault),
     };
     let missing = |round: Round| {
-        let mut parts: Vec<_> = Part::all(round.subject).filter(is_wanted).collect();
+        let mut parts: Vec<_> = table.parts(round.subject).filter(is_wanted).collect();
         parts.retain(|part| !figures.has(round, *part));
-        // Each round begins with another of the faults that run side by side, which evens out the load.
-        let first = parts.partition_point(|part| Phase::of(*part, round.subject) < Phase::Beside);
-        let beside = &mut parts[first..];
-        beside.rotate_left((round.number as usize - 1) % beside.len().max(1));
+        // Each round begins with another of the faults that run side by side, which evens out the load. The modes keep
+        // their order, because each change of the mode takes time.
+        if table == Table::Faults {
+            let first = parts.partition_point(|part| Phase::of(*part, round.subject) < Phase::Beside);
+            let beside = &mut parts[first..];
+            beside.rotate_left((round.number as usize - 1) % beside.len().max(1));
+        }
         (!parts.is_empty()).then(|| (round, VecDeque::from(parts)))
     };
     let rounds =
         Round::all(arguments.rounds).filter(|round| stores.contains(&round.store) && arguments.has(round.subject));
-    let (agent, idle) = (agent.as_path(), Duration::from_secs(arguments.idle));
-    for batch in rounds.filter_map(missing).collect::<Vec<_>>().chunks(CLUSTERS) {
+    let (agent, idle) = (&arguments.agent(), Duration::from_secs(arguments.idle));
+    let repeats = arguments.is_for_the_page();
+    for batch in rounds.filter_map(missing).collect::<Vec<_>>().chunks_mut(CLUSTERS) {
+        // Patroni needs several loops to start, which pass while labrun-agent starts.
+        batch.sort_by_key(|(round, _)| round.subject == Subject::Labrun);
         let count: usize = batch.iter().map(|(_, parts)| parts.len()).sum();
-        eprintln!("{count} measurements in {} clusters", batch.len());
+        eprintln!("{count} measurements in {} clusters of {} nodes", batch.len(), table.nodes());
         let schedule = &Schedule::new(batch.len());
         std::thread::scope(|scope| {
             for (place, (round, parts)) in batch.iter().cloned().enumerate() {
-                scope.spawn(move || Job { round, parts, agent, idle, schedule, place, archive }.run());
+                scope.spawn(move || Job { table, round, parts, agent, idle, repeats, schedule, place, archive }.run());
             }
         });
     }

@@ -57,7 +57,7 @@ impl Proxy {
         Proxy { name, address, group, socket, _running: running }
     }
 
-    /// Whether `leader` is up and the other node down, with no change of either under way.
+    /// Whether `leader` is up and the other nodes down, with no change of any under way.
     pub async fn uses_only(&self, leader: &str) -> Result<(), String> {
         let mut text = String::new();
         let ask = async {

@@ -18,14 +18,17 @@ use crate::machine::Meter;
 use crate::outage::Outage;
 use crate::results::busy::Usage;
 use crate::results::figures::{Measurement, Values};
-use crate::results::plan::{Part, Round, Store, Subject};
+use crate::results::plan::{Mode, Part, Round, Store, Subject, Table};
 use crate::schedule::{Phase, Schedule};
 
 /// How long after the start of one cluster with Patroni the next one starts.
 const NEXT_PATRONI: Duration = Duration::from_secs(7);
+/// The same for all clusters with three nodes. Their start is not measured, so they may slow each other down.
+const NEXT_OF_THREE: Duration = Duration::from_millis(2500);
 
 /// The work of one thread.
 pub struct Job<'a> {
+    pub table: Table,
     pub round: Round,
     /// What is left to measure, in this order.
     pub parts: VecDeque<Part>,
@@ -33,6 +36,8 @@ pub struct Job<'a> {
     pub agent: &'a Path,
     /// How long to observe idle agents.
     pub idle: Duration,
+    /// Whether a short measurement is repeated once if it was disturbed. On a machine that is always busy, that is futile.
+    pub repeats: bool,
     pub schedule: &'a Schedule,
     /// The cluster's number in the schedule.
     pub place: usize,
@@ -45,10 +50,14 @@ impl Job<'_> {
         let (Round { store, subject, .. }, schedule) = (self.round, self.schedule);
         let cast = if subject == Subject::Labrun { Cast::Labrun } else { Cast::Patroni };
         let kind = if store == Store::ZooKeeper { Kind::ZooKeeper } else { Kind::Etcd };
-        let mut failed_starts = 0;
+        let (mut failed_starts, mut is_first) = (0, true);
         while !self.parts.is_empty() {
-            let phase = schedule.enter(self.place, Phase::of(Part::Start, subject));
-            let turn = schedule.turn.blocking_lock();
+            let (phase, turn) = if std::mem::take(&mut is_first) && self.table == Table::Modes {
+                std::thread::sleep(NEXT_OF_THREE * self.place as u32);
+                (Phase::LabrunStarts, None)
+            } else {
+                (schedule.enter(self.place, Phase::of(Part::Start, subject)), Some(schedule.turn.blocking_lock()))
+            };
             let (mut has_started, mut current) = (false, None);
             let Err(panic) = catch_unwind(AssertUnwindSafe(|| {
                 network::isolate();
@@ -73,10 +82,10 @@ impl Job<'_> {
         schedule.enter(self.place, Phase::Beside);
     }
 
-    async fn start(&mut self, stage: &Stage, phase: Phase, turn: MutexGuard<'_, ()>) -> Lab {
+    async fn start(&mut self, stage: &Stage, phase: Phase, turn: Option<MutexGuard<'_, ()>>) -> Lab {
         install(self.agent, &stage.labrun);
         let meter = Meter::start();
-        let mut starting = std::pin::pin!(Lab::start(stage));
+        let mut starting = std::pin::pin!(Lab::start(stage, self.table.nodes()));
         let limit = if phase == Phase::PatroniStarts { NEXT_PATRONI } else { Duration::MAX };
         let early = tokio::time::timeout(limit, &mut starting).await;
         drop(turn);
@@ -86,28 +95,35 @@ impl Job<'_> {
             let values = Values::from([("seconds".to_owned(), Some(lab.started_in.as_secs_f64()))]);
             self.save(Part::Start, values, meter.usage(), None);
         }
-        lab.whole().await;
+        lab.whole(Mode::Synchronous).await;
         lab
     }
 
     /// `current` is the part that a panic belongs to.
     async fn measure(&mut self, stage: &Stage, lab: &Lab, current: &mut Option<Part>) {
-        let logs = Logs::new(self.archive.logs(self.round), &lab.cluster);
+        let logs = Logs::new(self.archive.logs(self.table, self.round), &lab.cluster);
+        let mut repeated = None;
         while let Some(part) = self.parts.pop_front() {
             *current = Some(part);
-            self.schedule.enter(self.place, Phase::of(part, self.round.subject));
+            let phase = Phase::of(part, self.round.subject);
+            let is_alone = phase == Phase::Alone;
+            self.schedule.enter(self.place, phase);
             let (values, usage) = if let Part::Fault(fault) = part {
                 let (moment, schedule) = (self.round.moment(), self.schedule);
-                Outage { fault, moment, stage, lab, schedule, logs: &logs }.measure().await
+                Outage { fault, is_alone, moment, stage, lab, schedule, logs: &logs }.measure().await
             } else {
                 let meter = Meter::start();
                 (idle::measure(stage, lab, self.idle).await, meter.usage())
             };
-            self.save(part, values, usage, None);
+            let measurement = Measurement { round: self.round, part, values, usage, failure: None };
+            // This takes seconds, and resuming takes minutes to start the clusters again.
+            if self.repeats && is_alone && measurement.is_only_disturbed() && repeated.replace(part) != Some(part) {
+                self.parts.push_front(part);
+            }
+            self.archive.add(measurement);
             *current = None;
             if let (Part::Fault(fault), false) = (part, self.parts.is_empty()) {
-                fault.prepare(lab, false).await;
-                lab.whole().await;
+                fault.clean_up(lab).await;
             }
         }
     }

@@ -1,14 +1,16 @@
 //! Which cluster may do what, and when.
 //!
-//! All clusters run at the same time and go through the same phases. A phase begins when all have left the one before.
+//! All clusters of a table run at the same time and go through the same phases. A phase begins when all have left the one before.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use crate::results::plan::{Part, Subject};
 
-/// The least time between two moments that need the processor, while clusters have faults side by side.
-const STAGGER: Duration = Duration::from_millis(2500);
+/// The least time between two faults and between two repairs, while clusters have faults side by side. A repair starts
+/// and rewinds a node, which needs much more processor time than a promotion.
+const BETWEEN_FAULTS: Duration = Duration::from_secs(1);
+const BETWEEN_REPAIRS: Duration = Duration::from_millis(2500);
 const LOOK: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +31,7 @@ impl Phase {
             Part::Start if subject == Subject::Labrun => Phase::LabrunStarts,
             Part::Start => Phase::PatroniStarts,
             Part::Idle => Phase::Idle,
-            Part::Fault(fault) if fault.is_measured_alone() => Phase::Alone,
+            Part::Fault(fault) if fault.is_measured_alone(subject) => Phase::Alone,
             Part::Fault(_) => Phase::Beside,
         }
     }
@@ -47,7 +49,8 @@ pub struct Schedule {
 impl Schedule {
     pub fn new(clusters: usize) -> Schedule {
         let phases = Mutex::new(vec![Phase::LabrunStarts; clusters]);
-        Schedule { phases, turn: tokio::sync::Mutex::new(()), faults: Gate::default(), repairs: Gate::default() }
+        let (faults, repairs) = (Gate::new(BETWEEN_FAULTS), Gate::new(BETWEEN_REPAIRS));
+        Schedule { phases, turn: tokio::sync::Mutex::new(()), faults, repairs }
     }
 
     /// Blocks until `phase` has begun. Returns the cluster's phase, which is a later one if it has been further.
@@ -64,14 +67,20 @@ impl Schedule {
     }
 }
 
-/// Lets one cluster pass at a time, with [`STAGGER`] in between.
-#[derive(Default)]
-pub struct Gate(Mutex<Option<Instant>>);
+/// Lets one cluster pass at a time, with a pause in between.
+pub struct Gate {
+    pause: Duration,
+    last: Mutex<Option<Instant>>,
+}
 
 impl Gate {
+    fn new(pause: Duration) -> Gate {
+        Gate { pause, last: Mutex::new(None) }
+    }
+
     pub fn try_pass(&self) -> bool {
-        let mut last = self.0.lock().unwrap();
-        let is_open = last.is_none_or(|last| last.elapsed() >= STAGGER);
+        let mut last = self.last.lock().unwrap();
+        let is_open = last.is_none_or(|last| last.elapsed() >= self.pause);
         if is_open {
             *last = Some(Instant::now());
         }

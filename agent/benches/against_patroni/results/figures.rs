@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::busy::Usage;
-use super::plan::{Fault, Part, ROUNDS, Round, Store, Subject};
+use super::plan::{Fault, Part, ROUNDS, Round, Store, Subject, Table};
 use super::spread::{Spread, Value};
 
 /// The figures that are counts.
@@ -36,6 +36,13 @@ impl Measurement {
         };
         Some(format!("{}, {}: {why}", self.round, self.part))
     }
+
+    /// Whether another attempt may replace it without anybody having seen it. Disturbance explains a longer outage,
+    /// but neither a lost write nor a second primary.
+    pub fn is_only_disturbed(&self) -> bool {
+        let is_zero = |figure| self.values.get(figure) == Some(&Some(0.0));
+        self.usage.is_busy() && is_zero("lost") && is_zero("two-primaries")
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -45,7 +52,7 @@ pub struct Figures {
     pub measurements: Vec<Measurement>,
 }
 
-/// Why the page is not written.
+/// Why a table is not published.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Refusal {
     /// The machine was busy during so many measurements.
@@ -70,19 +77,37 @@ impl Figures {
         self.measurements.iter().filter_map(Measurement::problem).collect()
     }
 
-    /// Why these figures must not be published. A missing part can be excused, a busy machine cannot.
-    pub fn refusal(&self, may_be_incomplete: bool) -> Option<Refusal> {
-        let busy = self.measurements.iter().filter(|done| done.usage.is_busy()).count();
+    /// Only the measurements of this table.
+    pub fn of(&self, table: Table) -> Figures {
+        let measurements = self.measurements.iter().filter(|done| done.part.table() == table).cloned().collect();
+        Figures { machine: self.machine.clone(), measurements }
+    }
+
+    /// Forgets what was measured for these tables on these stores, and everything from another machine or with other
+    /// versions.
+    pub fn forget(&mut self, tables: &[Table], stores: &[Store], machine: String) {
+        let is_same = self.machine == machine;
+        let is_replaced =
+            |done: &Measurement| tables.contains(&done.part.table()) && stores.contains(&done.round.store);
+        self.measurements.retain(|done| is_same && !is_replaced(done));
+        self.machine = machine;
+    }
+
+    /// Why this table must not be published. A missing part can be excused, a busy machine or an empty table cannot.
+    pub fn refusal(&self, table: Table, may_be_incomplete: bool) -> Option<Refusal> {
+        let measured = self.of(table).measurements;
+        let busy = measured.iter().filter(|done| done.usage.is_busy()).count();
         if busy > 0 {
             return Some(Refusal::Busy(busy));
         }
         // Only root can cut a node off. For other users, the page has no such row.
-        let cut_off = Part::Fault(Fault::CutOff);
-        let has_cuts = self.measurements.iter().any(|done| done.part == cut_off);
-        let rounds = self.measurements.iter().map(|done| done.round.number).fold(ROUNDS, u32::max);
-        let parts = Round::all(rounds).flat_map(|round| Part::all(round.subject).map(move |part| (round, part)));
-        let missing = parts.filter(|(round, part)| (has_cuts || *part != cut_off) && !self.has(*round, *part)).count();
-        (missing > 0 && !may_be_incomplete).then_some(Refusal::Incomplete(missing))
+        let is_cut = |part: Part| part.fault().is_some_and(Fault::needs_root);
+        let has_cuts = measured.iter().any(|done| is_cut(done.part));
+        let rounds = measured.iter().map(|done| done.round.number).fold(ROUNDS, u32::max);
+        let parts = Round::all(rounds).flat_map(|round| table.parts(round.subject).map(move |part| (round, part)));
+        let missing = parts.filter(|(round, part)| (has_cuts || !is_cut(*part)) && !self.has(*round, *part)).count();
+        let is_excused = may_be_incomplete && measured.iter().any(|done| done.failure.is_none());
+        (missing > 0 && !is_excused).then_some(Refusal::Incomplete(missing))
     }
 
     /// The values of a figure in all rounds.

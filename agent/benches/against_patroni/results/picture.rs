@@ -1,9 +1,9 @@
-//! The outages as a chart: for each store, a pair of bars for each fault, on a logarithmic scale.
+//! The outages with two nodes as a chart: for each store, a pair of bars for each fault, on a logarithmic scale.
 
 use std::fmt::Write;
 
 use super::figures::Figures;
-use super::plan::{COLUMNS, GIVE_UP, Store, Subject};
+use super::plan::{COLUMNS, GIVE_UP, Store, Subject, Table};
 use super::spread::Spread;
 use super::table;
 
@@ -20,7 +20,7 @@ const TOP: f64 = 32.0;
 
 /// An SVG for light and dark pages.
 pub fn svg(figures: &Figures) -> String {
-    let rows = table::outages(figures);
+    let rows = table::outages(figures, Table::Faults);
     let bottom = TOP + rows.len() as f64 * PAIR;
     let height = bottom + 24.0;
     let mut out = format!(

@@ -36,6 +36,41 @@ pub enum Store {
     Etcd,
 }
 
+/// A table of the page. Each has clusters of its own, and can be measured and published without the other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Table {
+    /// Three nodes: the leader's node is killed in each replication mode.
+    Modes,
+    /// Two nodes: all other faults, and the idle agents.
+    Faults,
+}
+
+impl Table {
+    pub const ALL: [Table; 2] = [Table::Modes, Table::Faults];
+
+    pub fn nodes(self) -> usize {
+        match self {
+            Table::Modes => 3,
+            Table::Faults => 2,
+        }
+    }
+
+    /// All parts that exist for this agent, in the order in which they are measured.
+    pub fn parts(self, subject: Subject) -> impl Iterator<Item = Part> {
+        let faults = Fault::value_variants().iter().copied();
+        let faults = faults.filter(move |fault| subject == Subject::Labrun || !fault.is_for_labrun());
+        [Part::Start, Part::Idle].into_iter().chain(faults.map(Part::Fault)).filter(move |part| part.table() == self)
+    }
+}
+
+/// The replication mode.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    Synchronous,
+    Quorum,
+    Asynchronous,
+}
+
 /// A fault of the leader or of the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 pub enum Fault {
@@ -62,17 +97,56 @@ pub enum Fault {
     CutOff,
     /// SIGSTOP to the leader's agent in asynchronous mode.
     FrozenAgentAsync,
+    /// SIGKILL to everything on the leader's node, with three nodes in synchronous mode.
+    KillSync,
+    /// The same in quorum mode.
+    KillQuorum,
+    /// The same in asynchronous mode.
+    KillAsync,
+    /// The leader is cut off, with three nodes in asynchronous mode.
+    CutOffAsync,
 }
 
 impl Fault {
+    pub fn table(self) -> Table {
+        match self {
+            Fault::KillSync | Fault::KillQuorum | Fault::KillAsync | Fault::CutOffAsync => Table::Modes,
+            _ => Table::Faults,
+        }
+    }
+
+    pub fn mode(self) -> Mode {
+        match self {
+            Fault::FrozenAgentAsync | Fault::KillAsync | Fault::CutOffAsync => Mode::Asynchronous,
+            Fault::KillQuorum => Mode::Quorum,
+            _ => Mode::Synchronous,
+        }
+    }
+
     /// Whether the fault needs a setting that Patroni does not have.
     pub fn is_for_labrun(self) -> bool {
         matches!(self, Fault::KillEarly | Fault::HungPostgresEarly)
     }
 
+    pub fn needs_root(self) -> bool {
+        matches!(self, Fault::CutOff | Fault::CutOffAsync)
+    }
+
+    /// Whether a client writes through HAProxy without `route`. It returns after about 8 s, whatever the agent does.
+    /// Waiting for it after every short outage would add minutes to the benchmark.
+    pub fn is_measured_without_route(self) -> bool {
+        matches!(self, Fault::Stop | Fault::Kill)
+    }
+
     /// Whether its outage is so short that the load of other clusters would change it.
-    pub fn is_measured_alone(self) -> bool {
-        matches!(self, Fault::Stop | Fault::Crash | Fault::Switchover) || self.is_for_labrun()
+    ///
+    /// The leader that is cut off is measured beside others with both agents, because the numbers of lost writes can
+    /// only be compared if the clients have the same pace.
+    pub fn is_measured_alone(self, subject: Subject) -> bool {
+        match self {
+            Fault::KillSync | Fault::KillQuorum | Fault::KillAsync => subject == Subject::Labrun,
+            _ => matches!(self, Fault::Stop | Fault::Crash | Fault::Switchover) || self.is_for_labrun(),
+        }
     }
 }
 
@@ -86,15 +160,22 @@ pub enum Part {
 }
 
 impl Part {
-    /// All parts that exist for this agent, in the order in which they are measured.
-    pub fn all(subject: Subject) -> impl Iterator<Item = Part> {
-        let faults = Fault::value_variants().iter().copied();
-        let faults = faults.filter(move |fault| subject == Subject::Labrun || !fault.is_for_labrun());
-        [Part::Start, Part::Idle].into_iter().chain(faults.map(Part::Fault))
+    pub fn table(self) -> Table {
+        match self {
+            Part::Start | Part::Idle => Table::Faults,
+            Part::Fault(fault) => fault.table(),
+        }
+    }
+
+    pub fn fault(self) -> Option<Fault> {
+        match self {
+            Part::Start | Part::Idle => None,
+            Part::Fault(fault) => Some(fault),
+        }
     }
 }
 
-/// One round with one agent on one store. It has a cluster of its own.
+/// One round with one agent on one store. It has a cluster of its own for each table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Round {
     pub number: u32,

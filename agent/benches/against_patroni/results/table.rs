@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::figures::Figures;
-use super::plan::{COLUMNS, FROZEN, Fault, Part, STORE_DOWN, Subject, TAKEOVER_AFTER};
+use super::plan::{COLUMNS, FROZEN, Fault, Part, STORE_DOWN, Subject, TAKEOVER_AFTER, Table};
 
 /// A row of a table or of the chart.
 pub struct Row {
@@ -21,10 +21,23 @@ fn measured(figures: &Figures, mut rows: Vec<Row>) -> Vec<Row> {
     rows
 }
 
-/// The outages on the page and in the chart.
-pub fn outages(figures: &Figures) -> Vec<Row> {
+/// The rows of a table that are outages.
+pub fn outages(figures: &Figures, table: Table) -> Vec<Row> {
+    measured(figures, if table == Table::Modes { modes() } else { faults() })
+}
+
+fn modes() -> Vec<Row> {
+    let modes = [(Fault::KillSync, "synchronous"), (Fault::KillQuorum, "quorum"), (Fault::KillAsync, "asynchronous")];
+    let rows = modes.map(|(fault, mode)| {
+        let part = Part::Fault(fault);
+        [row(part, "direct", &format!("{mode} mode")), row(part, "route", "… through HAProxy with `route`")]
+    });
+    rows.into_iter().flatten().collect()
+}
+
+fn faults() -> Vec<Row> {
     let direct = |fault, title: &str| row(Part::Fault(fault), "direct", title);
-    let rows = vec![
+    vec![
         direct(Fault::Stop, "node stopped (SIGTERM)"),
         row(Part::Fault(Fault::Stop), "proxy", "… through HAProxy"),
         row(Part::Fault(Fault::Stop), "route", "… through HAProxy with `route`"),
@@ -37,23 +50,28 @@ pub fn outages(figures: &Figures) -> Vec<Row> {
         direct(Fault::StoreDown, &format!("store down for {} s", STORE_DOWN.as_secs())),
         direct(Fault::FrozenAgent, "agent frozen"),
         direct(Fault::FrozenAgentAsync, &format!("… for {} s, asynchronous", FROZEN.as_secs())),
-    ];
-    measured(figures, rows)
+    ]
 }
 
-/// The table of the page.
-pub fn short(figures: &Figures) -> String {
-    let others = vec![
-        row(Part::Fault(Fault::FrozenAgentAsync), "lost", "… writes lost in that case"),
-        row(Part::Idle, "pss-leader", "idle leader's agent: PSS, MB"),
-        row(Part::Idle, "cpu-leader", "… CPU, % of a core"),
-    ];
-    table(figures, outages(figures).into_iter().chain(measured(figures, others)))
+/// A table of the page.
+pub fn short(figures: &Figures, table: Table) -> String {
+    let others = match table {
+        Table::Modes => vec![
+            row(Part::Fault(Fault::KillAsync), "lost", "… writes lost"),
+            row(Part::Fault(Fault::CutOffAsync), "lost", "… writes lost if the node is cut off instead"),
+        ],
+        Table::Faults => vec![
+            row(Part::Fault(Fault::FrozenAgentAsync), "lost", "… writes lost in that case"),
+            row(Part::Idle, "pss-leader", "idle leader's agent: PSS, MB"),
+            row(Part::Idle, "cpu-leader", "… CPU, % of a core"),
+        ],
+    };
+    markdown(figures, outages(figures, table).into_iter().chain(measured(figures, others)))
 }
 
 /// A page with every figure, also those that were disturbed.
 pub fn long(figures: &Figures) -> String {
-    let rows = Part::all(Subject::Labrun).flat_map(|part| {
+    let rows = Table::ALL.into_iter().flat_map(|table| table.parts(Subject::Labrun)).flat_map(|part| {
         let rounds = figures.measurements.iter().filter(|done| done.part == part);
         let names: BTreeSet<_> = rounds.flat_map(|done| done.values.keys()).collect();
         names.into_iter().map(move |name| row(part, name, &format!("{part}: {name}")))
@@ -62,14 +80,14 @@ pub fn long(figures: &Figures) -> String {
     format!(
         "# All figures of the benchmark\n\n{}.\n\nMedian (minimum–maximum). `direct`, `proxy`, `route`: seconds without \
          acknowledged writes. `reaction`: seconds from the end of the lease to the first write. `rejoin`: seconds from \
-         the restart of the node until it is a synchronous standby. `two-primaries`: 1 if both nodes acknowledged \
+         the restart of the node until it is a synchronous standby. `two-primaries`: 1 if two nodes acknowledged \
          writes in the same period. `pss`, `rss`: MB. `cpu`: % of a core.\n\n{}\n{problems}",
         figures.machine,
-        table(figures, rows),
+        markdown(figures, rows),
     )
 }
 
-fn table(figures: &Figures, rows: impl Iterator<Item = Row>) -> String {
+fn markdown(figures: &Figures, rows: impl Iterator<Item = Row>) -> String {
     let heads = COLUMNS.map(|(store, subject)| format!("{subject}, {store}"));
     let mut text = format!("| | {} |\n| --- |{}\n", heads.join(" | "), " ---: |".repeat(COLUMNS.len()));
     for row in rows {
