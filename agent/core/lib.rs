@@ -9,6 +9,7 @@ pub mod decide;
 pub mod exit;
 pub mod guard;
 pub mod haproxy;
+pub mod pgbouncer;
 
 /// The name of the agent's program.
 pub const NAME: &str = "labrun-agent";

@@ -2,7 +2,6 @@
 //!
 //! It belongs to the library, so that `labrun` can do the agent's work where no separate `labrun-agent` is installed.
 
-use std::ffi::OsString;
 use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::fs::OpenOptionsExt;
@@ -45,30 +44,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Inform HAProxy about a new leader at once, instead of after several health checks.
-    Route {
-        /// A Patroni configuration with `scope` and the section of the DCS, for example that of a node. By default the
-        /// configuration is read from the environment.
-        #[arg(env = "PATRONI_CONFIG_FILE")]
-        config: Option<PathBuf>,
-        /// HAProxy's configuration: a file, or a folder of `*.cfg` files.
-        #[arg(long, value_name = "FILE", default_value = "/etc/haproxy/haproxy.cfg")]
-        haproxy: PathBuf,
-        /// HAProxy's runtime socket [default: the first `stats socket` with `level admin` in its configuration].
-        #[arg(long, value_name = "FILE")]
-        socket: Option<PathBuf>,
-        /// A section of HAProxy's configuration to inform it about; can be repeated [default: all whose health checks use
-        /// the REST API of the nodes].
-        #[arg(long = "section", value_name = "NAME")]
-        sections: Vec<String>,
-        #[arg(long, hide = true)]
-        beside: Option<i32>,
-        #[arg(long, hide = true)]
-        child_of: Option<i32>,
-        /// Also start HAProxy: its program and arguments. It takes the place of this process.
-        #[arg(last = true)]
-        program: Vec<OsString>,
-    },
+    /// Inform HAProxy about a new leader at once, and hold PgBouncer's clients while the leader changes.
+    Route(route::Options),
     /// Keep a node's service running, forward its ports and rotate its log.
     Supervise {
         /// The node's description, a JSON file.
@@ -160,9 +137,7 @@ pub fn main() -> ExitCode {
     let (validate, sample) = (arguments.validate_config, arguments.generate_sample_config);
     let (generate, dsn) = (arguments.generate_config, arguments.dsn.unwrap_or_default());
     let result = match (arguments.command, arguments.config) {
-        (Some(Command::Route { config, haproxy, socket, sections, beside, child_of: parent, program }), _) => {
-            let config = config.unwrap_or_default();
-            let options = route::Options { config, haproxy, socket, sections, program, beside, parent };
+        (Some(Command::Route(options)), _) => {
             let done = route::run(&options);
             done.map(|()| exit::OK).map_err(|error| (error.exit_code(), miette::Report::new(error)))
         }

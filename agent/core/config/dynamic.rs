@@ -57,6 +57,7 @@ const CLUSTER: &[(&str, Rule)] = &[
     ("master_start_timeout", Number(Quantity::Seconds, 0)),
     ("primary_stop_timeout", Number(Quantity::Seconds, 0)),
     ("master_stop_timeout", Number(Quantity::Seconds, 0)),
+    ("pooler_pause_timeout", Checked(super::pooler_pause_timeout::mistakes)),
     ("synchronous_mode", SyncMode),
     ("synchronous_mode_strict", Flag),
     ("synchronous_node_count", Number(Quantity::Pieces, 1)),

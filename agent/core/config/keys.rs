@@ -239,6 +239,7 @@ const DYNAMIC: &[&str] = &[
     "master_start_timeout",
     "primary_stop_timeout",
     "master_stop_timeout",
+    "pooler_pause_timeout",
     "synchronous_mode",
     "synchronous_mode_strict",
     "synchronous_node_count",

@@ -19,6 +19,7 @@ mod older;
 mod options;
 mod parameters;
 mod plain;
+mod pooler_pause_timeout;
 mod reader;
 mod restapi;
 mod sample;

@@ -53,6 +53,8 @@ pub struct Settings {
     pub primary_start_timeout: Duration,
     /// How long stopping the leader may take in synchronous mode before it is killed; `None` for no limit.
     pub primary_stop_timeout: Option<Duration>,
+    /// How long a planned stop of the leader waits until the poolers hold their clients.
+    pub pooler_pause_timeout: Duration,
     pub sync_mode: SyncMode,
     pub sync_node_count: usize,
     /// Pause (maintenance mode): the agent only observes.
@@ -135,6 +137,7 @@ impl Settings {
                 .filter(|seconds| *seconds > 0)
                 .map(Duration::from_secs),
             // A standby cluster has no commits of its own.
+            pooler_pause_timeout: super::pooler_pause_timeout::of(dynamic),
             sync_mode: match StandbyCluster::of(dynamic, |_| None) {
                 Some(_) => SyncMode::Off,
                 None => sync_mode(dynamic),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc::Sender;
 
 use super::{Event, vanished};
+use crate::api::poolers::PlannedStop;
 use crate::cluster::Lsn;
 use crate::config::{Config, ReplicaMethod, Settings};
 use crate::controller;
@@ -28,7 +29,13 @@ pub(super) struct Context {
     pub(super) guarded: SentOrder,
 }
 
-pub(super) async fn run(context: &Context, job: &Job) -> Result<(), Error> {
+/// Whether the job stops PostgreSQL and has time to prepare that. A stop that the lease requires has none, and cancels
+/// one that has.
+pub(super) fn is_planned_stop(job: &Job) -> bool {
+    matches!(job, Job::Restart(_) | Job::Stop { mode: StopMode::Fast { checkpoint: true } })
+}
+
+pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedStop>) -> Result<(), Error> {
     let (config, settings) = (&*context.config, &context.settings);
     // PostgreSQL must not become writable before the guard has confirmed its deadline. Otherwise nothing would stop it
     // if this process were suspended now.
@@ -47,7 +54,7 @@ pub(super) async fn run(context: &Context, job: &Job) -> Result<(), Error> {
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
             if let Some(pid) = context.pid {
-                stop::stop(config, settings, pid, *mode, limit).await;
+                stop::stop(config, settings, pid, *mode, limit, planned).await;
             } else {
                 clone::clean_up(config, settings).await;
             }
@@ -61,7 +68,7 @@ pub(super) async fn run(context: &Context, job: &Job) -> Result<(), Error> {
         Job::Rewind { from, .. } => rewind::rewind(config, settings, from).await,
         Job::SetAside => datadir::set_aside(config).await,
         Job::CopySlots { names, from, follow } => copy_slots(context, names, from, follow).await,
-        Job::Restart(how) => restart(context, how).await,
+        Job::Restart(how) => restart(context, how, planned).await,
         Job::Discard => discard(context).await,
     }
 }
@@ -73,7 +80,7 @@ async fn bootstrap(context: &Context, created: i64) -> Result<(), Error> {
     if result.is_err() {
         let config = &*context.config;
         if let Some(pid) = postmaster::running(&config.data_dir) {
-            stop::stop(config, &context.settings, pid, StopMode::Immediate, None).await;
+            stop::stop(config, &context.settings, pid, StopMode::Immediate, None, None).await;
         }
         datadir::keep_failed(config).await?;
     }
@@ -117,7 +124,7 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
             };
             custom::recovered(config, settings, pid).await?;
             initdb::populate(config, settings).await?;
-            stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None).await;
+            stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None, None).await;
             custom::close(config, settings)?;
             start(context, &StartAs::Primary).await?;
         }
@@ -135,7 +142,7 @@ async fn copy_slots(
     let (config, settings) = (&*context.config, &context.settings);
     let states = slots::fetch(config, settings, from, names).await?;
     if let Some(pid) = context.pid {
-        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: false }, None).await;
+        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: false }, None, None).await;
     }
     let result = slots::put(&config.data_dir, &states);
     start(context, &StartAs::Standby(follow.clone())).await?;
@@ -166,11 +173,11 @@ async fn start_with(context: &Context, settings: &Settings, wanted: &Wanted) -> 
     Ok(pid)
 }
 
-async fn restart(context: &Context, how: &StartAs) -> Result<(), Error> {
+async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>) -> Result<(), Error> {
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
-        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, limit).await;
+        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, planned).await;
     }
     start(context, how).await
 }
@@ -179,7 +186,7 @@ async fn restart(context: &Context, how: &StartAs) -> Result<(), Error> {
 async fn discard(context: &Context) -> Result<(), Error> {
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
-        stop::stop(config, settings, pid, StopMode::Immediate, None).await;
+        stop::stop(config, settings, pid, StopMode::Immediate, None, None).await;
     }
     postmaster::wait_for_orphans(&config.data_dir).await;
     datadir::give_up(config).await

@@ -10,6 +10,7 @@ use tokio::task::AbortHandle;
 
 use super::Event;
 use super::callbacks::Callbacks;
+use crate::api::poolers::Poolers;
 use crate::api::{Rest, peers};
 use crate::clock::{self, Moment};
 use crate::config::Dcs;
@@ -39,6 +40,7 @@ pub(super) struct Agent {
     /// The last job.
     pub(super) job: Option<AbortHandle>,
     pub(super) callbacks: Callbacks,
+    pub(super) poolers: Poolers,
     pub(super) guard: Guard,
     pub(super) watchdog: Watchdog,
 }

@@ -79,6 +79,9 @@ impl Agent {
 
     fn run(&mut self, id: u64, job: Job) {
         let settings = self.controller.view().settings.clone();
+        let timeout = settings.pooler_pause_timeout;
+        let is_planned = jobs::is_planned_stop(&job) && self.controller.view().leads() && !timeout.is_zero();
+        let planned = is_planned.then(|| self.poolers.plan_stop(timeout));
         let context = jobs::Context {
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,
@@ -90,7 +93,7 @@ impl Agent {
         };
         let events = self.events.clone();
         let task = async move {
-            let result = jobs::run(&context, &job).await;
+            let result = jobs::run(&context, &job, planned).await;
             let _ = events.send(super::Event::JobDone { id, job, result }).await;
         };
         self.job = Some(crate::task::spawn(task).abort_handle());

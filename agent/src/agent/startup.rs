@@ -66,7 +66,9 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     let (ttl, ttls) = watch::channel(controller.view().settings.ttl);
     let (rest, rest_settings) = watch::channel(Arc::new(Rest::new(&config.restapi).await?));
     let (peers, access) = watch::channel(peers::Access::new(&config.peers)?);
-    api::serve(listener, rest_settings, shared(&config, views, access, events.clone()))?;
+    let shared = shared(&config, views, access, events.clone());
+    let poolers = shared.poolers.clone();
+    api::serve(listener, rest_settings, shared)?;
     let dcs = watch::Sender::new(config.dcs.clone());
     spawn_session(&config, dcs.subscribe(), ttls, events.clone());
     spawn_signals(events.clone())?;
@@ -89,6 +91,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         dcs,
         job: None,
         callbacks: Callbacks::default(),
+        poolers,
         guard,
         watchdog,
     };
@@ -113,7 +116,7 @@ fn shared(
             let _ = events.send(Event::Request(request)).await;
         }
     });
-    Shared { view, requests, scope: config.scope.clone(), peers }
+    Shared { view, requests, scope: config.scope.clone(), peers, poolers: Default::default() }
 }
 
 fn spawn_session(config: &Config, dcs: watch::Receiver<Dcs>, ttl: watch::Receiver<Duration>, events: Sender<Event>) {

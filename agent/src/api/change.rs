@@ -24,6 +24,7 @@ pub(super) enum Call {
     CancelSwitchover,
     Failsafe,
     Takeover,
+    Pooler,
     Citus,
     Mpp,
 }
@@ -43,6 +44,7 @@ impl Call {
             ("DELETE", "switchover") => Call::CancelSwitchover,
             ("POST", "failsafe") => Call::Failsafe,
             ("POST", "takeover") => Call::Takeover,
+            ("POST", "pooler") => Call::Pooler,
             ("POST", "citus") => Call::Citus,
             ("POST", "mpp") => Call::Mpp,
             _ => return None,
@@ -73,6 +75,7 @@ pub(super) async fn perform(call: Call, request: &mut http::Request, shared: &Sh
         Call::Citus | Call::Mpp => request.json(false).await.map(|_| Answer::text(200, "OK")),
         Call::Failsafe => failsafe(request, shared).await,
         Call::Takeover => takeover(request, shared).await,
+        Call::Pooler => shared.poolers.respond(request).await,
         Call::Restart => restart::restart(request, shared).await,
         Call::CancelRestart => Ok(restart::cancel(shared).await),
         Call::Reinitialize => restart::reinitialize(request, shared).await,

@@ -147,6 +147,11 @@ impl Request {
         (bytes.len() as u64 == length).then_some(bytes)
     }
 
+    /// Waits until the client has closed the connection.
+    pub(super) async fn closed(&mut self) {
+        while let Ok(1..) = self.client.stream.read(&mut [0; 256]).await {}
+    }
+
     pub(super) fn into_client(self) -> Client {
         self.client
     }

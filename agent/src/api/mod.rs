@@ -12,6 +12,7 @@ mod listener;
 pub mod lists;
 mod metrics;
 pub mod peers;
+pub mod poolers;
 mod read;
 mod restart;
 mod schedule;
@@ -44,6 +45,7 @@ pub struct Shared {
     pub scope: String,
     /// How to connect to other members.
     pub peers: watch::Receiver<peers::Access>,
+    pub poolers: poolers::Poolers,
 }
 
 /// Requests from the REST API to the main loop.

@@ -21,7 +21,11 @@ pub(super) async fn respond(request: &mut http::Request, shared: &Shared) -> Ans
     let for_peers = is_for_peers(&request.path);
     let age = if for_peers { Duration::ZERO } else { MAX_AGE };
     let fresh = !wants_positions(&request.path) || wait_for_query(shared, asked, age).await;
-    let view = shared.view.borrow().clone();
+    let mut view = shared.view.borrow().clone();
+    // If a health check failed now, HAProxy could end the transactions that the stop is going to wait for.
+    if !for_peers && shared.poolers.is_before_stop() {
+        std::sync::Arc::make_mut(&mut view).job = None;
+    }
     let answer = answer(&request.method, &request.path, &request.query, &view, &shared.scope, view.created_at);
     let known = fresh && decide::may_report_position(&view, clock::now());
     if for_peers && !known { without_positions(answer) } else { answer }
@@ -103,6 +107,7 @@ pub(super) mod tests {
             std::future::pending::<()>().await;
         });
         Shared {
+            poolers: Default::default(),
             view,
             requests,
             scope: "c".into(),

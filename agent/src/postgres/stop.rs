@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
+use crate::api::poolers::PlannedStop;
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
 
@@ -18,7 +19,14 @@ const IMMEDIATE: Duration = Duration::from_secs(8);
 const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Stops the postmaster and returns when it has ended. If `limit` is exceeded, the shutdown becomes an immediate one.
-pub async fn stop(config: &Config, settings: &Settings, pid: i32, mode: StopMode, limit: Option<Duration>) {
+pub async fn stop(
+    config: &Config,
+    settings: &Settings,
+    pid: i32,
+    mode: StopMode,
+    limit: Option<Duration>,
+    planned: Option<PlannedStop>,
+) {
     if mode == (StopMode::Fast { checkpoint: true }) {
         // A checkpoint in advance shortens the shutdown, during which clients are disconnected.
         let _ = tokio::time::timeout(limit.unwrap_or(CHECKPOINT).min(CHECKPOINT), chores::checkpoint(config, settings))
@@ -26,7 +34,12 @@ pub async fn stop(config: &Config, settings: &Settings, pid: i32, mode: StopMode
     }
     if let StopMode::Fast { .. } = mode {
         before_stop(settings).await;
+        // This comes last, because the poolers' clients wait from now on.
+        if let Some(planned) = &planned {
+            planned.wait_for_poolers().await;
+        }
         postmaster::signal(pid, Signal::SIGINT);
+        drop(planned);
         if has_ended(pid, limit).await {
             return;
         }

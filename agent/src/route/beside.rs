@@ -1,4 +1,4 @@
-//! Starts HAProxy together with the process that informs it.
+//! Starts HAProxy together with the process that informs it. The same works with PgBouncer.
 //!
 //! HAProxy takes the place of this process, so that signals, exit codes and supervisors work as without labrun-agent. Its
 //! child, the keeper, starts the informing process, and starts it again if it ends. Both end with HAProxy.
@@ -39,7 +39,7 @@ pub fn start(program: &[OsString]) -> Error {
 pub fn keep(haproxy: i32) -> Result<(), Error> {
     while follow(haproxy)? {
         let end = child(CHILD_OF)?.wait()?;
-        tracing::warn!("the process that informs HAProxy has ended ({end}); starting it again");
+        tracing::warn!("labrun-agent route has ended ({end}); starting it again");
         std::thread::sleep(PAUSE);
     }
     Ok(())

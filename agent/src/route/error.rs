@@ -1,4 +1,4 @@
-//! Why HAProxy cannot be informed.
+//! Why `labrun-agent route` cannot start.
 
 use std::path::PathBuf;
 
@@ -41,11 +41,22 @@ pub enum Error {
     NoSocket { path: PathBuf },
 
     #[error(transparent)]
+    #[diagnostic(
+        code(route::pgbouncer),
+        help("set --pgbouncer to the file with which PgBouncer was started, and run this as a user who can read it")
+    )]
+    PgBouncer(#[from] crate::pgbouncer::Error),
+
+    #[error("cannot use the folder {}: {source}", path.display())]
+    #[diagnostic(code(route::runtime_folder), help("set RUNTIME_DIRECTORY to a folder in which this user can write"))]
+    RuntimeFolder { path: PathBuf, source: std::io::Error },
+
+    #[error(transparent)]
     #[diagnostic(code(route::tls), help("check the certificate files in the section `ctl`"))]
     Tls(#[from] crate::tls::Error),
 
     #[error("cannot start `{name}`: {source}")]
-    #[diagnostic(code(route::program), help("install HAProxy, or write the path of its program after `--`"))]
+    #[diagnostic(code(route::program), help("install the program, or write its path after `--`"))]
     Program { name: String, source: std::io::Error },
 
     #[error("cannot start: {0}")]

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::sync::mpsc::{Receiver, Sender};
+use tokio::sync::{oneshot, watch};
 
 use super::keys::View;
 use super::members::Members;
@@ -26,6 +27,16 @@ pub enum Event {
     Checked { round: u64, server: Box<Server>, answer: Answer },
     /// A server was asked who it is.
     Asked { address: SocketAddr, body: Option<String> },
+    /// Check all members again, and answer when HAProxy leads to this leader and to no other member.
+    Confirm { leader: String, done: oneshot::Sender<()> },
+}
+
+/// Passes each new view on to the loop.
+pub async fn forward(mut views: watch::Receiver<View>, events: Sender<Event>) {
+    while views.changed().await.is_ok() {
+        let view = views.borrow_and_update().clone();
+        let _ = events.send(Event::View(view)).await;
+    }
 }
 
 pub struct Informer {
@@ -37,12 +48,14 @@ pub struct Informer {
     notices: Notices,
     /// HAProxy's servers, and when they were listed.
     servers: Option<(Vec<Server>, Moment)>,
+    /// The last [`Event::Confirm`], until it is answered.
+    to_confirm: Option<(String, oneshot::Sender<()>)>,
 }
 
 impl Informer {
     pub fn new(scope: &str, proxy: Proxy, probes: Probes, sender: Sender<Event>) -> Informer {
         let (members, router, notices) = (Members::new(scope), Router::default(), Notices::default());
-        Informer { proxy, probes, sender, members, router, notices, servers: None }
+        Informer { proxy, probes, sender, members, router, notices, servers: None, to_confirm: None }
     }
 
     pub async fn run(mut self, mut events: Receiver<Event>) -> Infallible {
@@ -115,6 +128,12 @@ impl Informer {
                 self.servers = None;
                 true
             }
+            Event::Confirm { leader, done } => {
+                // HAProxy's own checks may have marked the leader as down during a restart.
+                self.router.see(self.router.view().clone(), clock::now());
+                self.to_confirm = Some((leader, done));
+                true
+            }
             Event::Asked { address, body } => {
                 self.members.answered(address, body.as_deref());
                 self.identify(clock::now())
@@ -125,6 +144,11 @@ impl Informer {
                 }
                 if let Some(report) = self.router.answered(round, &server, &answer) {
                     self.proxy.report(&report, &mut self.notices).await;
+                }
+                let is_informed =
+                    |(leader, _): &mut (String, _)| self.proxy.obeys() && self.router.leads_only_to(leader);
+                if let Some((_, done)) = self.to_confirm.take_if(is_informed) {
+                    let _ = done.send(());
                 }
                 false
             }

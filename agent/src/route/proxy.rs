@@ -115,6 +115,11 @@ impl Proxy {
         }
     }
 
+    /// Whether the last command has succeeded.
+    pub fn obeys(&self) -> bool {
+        self.complaint.is_none()
+    }
+
     async fn set(&self, Report { server, is_up }: &Report, notices: &mut Notices) -> Result<(), String> {
         if *is_up && (server.running.has_agent_check || server.check.tls.is_some()) {
             let (section, id) = server.running.ids;

@@ -122,6 +122,15 @@ impl Router {
         }
     }
 
+    /// Whether all checks for the leader were reported as passed for this member, and as failed for the others.
+    pub fn leads_only_to(&self, leader: &str) -> bool {
+        let for_leader = || self.followed.iter().filter(|one| one.server.check.is_for_leader());
+        let is_up = |one: &Followed| one.reported == Some(true);
+        // A check may be for the leader of a standby cluster, and then fails on all members.
+        for_leader().any(is_up)
+            && for_leader().all(|one| one.reported.is_some() && (one.member == leader || !is_up(one)))
+    }
+
     /// The pause before the next requests; `None` if no more are needed until the keys change.
     pub fn pause(&self, now: Moment) -> Option<Duration> {
         let Some(keys) = &self.view else { return Some(WITHOUT_KEYS) };

@@ -8,6 +8,7 @@ use super::Error;
 use crate::haproxy::{self, Check};
 
 /// Where HAProxy's configuration is, and which part of it is used.
+#[derive(Clone)]
 pub struct Source {
     pub path: PathBuf,
     /// Instead of the socket in the configuration.
@@ -25,7 +26,6 @@ impl Source {
     /// Checks that there can be anything to do, and returns the runtime socket. HAProxy does not have to run yet.
     pub fn validate(&self) -> Result<PathBuf, Error> {
         let (text, path) = (self.read()?.0, self.path.clone());
-        let expand = |used: &str| std::env::var(used.trim_matches(['$', '{', '}'])).unwrap_or_else(|_| used.to_owned());
         let mut pools = haproxy::read(&text, &expand).pools;
         pools.retain(|pool| may_ask_rest_api(&pool.check) && pool.servers.iter().any(|one| one.checked));
         if pools.is_empty() {
@@ -38,9 +38,25 @@ impl Source {
         self.socket.clone().or_else(socket).ok_or(Error::NoSocket { path })
     }
 
+    /// The ports on which HAProxy leads to the leader.
+    pub fn leader_ports(&self) -> Vec<u16> {
+        let text = self.read().map(|(text, _)| text).unwrap_or_default();
+        let mut pools = haproxy::read(&text, &expand).pools;
+        pools.retain(|pool| self.includes(&pool.name) && may_ask_rest_api(&pool.check) && asks_for_leader(&pool.check));
+        pools.into_iter().flat_map(|pool| pool.binds).collect()
+    }
+
     pub fn includes(&self, section: &str) -> bool {
         self.sections.is_empty() || self.sections.iter().any(|selected| selected == section)
     }
+}
+
+fn expand(variable: &str) -> String {
+    std::env::var(variable.trim_matches(['$', '{', '}'])).unwrap_or_else(|_| variable.to_owned())
+}
+
+fn asks_for_leader(check: &Check) -> bool {
+    matches!(check, Check::Http { path, .. } if haproxy::health::is_path_of_leader(path))
 }
 
 /// Reads a folder like `haproxy -f`: the visible files `*.cfg`, in the order of their names.

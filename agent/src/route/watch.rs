@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::sync::mpsc::{Receiver, channel};
 use tokio::sync::watch;
 
-use super::inform::Event;
-use super::keys::Keys;
+use super::keys::{Keys, View};
 use crate::cluster::Paths;
 use crate::config::ClusterAccess;
 use crate::dcs::{self, Store, keep_session};
@@ -18,15 +17,15 @@ const PAUSE: Duration = Duration::from_secs(10);
 /// The name of this client in messages.
 const NAME: &str = "route";
 
-/// Sends each new view until `views` has no receiver.
-pub async fn watch(cluster: ClusterAccess, views: Sender<Event>) {
+/// Publishes each new view. It waits for no receiver, so that none of them can delay another.
+pub async fn watch(cluster: ClusterAccess, views: watch::Sender<View>) {
     let paths = Paths::new(&cluster.namespace, &cluster.scope);
     let (_ttl, ttl) = watch::channel(SESSION);
     let (sender, events) = channel(64);
     tokio::join!(keep_session(watch::channel(cluster.dcs).1, paths, NAME.into(), ttl, sender), follow(events, views));
 }
 
-async fn follow(mut events: Receiver<dcs::Event>, views: Sender<Event>) {
+async fn follow(mut events: Receiver<dcs::Event>, views: watch::Sender<View>) {
     let mut store: Option<Store> = None;
     let mut members = Vec::new();
     loop {
@@ -52,8 +51,7 @@ async fn follow(mut events: Receiver<dcs::Event>, views: Sender<Event>) {
             None => None,
         };
         members = snapshot.as_ref().map(|found| found.cluster.members.keys().cloned().collect()).unwrap_or_default();
-        if views.send(Event::View(snapshot.map(|found| Keys::of(&found.cluster)))).await.is_err() {
-            return;
-        }
+        let view = snapshot.map(|found| Keys::of(&found.cluster));
+        views.send_if_modified(|published| std::mem::replace(published, view) != *published);
     }
 }
