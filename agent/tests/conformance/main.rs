@@ -277,7 +277,7 @@ scenarios! {
     machines::machine_of_a_standby_lost (labrun, etcd, network);
     machines::machine_of_the_primary_lost (labrun, etcd, network);
     versions::takeover_beside_a_released_agent (labrun, network, released);
-    versions::takeover_beside_patroni (labrun, network, ctl);
+    versions::takeover_beside_patroni (labrun, etcd, network, ctl);
     faults::random_faults (network);
     faults::faults_are_noticed (network);
     overload::overload (overload);
