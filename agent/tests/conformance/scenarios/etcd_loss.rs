@@ -66,7 +66,8 @@ pub async fn etcd_answer_is_lost(stage: &Stage) {
     assert!(first.is_refused(Write::Sync { sync, version: Some(former) }).await);
 
     let (successor, rival) = (open(&hosts, "pg2").await, open(&hosts, "pg3").await);
-    let takeover = Write::TakeOver { sync: version("sync").await, config: version("config").await };
+    let (leader, sync, config) = (version("leader").await, version("sync").await, version("config").await);
+    let takeover = Write::TakeOver { leader, sync, config, is_synchronous: true };
     successor.store.write(&takeover).await.unwrap();
     assert!(rival.is_refused(takeover).await);
     assert_eq!(keys.get("leader").await.unwrap().session, successor.store.session());
