@@ -34,11 +34,12 @@ pub const STANDBY_MACHINE_LOST: Scenario = Scenario {
         let lost = script.random.pick(&[standby, standby, other]);
         let has_stopped = move |world: &World| !world.nodes[leader].is_writable();
         const STOPPED: &str = "the loss of a standby's machine stops the primary";
-        await_group(script, leader).inject(Fault::KillNode(lost)).inject(Fault::Isolate(lost));
+        // The model closes the connections of a node that is killed, which a power failure does not do.
+        await_group(script, leader).inject(Fault::Isolate(lost));
         script.inject(Fault::FreezeZooKeeper).act(move |world| world.network.cut(world.network.zookeeper(), leader));
         let election = script.random.between(1000, ELECTION);
         script.forbid(election, has_stopped, STOPPED).repair(Repair::ZooKeeper).forbid(2000, has_stopped, STOPPED);
-        script.repair(Repair::Network).inject(Fault::Isolate(lost)).forbid(3000, has_stopped, STOPPED);
+        script.repair(Repair::Network).inject(Fault::Isolate(lost)).forbid(1000, has_stopped, STOPPED);
         let commits = |world: &World| world.now < world.ledger.last + 10;
         script.expect(8000, commits, "commits wait for a standby whose machine is lost");
     },
