@@ -68,6 +68,8 @@ pub struct Cluster {
     pub members: IndexMap<String, Member>,
     pub status: Option<Versioned<Status>>,
     pub sync: Option<Versioned<Sync>>,
+    /// The transaction that created the sync key; 0 without one.
+    pub sync_created: i64,
     pub failover: Option<Versioned<Failover>>,
     pub history: Option<Versioned<History>>,
     /// The REST addresses of all members that vote in failsafe mode, by name.

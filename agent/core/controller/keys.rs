@@ -60,7 +60,7 @@ impl<R: Rules> Controller<R> {
     }
 
     pub(super) fn keys(&mut self, mut cluster: Cluster, session_until: Moment) {
-        self.busy.snapshot = false;
+        (self.busy.snapshot, self.busy.has_written_sync) = (false, false);
         if !self.view.dcs.reachable {
             // Writes have failed because the store was unavailable. The lease may be waiting for them.
             self.view.facts.failed_writes = FailedWrites::default();

@@ -108,6 +108,8 @@ struct Busy {
     writing: bool,
     /// Among what is being written is a request for the lease.
     acquiring: bool,
+    /// The sync key was written, and the keys have not been read since.
+    has_written_sync: bool,
     observing: bool,
     inspecting: bool,
     asking_peers: bool,

@@ -17,7 +17,8 @@ impl<R: Rules> Controller<R> {
         let calls = takeover::begin_requests(&mut self.view, self.now);
         self.update_guard();
         self.effects.extend(calls.into_iter().map(|call| Effect::AskStandby { call, asked: self.now }));
-        if let Some(write) = self.rules.release(&self.view, self.now).filter(|_| !self.busy.writing) {
+        let may_write = !self.busy.writing && !self.busy.has_written_sync;
+        if let Some(write) = self.rules.release(&self.view, self.now).filter(|_| may_write) {
             self.write(vec![write], Vec::new());
         }
     }

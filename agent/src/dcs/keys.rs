@@ -54,6 +54,7 @@ pub fn cluster(keys: &BTreeMap<String, Entry>) -> Cluster {
         members: keys.iter().filter_map(member).collect(),
         status: key("status").map(|entry| entry.parsed(Status::parse)),
         sync: key("sync").map(|entry| entry.parsed(Sync::parse)),
+        sync_created: key("sync").map_or(0, |entry| entry.created),
         failover: key("failover").map(|entry| entry.parsed(Failover::parse)),
         history: key("history").map(|entry| entry.parsed(History::parse)),
         failsafe: key("failsafe").map(|entry| entry.parsed(|data| serde_json::from_slice(data).unwrap_or_default())),

@@ -208,6 +208,20 @@ mod tests {
     }
 
     #[test]
+    fn the_timeout_of_an_early_takeover_is_tried_once_before_it_is_used() {
+        let (file, second) = (tempfile::NamedTempFile::new().unwrap(), Duration::from_secs(1));
+        assert!(!watchdog(WatchdogMode::Automatic, file.path().into()).is_too_slow(second));
+        let mut watchdog = watchdog(WatchdogMode::Required, file.path().into());
+        assert!(watchdog.is_too_slow(second) && watchdog.arm(TIMES));
+        assert!(!watchdog.is_too_slow(second) && !watchdog.is_too_slow(second));
+        watchdog.keepalive(Times { early: Some(second), ..TIMES });
+        watchdog.keepalive(TIMES);
+        let written = std::fs::read_to_string(file.path()).unwrap();
+        assert_eq!(written, "Ctimeout=15\nCtimeout=1\nCtimeout=15\n1Ctimeout=1\n1Ctimeout=15\n");
+        assert!(watchdog.is_too_slow(Duration::ZERO), "no device accepts this");
+    }
+
+    #[test]
     fn the_watchdog_is_armed_kept_alive_reconfigured_and_disarmed() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let mut watchdog = watchdog(WatchdogMode::Required, file.path().into());

@@ -203,6 +203,7 @@ scenarios! {
     store_refusals::store_rejects_writes (labrun);
     watchdog::watchdog;
     watchdog::watchdog_required;
+    watchdog::watchdog_before_an_early_takeover (labrun);
     secure::rest_authentication (ctl);
     secure::rest_allowlist;
     secure::rest_tls (ctl);
@@ -252,6 +253,8 @@ scenarios! {
     setup::exit_codes (labrun);
     takeover::early_takeover (labrun);
     takeover::no_takeover_from_a_live_leader (labrun);
+    takeover::asynchronous_takeover (labrun);
+    takeover::quorum_takeover_without_fencing (labrun);
     route::route_without_health_checks (labrun);
     route::route_agrees_with_a_twin (labrun);
     route::route_beside_other_servers (labrun);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::request::keys_created;
 use super::{Readiness, Request, Versions, duration};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
@@ -45,7 +46,9 @@ pub fn answer(view: &View, request: &Request) -> Readiness {
 pub(super) fn in_force(view: &View) -> Option<(&Promise, Duration)> {
     let (promise, cluster) = (view.facts.takeover_promise.as_ref()?, view.dcs.cluster.as_ref()?);
     let request = &promise.request;
-    let is_valid = cluster.leader_name() == Some(&request.leader) && Versions::of(cluster) == Some(request.versions());
+    let is_valid = cluster.leader_name() == Some(&request.leader)
+        && Versions::of(cluster) == Some(request.versions())
+        && request.created.is_none_or(|created| created == keys_created(cluster));
     Some(promise).filter(|_| is_valid).zip(duration(view))
 }
 

@@ -32,6 +32,15 @@ pub struct Request {
     /// The other standbys of the group.
     #[serde(default)]
     pub others: Vec<String>,
+    /// See [`keys_created`]. Earlier releases do not send it.
+    #[serde(default)]
+    pub created: Option<i64>,
+}
+
+/// The later one of the transactions that created the leader key and the sync key. In ZooKeeper, a key that is created
+/// again begins with the same versions, and a request for the former key may still be on its way.
+pub(super) fn keys_created(cluster: &Cluster) -> i64 {
+    cluster.leader.as_ref().map_or(0, |key| key.created).max(cluster.sync_created)
 }
 
 fn always() -> bool {
@@ -45,11 +54,9 @@ impl Request {
 
     /// Earlier releases would ignore `others` and take over alone. They reject a request without `binding`.
     pub fn to_json(&self) -> String {
-        let Request { leader, sync, config, binding, others } = self;
-        match others.is_empty() {
-            true => json!({"leader": leader, "sync": sync, "config": config, "binding": binding}).to_string(),
-            false => json!({"leader": leader, "sync": sync, "config": config, "others": others}).to_string(),
-        }
+        let Request { leader, sync, config, binding, others, created } = self;
+        let (key, value) = if others.is_empty() { ("binding", json!(binding)) } else { ("others", json!(others)) };
+        json!({"leader": leader, "sync": sync, "config": config, "created": created, key: value}).to_string()
     }
 }
 

@@ -284,7 +284,13 @@ impl ZooKeeper {
             Write::ReleaseLeader => keys.leader.take_if(|old| old.session == session).is_some(),
             Write::DropLeader { created } => keys.leader.take_if(|old| old.created == *created).is_some(),
             Write::Status { status, version } => set(&mut keys.status, status, *version, next),
-            Write::Sync { sync, version } => set(&mut keys.sync, sync, *version, next),
+            Write::Sync { sync, version } => {
+                let is_set = set(&mut keys.sync, sync, *version, next);
+                if is_set && version.is_none() {
+                    keys.sync_created = zxid;
+                }
+                is_set
+            }
             Write::Failover { failover, version } => set(&mut keys.failover, failover, *version, next),
             Write::History { history, version } => set(&mut keys.history, history, *version, next),
             Write::Failsafe { members, version } => set(&mut keys.failsafe, members, *version, next),

@@ -1,12 +1,13 @@
-//! Early takeover: a synchronous standby replaces a leader that no longer responds, before the leader's session expires.
+//! Early takeover: a standby replaces a leader that no longer responds, before the leader's session expires.
 
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use serde_json::json;
 
+use super::modes::{Mode, has_taken_over_early, successor};
 use crate::harness::wait::{ensure, holds};
-use crate::harness::{Cluster, Stage, until};
+use crate::harness::{Cluster, Stage, process, until};
 
 const AFTER: Duration = Duration::from_millis(1500);
 const READY: &str = "pg2 is ready to take over early";
@@ -54,4 +55,54 @@ pub async fn no_takeover_from_a_live_leader(stage: &Stage) {
     stage.store.thaw();
     assert_eq!((cluster.leader().await, cluster[0].postmaster()), (Ok(0), postmaster));
     cluster[0].execute("create table after (id int)").await;
+}
+
+/// Asynchronous mode needs its own setting. The most advanced standby takes over, whatever its priority.
+pub async fn asynchronous_takeover(stage: &Stage) {
+    let dcs = json!({"synchronous_mode": false, "takeover_after": AFTER.as_secs_f64()});
+    let cluster = stage.cluster(3).dcs(dcs).node(2, json!({"tags": {"failover_priority": 5}})).started().await;
+    holds(2 * AFTER, "only the lease counts", async || {
+        let (status, sync) = (cluster[0].status().await?, cluster.dcs.get("sync").await);
+        ensure(status["successor"].is_null() && sync.is_err(), || format!("{status}, {sync:?}"))
+    })
+    .await;
+    cluster.patch_config(0, json!({"takeover_asynchronous": true})).await;
+    until("an early takeover is possible", async || successor(&cluster, 0).await).await;
+    let receiver = cluster[2].receiver().unwrap();
+    nix::sys::signal::kill(receiver, Signal::SIGSTOP).unwrap();
+    cluster[0].execute("create table only_on_pg2 as select generate_series(1, 1000)").await;
+    cluster.caught_up(1, 0).await;
+    cluster[0].kill();
+    let leader = cluster.new_leader(0).await;
+    nix::sys::signal::kill(receiver, Signal::SIGCONT).unwrap();
+    assert_eq!((leader, has_taken_over_early(&cluster, leader).await), (1, true));
+    assert_eq!(cluster.dcs.json("sync").await, Ok(json!({})));
+    cluster[0].start();
+    cluster.ready().await;
+    until("an early takeover is possible again", async || successor(&cluster, 1).await).await;
+}
+
+/// In quorum mode, no acknowledged commit is lost even if nothing stops the former leader's PostgreSQL.
+pub async fn quorum_takeover_without_fencing(stage: &Stage) {
+    let cluster = stage.cluster(3).dcs(Mode::Quorum.settings(Some(AFTER.as_secs_f64()))).started().await;
+    until("the cluster is healthy", async || Mode::Quorum.is_healthy(&cluster).await).await;
+    until("an early takeover is possible", async || successor(&cluster, 0).await).await;
+    let writer = cluster.writer(0).await;
+    writer.progresses().await;
+    // Only the agent and its guard remain stopped.
+    process::signal_all(&cluster[0].dir, Signal::SIGSTOP);
+    cluster[0].signal_postgres(Signal::SIGCONT);
+    let leader = until("a standby takes over", async || {
+        let leader = cluster.leader().await?;
+        ensure(leader != 0, || "pg1 still leads".to_owned())?;
+        cluster[leader].is_primary().await.map(|()| leader)
+    })
+    .await;
+    cluster[0].is_primary().await.expect("the former leader still runs");
+    cluster[3 - leader].logs("receiving no WAL, in order to vote", 1).await;
+    cluster[0].kill();
+    cluster.ready_without(&[0]).await;
+    writer.progresses().await;
+    assert!(has_taken_over_early(&cluster, leader).await);
+    cluster.nothing_lost(writer, leader).await;
 }

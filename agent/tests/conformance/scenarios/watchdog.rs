@@ -1,23 +1,33 @@
 //! The Linux watchdog, with the testing driver, which writes to a file instead of the device.
 
-use serde_json::json;
+use std::path::PathBuf;
 
+use serde_json::{Value, json};
+
+use super::modes::{AFTER, Mode, successor};
 use crate::harness::wait::ensure;
 use crate::harness::{Stage, until};
+
+/// The file that a node uses as its watchdog.
+fn device(stage: &Stage, name: &str) -> PathBuf {
+    stage.folder("devices").join(name)
+}
+
+/// Creates that file, and returns the node's settings.
+fn watched(stage: &Stage, name: &str) -> Value {
+    let device = device(stage, name);
+    std::fs::write(&device, "").unwrap();
+    if let Some(user) = crate::harness::machine::unprivileged_user() {
+        nix::unistd::chown(&device, Some(user.uid), Some(user.gid)).unwrap();
+    }
+    json!({"watchdog": {"mode": "required", "driver": "testing", "device": device}})
+}
 
 /// A leader sets the timeout to ttl - safety_margin, sends keepalives, and disarms the device when it stops. A replica
 /// does not use it.
 pub async fn watchdog(stage: &Stage) {
-    let device = |name: &str| stage.folder("devices").join(name);
-    for name in ["pg1", "pg2"] {
-        std::fs::write(device(name), "").unwrap();
-        if let Some(user) = crate::harness::machine::unprivileged_user() {
-            nix::unistd::chown(&device(name), Some(user.uid), Some(user.gid)).unwrap();
-        }
-    }
-    let watched = |name: &str| json!({"watchdog": {"mode": "required", "driver": "testing", "device": device(name)}});
-    let cluster = stage.cluster(2).node(0, watched("pg1")).node(1, watched("pg2")).started().await;
-    let written = |name: &str| std::fs::read_to_string(device(name)).unwrap();
+    let cluster = stage.cluster(2).node(0, watched(stage, "pg1")).node(1, watched(stage, "pg2")).started().await;
+    let written = |name: &str| std::fs::read_to_string(device(stage, name)).unwrap();
     let keeps_alive = async |index: usize| {
         let name = cluster[index].name.as_str();
         until(&format!("{name} sets the timeout of its watchdog and sends keepalives"), async || {
@@ -47,4 +57,22 @@ pub async fn watchdog_required(stage: &Stage) {
     cluster[0].start();
     cluster.leads(0).await;
     cluster.streams(1).await;
+}
+
+/// While a standby may take over early in asynchronous mode, the timeout is short enough to reset the leader before that.
+pub async fn watchdog_before_an_early_takeover(stage: &Stage) {
+    let dcs = Mode::Asynchronous.settings(Some(AFTER));
+    let cluster = stage.cluster(2).dcs(dcs).node(0, watched(stage, "pg1")).started().await;
+    let keeps_alive_with = async |seconds: u32| {
+        until(&format!("the watchdog gets keepalives with a timeout of {seconds} s"), async || {
+            let text = std::fs::read_to_string(device(stage, "pg1")).unwrap();
+            let last = text.rsplit("Ctimeout=").next().unwrap_or_default();
+            ensure(last.starts_with(&format!("{seconds}\n111")), || text.clone())
+        })
+        .await;
+    };
+    until("an early takeover is possible", async || successor(&cluster, 0).await).await;
+    keeps_alive_with(1).await;
+    cluster[1].stop().await;
+    keeps_alive_with(15).await;
 }

@@ -94,7 +94,14 @@ fn what_was_agreed_for_a_takeover_does_not_return_with_the_version_of_a_deleted_
 #[test]
 fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
     let mut view = running(replica());
-    let request = takeover::Request { leader: "pg2".into(), sync: 11, config: 0, binding: true, others: Vec::new() };
+    let request = takeover::Request {
+        leader: "pg2".into(),
+        sync: 11,
+        config: 0,
+        binding: true,
+        others: Vec::new(),
+        created: None,
+    };
     view.facts.takeover_promise = Some(takeover::Promise { at: EARLIER, request });
     read(&mut view, NOW, |keys| keys.sync.as_mut().unwrap().version = 10);
     assert_eq!(view.facts.takeover_promise, None);

@@ -98,6 +98,8 @@ pub enum Mutation {
     TakesOverRegardless,
     /// A leader that has stopped although nobody had replaced it binds itself to its successor again at once.
     NeverRests,
+    /// A standby takes over because of a request for a key that has been created again with the same version.
+    TrustsAReusedVersion,
     /// A standby takes over without the others of its group.
     TakesOverAlone,
     /// Counts a standby of the group that has not been silent for long enough.
@@ -165,7 +167,7 @@ pub enum Mutation {
     /// A standby whose writes were rejected does not write its member key before its pause is over, although a bootstrap
     /// has begun.
     PausesDuringABootstrap,
-    /// A successor takes over because of an old promise when the sync key has the same version again.
+    /// A successor takes over because of an old promise to an earlier release when the sync key has the same version again.
     RevivesAnOldPromise,
     /// After an outage, a former leader writes its sync key again before it has read the keys.
     WritesAnOldSyncKey,

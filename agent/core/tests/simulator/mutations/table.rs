@@ -47,6 +47,7 @@ impl Mutation {
             Mutation::TrustsARestoredLeaderKey
             | Mutation::FollowsARestoredLeaderKey
             | Mutation::RevivesAnOldPromise
+            | Mutation::TrustsAReusedVersion
             | Mutation::WritesAnOldSyncKey
             | Mutation::TrustsARestoredSyncKey
             | Mutation::ForgetsALostSyncKey
@@ -161,6 +162,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesOverTooSoon, "accepts writes while", 2),
         (TakesOverRegardless, "accepts writes while", 2),
         (NeverRests, "binds itself again too soon", 4),
+        (TrustsAReusedVersion, "before its watchdog has reset it", 41),
         (TakesOverAlone, "accepts writes while", 10),
         (CountsAShortSilence, "accepts writes while", 10),
         (ReliesOnOneStandby, "accepts writes while", 7),

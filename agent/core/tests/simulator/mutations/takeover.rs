@@ -25,6 +25,9 @@ impl Mutation {
             (Mutation::WaitsForALostStandby, ..) => succession.standbys.values_mut().for_each(|it| it.missed = 0),
             (Mutation::TakesOverTooSoon, Some(promise), _) => promise.at = earlier(promise.at),
             (Mutation::TakesOverRegardless, Some(promise), Some(sync)) => promise.request.sync = sync.version,
+            (Mutation::TrustsAReusedVersion | Mutation::RevivesAnOldPromise, Some(promise), _) => {
+                promise.request.created = None
+            }
             (Mutation::TakesOverAlone, Some(promise), _) => promise.request.others.clear(),
             (Mutation::CountsAShortSilence, ..) => {
                 answers.filter_map(|peer| peer.silence.as_mut()).for_each(|it| it.since = earlier(it.since));
