@@ -42,6 +42,12 @@ impl<R: Rules> Controller<R> {
         takeover::watchdog_timeout(&self.view).filter(|_| applies)
     }
 
+    /// When the watchdog needs a step. Requests to the standbys can be almost as far apart as its timeout.
+    pub(super) fn next_keepalive(&self) -> Option<Moment> {
+        let (timeout, (last, _)) = self.early_timeout().zip(takeover::last_keepalive(&self.view))?;
+        (last > self.now).then(|| last.min(self.now + timeout * 3 / 8))
+    }
+
     /// Sends a keepalive only if the reset would still come in time.
     fn follow_limit_with_watchdog(&mut self) {
         let (view, now) = (&self.view, self.now);

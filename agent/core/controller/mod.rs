@@ -166,7 +166,7 @@ impl<R: Rules> Controller<R> {
         if self.busy.observing && !self.is_late() {
             until = until.min(self.observing_since + observations::LATE);
         }
-        let keepalive = takeover::last_keepalive(&self.view).map(|(due, _)| due).filter(|due| *due > now);
+        let keepalive = self.next_keepalive();
         until = takeover::request_due(&self.view).into_iter().chain(keepalive).fold(until, Moment::min);
         if self.is_connected() && !self.busy.snapshot {
             until = until.min(self.need.snapshot_at);

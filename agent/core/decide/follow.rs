@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use super::rewind::{Need, needed, needed_while_running};
 use super::view::upstream;
-use super::{Chore, Decision, Job, LeaderTimeline, Server, StopMode, Upstream, View, recover, slots, standby};
+use super::{
+    Chore, Decision, Job, LeaderTimeline, Server, StopMode, Upstream, View, recover, slots, standby, takeover,
+};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, MemberData, MemberRole};
 
@@ -161,7 +163,9 @@ fn stop_adopted_if_diverged(view: &View, cluster: &Cluster, now: Moment) -> Opti
 
 /// The upstream of this node while another node is the leader: the leader, unless the node's tags specify another one.
 pub(super) fn source(view: &View, cluster: &Cluster, leader: Upstream) -> Option<Upstream> {
-    match (MemberData { tags: view.me.tags.clone(), ..Default::default() }).tag("nostream") {
+    match (MemberData { tags: view.me.tags.clone(), ..Default::default() }).tag("nostream")
+        || takeover::must_be_detached(view)
+    {
         true => None,
         false => Some(replicate_from(view, cluster).unwrap_or(leader)),
     }

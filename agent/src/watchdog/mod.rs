@@ -178,6 +178,9 @@ impl Watchdog {
 
     /// Disarms the watchdog if it is armed.
     pub fn disarm(&mut self) {
+        if let Some(times) = self.times.filter(|times| times.early.is_some()) {
+            self.keepalive(Times { early: None, ..times });
+        }
         let Some(mut device) = self.open.take() else { return };
         if !device.can_be_disabled() {
             // A last keepalive leaves time for a clean shutdown.

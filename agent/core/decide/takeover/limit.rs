@@ -29,19 +29,28 @@ pub struct Waiting {
     /// When the last request was sent to which it has agreed; at first, when the group was formed.
     pub since: Moment,
     pub has_agreed: bool,
+    /// The sync key lets it take over, or there is none in force.
+    pub may_take_over: bool,
 }
 
 impl Limit {
-    pub fn new(versions: Versions, names: impl IntoIterator<Item = String>, now: Moment) -> Limit {
-        let group = names.into_iter().map(|name| Waiting { name, since: now, has_agreed: false }).collect();
-        Limit { versions, group }
+    /// `group` has the names, and whether each may take over.
+    pub fn new<'a>(versions: Versions, group: impl IntoIterator<Item = (&'a str, bool)>, now: Moment) -> Limit {
+        let waiting = |(name, may_take_over): (&str, bool)| Waiting {
+            name: name.into(),
+            since: now,
+            has_agreed: false,
+            may_take_over,
+        };
+        Limit { versions, group: group.into_iter().map(waiting).collect() }
     }
 
-    /// The earliest time since which a majority of the group can have been silent.
+    /// The earliest time since which a majority of the group, and a standby that may take over, can have been silent.
     pub fn since(&self) -> Moment {
         let mut times: Vec<_> = self.group.iter().map(|standby| standby.since).collect();
         times.sort_unstable();
-        times.get(majority(times.len()) - 1).copied().unwrap_or_default()
+        let candidates = self.group.iter().filter(|standby| standby.may_take_over).map(|standby| standby.since);
+        times.get(majority(times.len()) - 1).copied().max(candidates.min()).unwrap_or_default()
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {

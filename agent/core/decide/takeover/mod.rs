@@ -7,8 +7,8 @@
 //! # There is only one writer
 //! * A standby takes over only if a majority of the group has agreed to no request during the same `takeover_after`
 //!   ([`election`]). Each standby counts from the time at which it has agreed.
-//! * The leader goes on only as long as so many standbys agree that the others are no majority ([`limit`]). It counts
-//!   from the time at which it has sent the request, which is earlier.
+//! * The leader goes on only as long as so many standbys agree that the others are no majority, or include none that may
+//!   take over ([`limit`]). It counts from the time at which it has sent the request, which is earlier.
 //!
 //! So at the end of the majority's silence, the leader's limit has ended and PostgreSQL has stopped. A limit that has
 //! ended is never extended, so it does not matter what the standbys agree to afterwards, or forget in a restart.
@@ -17,8 +17,8 @@
 //! changed. The leader *frees itself* by writing the sync key again with the same contents. It does so to change the
 //! group, and before it starts PostgreSQL after the end of a limit. In asynchronous mode it creates an empty key for this.
 //!
-//! With three nodes, either standby keeps the leader going without the store, and both together take over. The loss of
-//! one machine therefore never stops the leader, even if the store needs an election after it.
+//! With two standbys in the group, either keeps the leader going without the store, and both together take over. The loss of
+//! one of these three machines therefore never stops the leader, even if the store needs an election after it.
 //!
 //! # What the new leader has
 //! | mode | |
@@ -28,8 +28,8 @@
 //! | asynchronous | No standby that answers and may lead is ahead. What was not replicated is lost |
 //!
 //! # What this relies on
-//! In the first two modes, a leader that failed to stop could not acknowledge a commit that the new leader lacks. In
-//! asynchronous mode only timing prevents that:
+//! In the first two modes, a leader that failed to stop could not acknowledge a commit that the new leader lacks, unless
+//! a voter's agent is restarted between its vote and the takeover. In asynchronous mode only timing prevents that:
 //!
 //! * No clock is more than 3 % faster than another. The leader's clock also counts while its machine is suspended.
 //! * PostgreSQL ends in time: by the agent, otherwise by the guard process, otherwise by the watchdog, whose timeout
@@ -48,8 +48,8 @@ use std::time::Duration;
 pub(super) use election::{answers_within, other_leader};
 pub use limit::{Limit, Waiting, has_ended, last_keepalive, watchdog_timeout};
 pub(super) use limit::{is_about_to_end, patience, stop_at, term};
-pub(super) use promise::due_within;
 pub use promise::{Promise, Silence, answer, is_leader_late, learn_silence, silence};
+pub(super) use promise::{due_within, must_be_detached};
 pub use request::{Call, Readiness, Request, Versions};
 pub use succession::{Standby, Succession, begin_requests, learn_answer, learn_end, new_limit};
 pub use succession::{ready_group, ready_successor, release, request_due};

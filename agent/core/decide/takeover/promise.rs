@@ -80,7 +80,7 @@ pub fn learn_silence(view: &mut View, now: Moment) {
 }
 
 /// Whether this standby must not receive WAL, because it may have voted.
-pub(super) fn must_be_detached(view: &View) -> bool {
+pub(in crate::decide) fn must_be_detached(view: &View) -> bool {
     let versions = detaches_at(view).and(in_force(view)).map(|(promise, _)| promise.request.versions());
     versions.is_some() && versions == view.facts.takeover_begun
 }

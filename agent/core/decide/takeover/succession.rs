@@ -41,6 +41,8 @@ pub struct Standby {
     /// The last answer, and how many requests it has missed since.
     answer: Option<Readiness>,
     pub missed: u32,
+    /// How many requests in a row it has missed or refused. At first it may only not know the new leader.
+    failed: u32,
 }
 
 impl Standby {
@@ -54,7 +56,7 @@ impl Standby {
         let pause = match binding {
             Some(_) if binding != before => Duration::ZERO,
             Some(_) => duration / 4,
-            None if (1..UNRESPONSIVE).contains(&self.missed) => duration / 4,
+            None if (1..UNRESPONSIVE).contains(&self.failed) => duration / 4,
             None => OUTSIDE_GROUP,
         };
         (!self.is_pending).then(|| asked + pause)
@@ -88,10 +90,14 @@ fn wanted_group<'a>(view: &'a View, cluster: &Cluster) -> Vec<&'a str> {
     let ready: Vec<_> = with(&[Readiness::Candidate, Readiness::Witness]).collect();
     let has_candidate = with(&[Readiness::Candidate]).any(|name| is_asynchronous || sync.has_standby(name));
     let voters = ready.iter().filter(|name| sync.has_standby(name)).count();
-    if has_candidate && (is_asynchronous || voters > sync.quorum as usize) {
+    let may_be_alone = matches!(view.settings.sync_mode, SyncMode::On { .. }) && sync.quorum == 0;
+    // With one standby in the group, the loss of its machine can stop the leader. If a third machine works but does not
+    // take part, that would be the cluster's first failure. Synchronous mode has always accepted this.
+    let answering = view.facts.succession.standbys.values().filter(|standby| standby.missed == 0).count();
+    let is_large_enough = ready.len() > 1 || answering == 1 || may_be_alone;
+    if has_candidate && is_large_enough && (is_asynchronous || voters > sync.quorum as usize) {
         return ready;
     }
-    let may_be_alone = matches!(view.settings.sync_mode, SyncMode::On { .. }) && sync.quorum == 0;
     with(&[Readiness::Alone]).filter(|name| may_be_alone && sync.has_standby(name)).take(1).collect()
 }
 
@@ -105,7 +111,9 @@ pub fn new_limit(view: &View, now: Moment) -> Option<Limit> {
     if group.is_empty() || awaits_first_answer || succession.rests_until.is_some_and(|rested| now < rested) {
         return None;
     }
-    Some(Limit::new(Versions::of(cluster)?, group.into_iter().map(str::to_owned), now))
+    let (sync, is_asynchronous) = (cluster.sync(), view.settings.sync_mode == SyncMode::Off);
+    let group = group.into_iter().map(|name| (name, is_asynchronous || sync.has_standby(name)));
+    Some(Limit::new(Versions::of(cluster)?, group, now))
 }
 
 /// The versions in the requests to this standby, if they are binding.
@@ -155,6 +163,7 @@ pub fn learn_answer(view: &mut View, call: &Call, asked: Moment, answer: Option<
         standby.is_pending = false;
         standby.missed = if answer.is_some() { 0 } else { standby.missed.saturating_add(1) };
         standby.answer = answer.or(standby.answer);
+        standby.failed = if standby.readiness() == Readiness::Refused { standby.failed.saturating_add(1) } else { 0 };
     }
 }
 
@@ -202,14 +211,9 @@ pub fn ready_group(view: &View) -> Vec<(&str, Readiness)> {
     let readiness = |name: &str| view.facts.succession.standbys.get(name).map(Standby::readiness);
     let ready = group.iter().map(|standby| {
         let readiness = readiness(&standby.name).filter(|it| standby.has_agreed && *it != Readiness::Refused)?;
-        Some((standby.name.as_str(), readiness))
+        Some((standby.name.as_str(), if standby.may_take_over { readiness } else { Readiness::Witness }))
     });
-    let mut ready = ready.collect::<Option<Vec<_>>>().unwrap_or_default();
-    if let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.settings.sync_mode != SyncMode::Off) {
-        let sync = cluster.sync();
-        ready.iter_mut().filter(|(name, _)| !sync.has_standby(name)).for_each(|it| it.1 = Readiness::Witness);
-    }
-    ready
+    ready.collect::<Option<_>>().unwrap_or_default()
 }
 
 /// A standby that is ready to take over. If there are several, their WAL positions decide when the time has come.

@@ -71,11 +71,14 @@ fn the_group_has_all_standbys_that_are_ready_if_they_could_take_over() {
         (QUORUM, [Witness, Candidate], both),
         (QUORUM, [Candidate, Refused], &[]),
         (QUORUM, [Alone, Alone], &[]),
-        (SyncMode::Off, [Refused, Candidate], &["pg3"]),
+        (SyncMode::Off, [Refused, Candidate], &[]),
         (SyncMode::Off, [Witness, Witness], &[]),
     ] {
         assert_eq!(group(&leader(mode, NOW, answers)), expected, "{mode:?} {answers:?}");
     }
+    let mut view = of_three(primary(), SyncMode::Off);
+    (0..2).for_each(|_| drop(ask(&mut view, NOW, [None, Some(Candidate)])));
+    assert_eq!(group(&view), ["pg3"]);
     assert_eq!(ready_successor(&leader(QUORUM, NOW, [Witness, Candidate])), Some("pg3"));
 }
 
@@ -120,19 +123,23 @@ fn the_leader_stops_unless_a_standby_agrees_again_or_the_sync_key_is_written() {
 #[test]
 fn the_limit_begins_with_the_silence_of_a_majority() {
     let since = |times: &[u64]| {
-        let waiting = |time: &u64| Waiting { name: time.to_string(), since: Moment(*time), has_agreed: true };
+        let waiting = |time: &u64| Waiting {
+            name: time.to_string(),
+            since: Moment(*time),
+            has_agreed: true,
+            may_take_over: *time > 3,
+        };
         Limit { versions: Versions { sync: 0, config: 0 }, group: times.iter().map(waiting).collect() }.since().0
     };
     assert_eq!([since(&[5]), since(&[9, 5]), since(&[9, 5, 7]), since(&[1, 9, 5, 7])], [5, 9, 7, 7]);
+    assert_eq!(since(&[1, 2, 9]), 9, "the silent majority has nobody who may take over");
 }
 
 #[test]
 fn a_standby_joins_the_group_only_with_a_new_version_of_the_sync_key() {
-    let mut view = leader(SYNCHRONOUS, ago(2000), [Candidate, Refused]);
-    for time in [1600, 1200, 800, 400, 0] {
-        assert_eq!(release(&view, ago(time)), None);
-        ask(&mut view, ago(time), [Some(Candidate); 2]);
-    }
+    let mut view = leader(SYNCHRONOUS, ago(400), [Candidate, Refused]);
+    assert_eq!(release(&view, NOW), None);
+    ask(&mut view, NOW, [Some(Candidate); 2]);
     assert_eq!((group(&view), release(&view, NOW).is_some()), (vec!["pg2"], true));
     write_sync_key(&mut view);
     assert_eq!(ask(&mut view, NOW, [Some(Candidate); 2])[0].request.others, ["pg3"]);
@@ -275,6 +282,12 @@ fn a_voter_receives_no_wal_until_the_keys_change() {
     assert_eq!(silence(&view, NOW).unwrap().detached, None);
     view.pg.server.as_mut().unwrap().wal_receiver = None;
     assert_eq!((wanted(&view), silence(&view, NOW).unwrap().detached), (vec![], Some(0)));
+    let mut crashed = view.clone();
+    (crashed.pg.process, crashed.pg.server) = (Process::Down, None);
+    assert_eq!(
+        follow::source(&crashed, crashed.dcs.cluster.as_ref().unwrap(), Upstream { host: "h".into(), port: 1 }),
+        None
+    );
     write_sync_key(&mut view);
     assert!(matches!(first(&view), Action::Chore(Chore::Follow(Some(_)))));
 }

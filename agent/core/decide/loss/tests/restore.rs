@@ -83,7 +83,7 @@ fn what_was_agreed_for_a_takeover_does_not_return_with_the_version_of_a_deleted_
     let mut view = running(primary());
     view.settings.takeover_after = Some(Duration::from_secs(2));
     view.facts.succession.limit =
-        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, ["pg2".into()], EARLIER));
+        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, [("pg2", true)], EARLIER));
     view.facts.takeover_begun = Some(takeover::Versions { sync: 8, config: 0 });
     let key = view.dcs.cluster.clone().unwrap().sync;
     read(&mut view, EARLIER, |keys| keys.sync = None);
@@ -111,7 +111,7 @@ fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
 fn a_leader_reads_the_keys_again_before_it_frees_itself_from_its_successor() {
     let mut view = running(primary());
     view.facts.succession.limit =
-        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, ["pg2".into()], EARLIER));
+        Some(takeover::Limit::new(takeover::Versions { sync: 9, config: 0 }, [("pg2", true)], EARLIER));
     assert!(takeover::release(&view, NOW).is_some());
     view.dcs.reachable = false;
     assert_eq!(takeover::release(&view, NOW), None);
