@@ -126,7 +126,8 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
         archive_recovery: !text(12).is_empty(),
         startup: text(18).parse().ok(),
         checkpointed: in_recovery || text(13).parse() == Ok(timeline),
-        wal_receiver: receivers.into_iter().next().map(Into::into),
+        // Without a WAL receiver, PostgreSQL returns a row of nulls.
+        wal_receiver: receivers.into_iter().find(|row| row.status.is_some()).map(Into::into),
         wal_senders: list::<SenderRow>(row.get(16)).into_iter().map(Into::into).collect(),
         slots: list::<SlotRow>(row.get(17)).into_iter().map(Into::into).collect(),
         history: None,

@@ -115,7 +115,9 @@ pub fn answers_within(view: &View, name: &str) -> Option<Duration> {
 /// acquired it.
 pub fn why_race_was_lost(view: &View, now: Moment) -> Option<String> {
     let (cluster, server) = (view.dcs.cluster.as_ref()?, view.pg.server.as_ref()?);
-    let taken = cluster.leader.as_ref().is_some_and(|leader| !view.is_mine(leader));
+    // The answers may also be about a leader that is only silent.
+    let taken =
+        cluster.leader.as_ref().is_some_and(|leader| !view.is_mine(leader)) && !takeover::is_leader_late(view, now);
     if !taken || !server.in_recovery || unfit(view, cluster, server, now).is_some() {
         return None;
     }

@@ -234,6 +234,7 @@ fn takes_over_with(mode: SyncMode, others: &[&str], change: impl FnOnce(&mut Pee
     let mut peer = Peer { position: Some(Lsn(POSITION)), may_lead: true, priority: 1, silence, ..Peer::default() };
     change(&mut peer);
     view.peers = Some(Peers { asked: NOW, answers: [("pg3".to_owned(), Some(peer))].into() });
+    assert_eq!(why_race_was_lost(&view, NOW), None);
     takes_over(&view)
 }
 
