@@ -81,6 +81,7 @@ fn the_package_labrun_agent_has_a_service_and_a_valid_example() {
             "-rwxr-xr-x root/root ./usr/bin/labrun-agent",
             "-rw-r--r-- root/root ./usr/lib/systemd/system/labrun-agent.service",
             "-rw-r--r-- root/root ./usr/lib/systemd/system/labrun-agent-route.service",
+            "-rw-r--r-- root/root ./usr/lib/systemd/system/labrun-agent-pgbouncer.service",
             "-rw-r--r-- root/root ./usr/share/man/man1/labrun-agent.1.gz",
             "-rw-r--r-- root/root ./usr/share/bash-completion/completions/labrun-agent",
             "-rw-r--r-- root/root ./usr/share/zsh/vendor-completions/_labrun-agent",

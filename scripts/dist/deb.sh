@@ -29,7 +29,7 @@ printf '%s (%s) stable; urgency=medium\n\n  * CHANGELOG.md.gz lists the changes.
 } >"$doc/copyright"
 gzip -9n "$doc/CHANGELOG.md" "$doc/changelog" "$share"/man/man1/*
 if [ "$package" = labrun-agent ]; then
-    for unit in labrun-agent.service labrun-agent-route.service; do
+    for unit in labrun-agent.service labrun-agent-route.service labrun-agent-pgbouncer.service; do
         install -D -m 644 "$source/$unit" "$work/usr/lib/systemd/system/$unit"
     done
     install -D -m 644 "$source/config.yml" "$doc/examples/config.yml"

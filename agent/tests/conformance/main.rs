@@ -259,6 +259,15 @@ scenarios! {
     route::route_agrees_with_a_twin (labrun);
     route::route_beside_other_servers (labrun);
     route::route_in_failsafe_mode (labrun);
+    pooler::pooler_switchovers (labrun);
+    pooler::pooler_planned_stops (labrun);
+    pooler::pooler_limits (labrun);
+    pooler::pooler_without_route (labrun);
+    pooler::pooler_failover (labrun);
+    pooler::pooler_other_pools (labrun);
+    pooler::pooler_before_haproxy (labrun);
+    pooler::pooler_before_other_haproxy (labrun);
+    pooler::pooler_with_patroni (labrun, ctl);
     zookeeper_client::zookeeper_writes (labrun, zookeeper);
     zookeeper_client::zookeeper_3_4_writes (labrun, zookeeper);
     zookeeper_client::zookeeper_new_session (labrun, zookeeper);

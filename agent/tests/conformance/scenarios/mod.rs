@@ -31,6 +31,7 @@ pub mod modes;
 pub mod outage;
 pub mod overload;
 pub mod pause;
+pub mod pooler;
 pub mod priority;
 pub mod promotion;
 pub mod quorum;
