@@ -67,8 +67,8 @@ fn modes(figures: &Figures) -> String {
          mostly waits for the\n  lease, so its nodes are killed side by side, at evenly spread moments of the leader's \
          loop, with {pace} s between writes.\n {load}\n\
          - **A kill** loses only the writes that have not been sent to a standby. With few clients and all nodes on one \
-         machine, there\n  are hardly ever any. Under load or on a real network, expect to lose the writes of the \
-         replication lag with either agent.\n\
+         machine, that is\n  rare, and less so with the faster clients of labrun-agent. Under load or on a real \
+         network, either agent loses the writes\n  of the replication lag.\n\
          {cut_off}",
         table = table::short(figures, Table::Modes),
         lost = lost(figures, Table::Modes, "synchronous or quorum mode"),
