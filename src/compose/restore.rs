@@ -60,6 +60,8 @@ static PATRONI: Shape = Keys(&[
                     ("synchronous_mode_strict", Value),
                     ("synchronous_node_count", Value),
                     ("failsafe_mode", Value),
+                    ("takeover_after", Value),
+                    ("takeover_asynchronous", Value),
                     (
                         "postgresql",
                         Keys(&[

@@ -7,10 +7,10 @@ use crate::lab::library::builtin;
 use crate::lab::{Diagnostic, NewFile, into_new_folder};
 use crate::topology::{NodePlan, Plan, Service, uses_agent};
 
-/// The paragraph about labrun-agent, if it informs HAProxy.
+/// The paragraph about labrun-agent, if it runs beside HAProxy or PgBouncer.
 const AGENT: &str = "\
-`labrun-agent` in this folder is a program that runs beside HAProxy and informs it about a new leader at once. Without it, HAProxy would
-wait for several health checks.
+`labrun-agent` in this folder is a program that runs beside HAProxy or PgBouncer and informs it about a new leader at once. Without it,
+HAProxy would wait for several health checks, and PgBouncer would always connect to the same address.
 
 ";
 

@@ -142,6 +142,7 @@ fn a_pooler_must_follow_the_leader() {
             (&[fixed], &["warning LR0704 … always connects to `first`"]),
             (&[by_file, file], &["warning LR0704 … always connects to `second`"]),
             (&[fixed, other], &[]),
+            (&[fixed, (COMPOSE, "first}}", "first}, command: sh -c 'labrun-agent route --pgbouncer /a.ini'}")], &[]),
             (&[fixed, (COMPOSE, "DB_HOST: first", "DB_HOST: proxy")], &[]),
         ],
     );

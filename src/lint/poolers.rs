@@ -55,8 +55,10 @@ pub(super) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let all: Vec<_> = poolers.iter().flat_map(|pooler| targets(submission, pooler)).collect();
     let node = |target: &Target<'_>| Some(&submission.service_at(&target.host)?.name);
     let nodes: HashSet<_> = all.iter().map(node).collect();
-    // A callback of Patroni or a script can rewrite the settings after a failover.
+    // A callback of Patroni, a script or `labrun-agent route` can rewrite the settings after a failover.
+    let is_routed = |service: &Service| service.command.iter().any(|word| word.contains("--pgbouncer"));
     let is_moved = poolers.iter().any(|pooler| !pooler.startup.scripts.is_empty())
+        || submission.project.services.iter().any(is_routed)
         || submission.members.iter().any(|member| member.file.text.contains("on_role_change"));
     let is_fixed = |target: &&Target<'_>| {
         nodes.len() == 1 && !is_moved && node(target).is_some_and(|name| submission.member_of(name).is_some())

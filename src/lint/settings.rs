@@ -35,7 +35,7 @@ const NUMBERS: [(&str, &str); 3] = [
 ];
 /// The same for booleans.
 const FLAGS: [(&str, &str); 4] = [
-    ("bootstrap.dcs", "synchronous_mode synchronous_mode_strict failsafe_mode"),
+    ("bootstrap.dcs", "synchronous_mode synchronous_mode_strict failsafe_mode takeover_asynchronous"),
     ("bootstrap.dcs.postgresql", "use_pg_rewind use_slots"),
     ("postgresql", "use_pg_rewind"),
     ("tags", "nofailover noloadbalance clonefrom nosync nostream"),

@@ -260,7 +260,8 @@ impl RoleChange {
 pub struct Outage {
     /// The workload.
     pub workload: String,
-    /// The path: `proxy`, `proxy:NAME` for another entry point, `entry:NAME`, `direct`, or `http` for HTTP requests.
+    /// The path: `proxy`, `proxy:NAME` for another entry point, `pooler`, `pooler:NODE`, `entry:NAME`, `direct`, or `http` for
+    /// HTTP requests.
     pub path: String,
     /// The fact with the evaluated history.
     pub fact: String,

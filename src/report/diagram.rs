@@ -37,6 +37,7 @@ pub fn view(run: &Run, words: &Words) -> View {
         title: picture.topology.clone(),
         client: (picture.client.clone(), address),
         pooled: pooled(run, &poolers, &proxies),
+        unproxied: unproxied(run, &poolers, &databases),
         services: boxes(&services),
         needs: needs(run, &services),
         poolers: boxes(&poolers),
@@ -72,6 +73,17 @@ fn pooled(run: &Run, poolers: &[&NodeFacts], proxies: &[Proxy<'_>]) -> Vec<(usiz
         let (to, port) = pooler::target(topology, own)?;
         let leads = |proxy: &Proxy<'_>| proxy.own.as_ref().is_none_or(|(_, own)| *own == port);
         proxies.iter().position(|proxy| proxy.node.name == to && leads(proxy))
+    };
+    poolers.iter().enumerate().filter_map(|(place, pooler)| Some((place, target(pooler)?))).collect()
+}
+
+/// The database to which each pooler connects without a proxy: (pooler, database). With `route: store`, it is the leader.
+fn unproxied(run: &Run, poolers: &[&NodeFacts], databases: &[&NodeFacts]) -> Vec<(usize, usize)> {
+    let target = |pooler: &NodeFacts| {
+        let Some(Node::Pgbouncer(own)) = run.lab.topology.nodes.get(&pooler.name) else { return None };
+        let written = databases.iter().position(|node| own.to.as_ref() == Some(&node.name))?;
+        let leader = databases.iter().position(|node| role(run, &node.name) == Some("leader"));
+        Some(leader.filter(|_| own.is_routed()).unwrap_or(written))
     };
     poolers.iter().enumerate().filter_map(|(place, pooler)| Some((place, target(pooler)?))).collect()
 }

@@ -103,7 +103,7 @@ impl Words {
     /// The label of a path.
     pub fn path(&self, path: &str) -> String {
         match path.split_once(':') {
-            Some(("proxy", entry_point)) => format!("{} ({entry_point})", or_itself(&self.paths, "proxy")),
+            Some((kind @ ("proxy" | "pooler"), name)) => format!("{} ({name})", or_itself(&self.paths, kind)),
             Some(("entry", name)) => fill(or_itself(&self.paths, "entry"), &[name]),
             _ => or_itself(&self.paths, path).to_owned(),
         }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 
 use super::{ConfigFile, EntryPoint, ImagePlan, NodePlan, Plan, Publish, containers, project, timing};
-use crate::lab::kinds::{LocalFolders, Purpose, Site, TemplateError, haproxy, postgres};
+use crate::lab::kinds::{AGENT_PATH, LocalFolders, Purpose, Site, TemplateError, postgres};
 use crate::lab::model::{HaproxyNode, LabFile, Node, Topology};
 use crate::lab::order::waves;
 use crate::lab::{self, Code, Loaded, settings};
@@ -153,15 +153,15 @@ pub fn plan(loaded: &Loaded, options: &PlanOptions) -> Result<Plan, PlanError> {
     })
 }
 
-/// The files of the compose project with everything that the lab has. With `route: store`, its HAProxy needs the file
+/// The files of the compose project with everything that the lab has. With `route: store`, HAProxy or PgBouncer needs the file
 /// [`super::AGENT_FILE`] beside them.
 pub fn whole_project(loaded: &Loaded) -> Result<Vec<ConfigFile>, PlanError> {
     project::files(&Site::new(&loaded.lab.file, &loaded.library, Ipv4Addr::UNSPECIFIED), Purpose::Export)
 }
 
-/// Whether the project contains HAProxy with labrun-agent beside it.
+/// Whether the project contains HAProxy or PgBouncer with labrun-agent beside it.
 pub fn uses_agent(project: &[ConfigFile]) -> bool {
-    project.iter().any(|file| file.content.contains(haproxy::AGENT_PATH))
+    project.iter().any(|file| file.content.contains(AGENT_PATH))
 }
 
 /// The ports on which a node listens at its own address.

@@ -121,11 +121,27 @@ fn pooled() -> Loaded {
 #[test]
 fn a_pooler_connects_to_haproxy_and_only_its_password_is_secret() {
     let plan = planned(&pooled());
-    let pooler = plan.nodes.last().expect("nodes");
+    let pooler = plan.nodes.iter().find(|node| node.name == "pgbouncer").expect("the node");
     insta::assert_snapshot!("pgbouncer-local", shown(&pooler.files));
     insta::assert_snapshot!("pgbouncer-compose", file(&plan.project, "pgbouncer.ini"));
     assert!(pooler.files.iter().all(|file| file.secret == file.content.contains("\"postgres\"")), "{:?}", pooler.files);
     assert_eq!(pooler.publish, [Publish { host_port: 6432, node_port: 6432 }]);
+}
+
+#[test]
+fn the_agent_beside_a_pooler_gets_a_writable_file_and_no_secret() {
+    let routed = |plan: &Plan| plan.nodes.iter().find(|node| node.name == "routed").expect("the node").clone();
+    let local = routed(&planned(&pooled()));
+    let start = ["route", "route.yml", "--pgbouncer", "pgbouncer.ini", "--pool", "*", "--"].map(Argument::from);
+    assert_eq!(local.process.unwrap().command[1..8], start);
+    assert!(local.files.iter().all(|file| file.secret == file.content.contains("\"postgres\"")), "{:?}", local.files);
+
+    let plan = plan(&pooled(), &PlanOptions { place: PlanPlace::Docker, ..options() }).unwrap();
+    let container = routed(&plan).container.unwrap();
+    let start = "; exec labrun-agent route --pgbouncer /tmp/pgbouncer.ini --pool '*' -- pgbouncer /tmp/pgbouncer.ini";
+    assert!(container.command[2].ends_with(start), "{:?}", container.command);
+    assert!(container.agent.is_some() && container.environment.contains(&"PATRONI_SCOPE=pgbouncer".to_owned()));
+    assert!(!uses_agent(&plan.project) && uses_agent(&whole_project(&pooled()).unwrap()));
 }
 
 /// The lab with backups.

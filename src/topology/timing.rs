@@ -60,13 +60,15 @@ pub fn timing(lab: &LabFile) -> Timing {
 }
 
 /// The other keys of the dynamic configuration that a report lists.
-pub const REPORTED_SETTINGS: [&str; 6] = [
+pub const REPORTED_SETTINGS: [&str; 8] = [
     "maximum_lag_on_failover",
     "primary_start_timeout",
     "master_start_timeout",
     "synchronous_mode",
     "synchronous_mode_strict",
     "failsafe_mode",
+    "takeover_after",
+    "takeover_asynchronous",
 ];
 
 /// Patroni's timing settings, with the defaults from "Dynamic Configuration Settings" in its documentation.

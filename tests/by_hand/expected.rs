@@ -23,7 +23,18 @@ pub fn results(lab: &str) -> &'static [&'static str] {
             &["--stanza=shpo", "No space left on device", r"pg-b +\| Leader", "reinitialize started", NO_LOSS]
         }
         "ensemble" => &[r"-zoo-\d\n", r"pg-a +\| Leader +\| running +\| +1 ", NO_LOSS],
-        "fast-failover" => &["UP in postgres: pg-b", "UP in checks: pg-b", NO_LOSS, NO_LOSS, NO_LOSS],
+        "fast-failover" => &[
+            "UP in postgres: pg-[bc]",
+            "UP in checks: pg-[bc]",
+            NO_LOSS,
+            NO_LOSS,
+            NO_LOSS,
+            "Quorum Standby",
+            NO_LOSS,
+            NO_LOSS,
+            r#""takeover_asynchronous": true"#,
+            "longest_pause_ms",
+        ],
         "forked-timelines" => &[READ_ONLY, "desc: COMMIT", r"3\|Clara", "pg_rewind", r"4\|David", r"3\|Clara\|Emma"],
         "frozen-agent" => &["UP in postgres: pg-b", r"is_still_primary\nt", "UP in postgres: pg-a", NO_LOSS],
         "ha-postgres" | "ha-postgres-etcd" => {
@@ -40,9 +51,16 @@ pub fn results(lab: &str) -> &'static [&'static str] {
             r"(?m)^\[\]$",
         ],
         "partition" => &["UP in postgres: pg-b", NO_LOSS, "UP in postgres: pg-a", NO_LOSS],
-        "pgbouncer" => {
-            &[r"timeline\n00000001", r"timeline\n00000002", NO_LOSS, "77MB", "ERROR:  26000", "ERROR:  42P01"]
-        }
+        "pgbouncer" => &[
+            r"timeline\n00000001",
+            r"timeline\n00000002",
+            NO_LOSS,
+            r"timeline\n00000003",
+            NO_LOSS,
+            "77MB",
+            "ERROR:  26000",
+            "ERROR:  42P01",
+        ],
         "quorum" => &[r"\|quorum\n.*\|quorum\n", "UP in postgres: pg-[bc]", NO_LOSS],
         "reads" => &[READ_ONLY, r"old\|t", r"\d+ new\n +\d+ old", "UP in postgres: pg-[bc]", NO_LOSS],
         "rolling-restart" => &[SWITCHOVER, "pending_restart", r"setting\n120", NO_LOSS, r"setting\n120"],
@@ -61,8 +79,10 @@ pub fn results(lab: &str) -> &'static [&'static str] {
 /// The start of each note that says what the commands cannot repeat, in order. The report must have no others.
 pub fn notes(lab: &str) -> &'static [&'static str] {
     match lab {
+        "fast-failover" => &["DIFFERENT FROM THE RUN: Patroni ignores takeover_after"; 2],
         "frozen-agent" => &["DIFFERENT FROM THE RUN: Patroni has no watchdog"],
         "monitoring" => &["has values of the run (received_at)", "has values of the run (agent_down_at"],
+        "pgbouncer" => &["DIFFERENT FROM THE RUN: Patroni does not wait until labrun-agent route has paused PgBouncer"],
         "reads" => &["DIFFERENT FROM THE RUN: Patroni would undo ALTER SYSTEM for recovery_min_apply_delay"],
         "second-site" => &["NOT POSSIBLE BY HAND: these commands can cut the network between containers, but not slow"],
         "tls" => &["DIFFERENT FROM THE RUN: Patroni reads its settings for the DCS only when it starts"],

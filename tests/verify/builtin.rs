@@ -132,9 +132,18 @@ fn haproxy_learns_about_a_new_leader_from_the_store() {
     let (sandbox, run) = passed("fast-failover");
     let stopped = [("direct", "stop"), ("proxy", "stop"), ("proxy:checks", "stop")];
     assert_eq!(outages(&run, "writers"), stopped);
-    let log = &run.facts.iter().rfind(|fact| fact.scope == "failover/fast-failover/compare").unwrap().output;
-    assert!(log.contains("postgres/pg-b is UP, changed from CLI"), "{log}");
-    assert!(!log.contains("checks/pg-b is UP, changed from CLI"), "{log}");
+    let fact = |scope: &str| run.facts.iter().rfind(|fact| fact.scope == scope).unwrap();
+    let leader = fact("failover/fast-failover/new-leader").value["cluster"]["leader"].as_str().unwrap();
+    let log = &fact("failover/fast-failover/compare").output;
+    assert!(log.contains(&format!("postgres/{leader} is UP, changed from CLI")), "{log}");
+    assert!(!log.contains(&format!("checks/{leader} is UP, changed from CLI")), "{log}");
+
+    let killed = outages(&run, "clients");
+    assert!(killed.len() == 4 && killed.iter().all(|(_, fault)| *fault == "kill"), "{killed:?}");
+    let settings = &fact("asynchronous/asynchronous-takeover/restored").value["body"];
+    assert_eq!((&settings["synchronous_mode"], settings.get("takeover_after")), (&json!(true), None));
+    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    assert!(!report.contains("reduce ttl"), "{report}");
     sandbox.assert_nothing_left();
 }
 
@@ -158,6 +167,9 @@ fn clients_of_pgbouncer_keep_their_sessions_during_a_switchover() {
     let fact = |scope: &str| run.facts.iter().rfind(|fact| fact.scope == scope).unwrap();
     let paths = &fact("switchover/pooled-switchover/judge").value["paths"];
     assert_eq!((&paths["pooler"]["rejected"], &paths["pooler"]["indeterminate"]), (&json!(0), &json!(0)), "{paths}");
+    assert_eq!(outages(&run, "clients"), [("pooler:routed", "switchover"), ("proxy", "switchover")]);
+    let log = &fact("automatic/routed-switchover/log").output;
+    assert!(log.contains("PAUSE") && log.contains("RESUME"), "{log}");
     assert!(run.versions.contains_key("pgbouncer"), "{:?}", run.versions);
     let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
     assert!(report.contains("labrun sql --on pgbouncer:admin PAUSE"), "{report}");

@@ -11,6 +11,7 @@ pub mod pgbouncer;
 pub mod postgres;
 mod protocol;
 mod render;
+mod router;
 pub mod service;
 mod site;
 mod store;
@@ -27,6 +28,7 @@ pub use launch::{
 };
 pub use protocol::Service;
 pub use render::{TemplateError, yaml};
+pub use router::AGENT_PATH;
 pub use site::{Site, node_address};
 pub use store::DcsKind;
 pub use zookeeper::{ZookeeperDefaults, ZookeeperNode, ZookeeperPublish, ZookeeperSettings};

@@ -75,7 +75,7 @@ fn most_clients(lab: &LabFile, checks: &Checks) -> u64 {
     for step in checks.flat_map(|check| check.steps.iter().chain(&check.finally)) {
         match &step.action {
             StepAction::Workload(WorkloadStep::Start(start)) => {
-                let paths = start.paths.iter().filter(|path| *path != pooler::ROLE).count();
+                let paths = start.paths.iter().filter(|path| !pooler::is_path(path)).count();
                 let paths = u64::try_from(paths).unwrap_or(u64::MAX);
                 let clients = u64::from(start.clients) + u64::from(start.readers);
                 running.insert(start.name.as_str(), clients.saturating_mul(paths));

@@ -136,7 +136,13 @@ fn too_few_connections_are_reported_with_the_number_that_is_needed() {
 #[test]
 fn mistakes_of_poolers_are_reported() {
     let about = |pooler: &str| about_haproxy(&format!("needs: [a]}}\n    pool: {{kind: pgbouncer, {pooler}"));
-    for right in ["needs: [entry]", "to: a", "settings: {pool_mode: transaction, server_login_retry: 1}"] {
+    for right in [
+        "needs: [entry]",
+        "to: a",
+        "to: a, route: store",
+        "route: store",
+        "settings: {pool_mode: transaction, server_login_retry: 1}",
+    ] {
         assert_eq!(about(right), "", "{right}");
     }
     for (wrong, expected) in [
@@ -147,6 +153,11 @@ fn mistakes_of_poolers_are_reported() {
         let found = about(wrong);
         assert!(found.contains(expected), "{wrong}: {found}");
     }
+    let to_standbys =
+        about_haproxy("ports: {read: replica}}\n    pool: {kind: pgbouncer, to: 'proxy:read', route: store");
+    assert!(to_standbys.contains("`proxy:read` leads to other nodes"), "{to_standbys}");
+    let unknown = about_step("workload: {start: {name: w, paths: ['pooler:a']}}");
+    assert!(unknown.contains("no PgBouncer node `a`"), "{unknown}");
     let without_pooler = about_step("sql: {on: 'pooler:admin', run: SHOW POOLS}");
     assert!(without_pooler.contains("needs a node of kind `pgbouncer`"), "{without_pooler}");
 }

@@ -15,7 +15,9 @@ pub use crate::kinds::haproxy::{
     HaproxyCheck, HaproxyDefaults, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyPublish, HaproxyRoute, HaproxyServer,
     HaproxySettings, HaproxyTarget,
 };
-pub use crate::kinds::pgbouncer::{PgbouncerDefaults, PgbouncerNode, PgbouncerPublish, PgbouncerSettings, PoolMode};
+pub use crate::kinds::pgbouncer::{
+    PgbouncerDefaults, PgbouncerNode, PgbouncerPublish, PgbouncerRoute, PgbouncerSettings, PoolMode,
+};
 pub use crate::kinds::postgres::{AgentKind, PostgresDefaults, PostgresNode, PostgresPublish};
 pub use crate::kinds::{
     DcsKind, EtcdDefaults, EtcdNode, EtcdPublish, EtcdSettings, Node, NodeDefaults, ZookeeperDefaults, ZookeeperNode,

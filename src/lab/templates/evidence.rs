@@ -63,7 +63,8 @@ impl LabEvidence {
             .into_iter()
             .chain(nodes.keys().map(String::as_str))
             .map(str::to_owned);
-        let paths = usual.chain(ports.flatten()).collect();
+        let poolers = nodes.iter().filter(|(_, node)| matches!(node, Node::Pgbouncer(_)));
+        let paths = usual.chain(ports.flatten()).chain(poolers.map(|(name, _)| format!("pooler:{name}"))).collect();
         let site = crate::kinds::Site::new(&loaded.lab.file, &loaded.library, std::net::Ipv4Addr::LOCALHOST);
         LabEvidence { library, parts, paths, files: project_files(&site) }
     }

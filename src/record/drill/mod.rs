@@ -13,7 +13,7 @@ pub use risks::{Risk, risks};
 pub use shorten::{Remedy, remedy};
 
 /// The keys of the dynamic configuration that a run stores. Others can contain secrets, such as `archive_command`.
-const CONFIG_KEYS: [&str; 15] = [
+const CONFIG_KEYS: [&str; 17] = [
     "/ttl",
     "/loop_wait",
     "/retry_timeout",
@@ -24,6 +24,8 @@ const CONFIG_KEYS: [&str; 15] = [
     "/synchronous_mode",
     "/synchronous_mode_strict",
     "/synchronous_node_count",
+    "/takeover_after",
+    "/takeover_asynchronous",
     "/postgresql/use_pg_rewind",
     "/postgresql/remove_data_directory_on_diverged_timelines",
     "/postgresql/parameters/synchronous_commit",

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::{ClusterFacts, MemberFacts, ReplicationMode};
+use crate::outage::limits::is_takeover_on;
 use crate::texts::both;
 use labrun_lab::model::Text;
 
@@ -21,7 +22,7 @@ pub struct Risk {
 
 /// The risks of a cluster: first those that it shows, then those that are unknown.
 pub fn risks(cluster: &ClusterFacts) -> Vec<Risk> {
-    let rules = [loss, replica_entry, fencing, store, failsafe, rewind, candidates, versions];
+    let rules = [loss, early_loss, replica_entry, fencing, store, failsafe, rewind, candidates, versions];
     let mut risks: Vec<Risk> = rules.iter().filter_map(|rule| rule(cluster)).collect();
     risks.sort_by_key(|risk| !risk.is_known);
     risks
@@ -78,6 +79,20 @@ fn loss(cluster: &ClusterFacts) -> Option<Risk> {
          запись вместо этого ждёт реплику.",
         "A leader that has no standby left goes on acknowledging writes, which then have no copy. With \
          synchronous_mode_strict, they wait for a standby instead.",
+    )
+}
+
+fn early_loss(cluster: &ClusterFacts) -> Option<Risk> {
+    let is_early = is_takeover_on(&cluster.config["takeover_after"]) && is_on(cluster, "/takeover_asynchronous")?;
+    if cluster.mode != ReplicationMode::Asynchronous || !is_early {
+        return None;
+    }
+    known(
+        "asynchronous-takeover",
+        "С takeover_asynchronous labrun-agent заменяет лидера, который не отвечает дольше takeover_after. Поэтому к потере \
+         подтверждённых записей может привести и короткий сбой сети. Если это недопустимо, включите synchronous_mode.",
+        "With takeover_asynchronous, labrun-agent replaces a leader that does not respond for takeover_after. So a short \
+         network failure can lose acknowledged writes, too. If that is not acceptable, turn synchronous_mode on.",
     )
 }
 

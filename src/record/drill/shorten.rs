@@ -1,6 +1,6 @@
 //! Which setting would shorten the longest phase of an outage, and by about how much.
 
-use crate::outage::limits::releases_the_key;
+use crate::outage::limits::{can_be_early_takeover, releases_the_key};
 use crate::outage::{dominant, phases};
 use crate::run::Outage;
 use crate::texts::{both, each, exact_seconds, explained, time, with_local_times};
@@ -63,7 +63,8 @@ fn of_lease(waited_ms: u64, timing: &Timing) -> Option<Remedy> {
     let Timing { ttl_ms, loop_wait_ms, retry_timeout_ms, .. } = *timing;
     // The lease was renewed at most one cycle before the fault; a session of ZooKeeper, at most a third of ttl before it.
     let earliest = ttl_ms.saturating_sub(loop_wait_ms.max(ttl_ms / 3) + 2 * NOTICED_MS);
-    let has_expired = (earliest..=ttl_ms + 3 * NOTICED_MS).contains(&waited_ms);
+    let has_expired =
+        (earliest..=ttl_ms + 3 * NOTICED_MS).contains(&waited_ms) && !can_be_early_takeover(waited_ms, timing);
     if !has_expired || !timing.knows(&["ttl", "loop_wait", "retry_timeout"]) {
         return None;
     }

@@ -59,6 +59,29 @@ fn each_risk_follows_from_its_setting() {
 }
 
 #[test]
+fn early_takeovers_add_a_risk_only_in_asynchronous_mode() {
+    let with = |mode: ReplicationMode, seconds: f64, is_asynchronous: bool| {
+        after(|c| {
+            c.mode = mode;
+            (c.config["takeover_after"], c.config["takeover_asynchronous"]) = (json!(seconds), json!(is_asynchronous));
+        })
+    };
+    assert_eq!(with(ReplicationMode::Asynchronous, 1.5, true), "asynchronous asynchronous-takeover");
+    assert_eq!(with(ReplicationMode::Asynchronous, 1.5, false), "asynchronous");
+    assert_eq!(with(ReplicationMode::Asynchronous, 0.0, true), "asynchronous");
+    assert_eq!(with(ReplicationMode::Quorum, 1.5, true), "");
+}
+
+#[test]
+fn a_late_early_takeover_is_not_mistaken_for_the_end_of_the_lease() {
+    let kill = of("kill", 11_500, &[("lock_taken", 11_000)]);
+    let mut short = Timing { ttl_ms: 20_000, retry_timeout_ms: 5_000, ..timing() };
+    assert!(remedy(&kill, None, &short).is_some());
+    short.other.insert("takeover_after".to_owned(), "10".to_owned());
+    assert_eq!(remedy(&kill, None, &short), None);
+}
+
+#[test]
 fn what_was_not_seen_is_unknown_and_comes_last() {
     assert_eq!(after(|c| c.watchdog = Some("automatic".to_owned())), "no-fencing?");
     assert_eq!(after(|c| c.store = None), "single-store?");

@@ -1,11 +1,12 @@
 //! Advice on how to shorten the longest phase of an outage.
 
 use super::clients::Clients;
-use super::limits::{knows_settings_of, releases_the_key};
+use super::limits::{can_be_early_takeover, knows_settings_of, releases_the_key};
 use crate::run::Outage;
 use crate::texts::both;
 use crate::texts::{each, exact_seconds, with_local_times};
 use labrun_lab::model::Text;
+use labrun_lab::pooler;
 use labrun_topology::Timing;
 
 /// How to shorten the longest phase of an outage. `clients` is what the clients did in its last phase. `None` if there is
@@ -26,6 +27,7 @@ pub fn advice(outage: &Outage, clients: Option<&Clients>, timing: &Timing) -> Op
         "first_ack" if !timing.has_agents() => clients.map(of_clients),
         // Without a free key there was no wait for it.
         "detected" if !has("lock_free") => None,
+        "detected" | "lock_free" if !releases_the_key(fault) && can_be_early_takeover(outage.gap_ms, timing) => None,
         // The key was not seen free, so the phase includes the time for which the old leader still had it.
         "lock_taken" if !has("lock_free") => None,
         "first_ack" if fault == "crash" && !has("lock_taken") && has("detected") => Some(both(
@@ -36,6 +38,8 @@ pub fn advice(outage: &Outage, clients: Option<&Clients>, timing: &Timing) -> Op
         )),
         // An entry point can hold a new connection while it has no server. That is not a pause of the client.
         "first_ack" if outage.path.starts_with("entry:") && matches!(clients, Some(Clients::Paused)) => None,
+        // PgBouncer holds queries on purpose, and a shorter time limit would turn the wait into an error.
+        "first_ack" if pooler::is_path(&outage.path) && matches!(clients, Some(Clients::Unanswered)) => None,
         "first_ack" => Some(of_clients(clients?)),
         // labrun-agent route informs HAProxy at once, so the settings of the health checks are not the reason.
         "proxy_up" if outage.path == "proxy" && timing.other.contains_key("route") => None,
@@ -153,6 +157,24 @@ mod tests {
         let mut seen = outage((100, 900), Some(150), &[("first_ack", 900)]);
         (seen.dominant, seen.path) = (Some("first_ack".to_owned()), "entry:db".to_owned());
         assert_eq!(advice(&seen, Some(&Clients::Paused), &timing()), None);
+    }
+
+    #[test]
+    fn clients_that_a_pooler_holds_should_not_give_up_earlier() {
+        let mut seen = outage((100, 900), Some(150), &[("first_ack", 900)]);
+        (seen.dominant, seen.path) = (Some("first_ack".to_owned()), "pooler:routed".to_owned());
+        assert_eq!(advice(&seen, Some(&Clients::Unanswered), &timing()), None);
+    }
+
+    #[test]
+    fn an_early_takeover_is_no_wait_for_the_lease() {
+        let timing = Timing { other: [("takeover_after".to_owned(), "1.5".to_owned())].into(), ..timing() };
+        let has_advice = |end: u64| {
+            let mut seen = outage((100, end), Some(150), &[("lock_free", end - 100)]);
+            (seen.dominant, seen.fault) = (Some("lock_free".to_owned()), "kill".to_owned());
+            advice(&seen, None, &timing).is_some()
+        };
+        assert_eq!([1_800, 28_000].map(has_advice), [false, true]);
     }
 
     #[test]

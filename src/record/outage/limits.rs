@@ -1,9 +1,13 @@
 //! The limits that the settings set for the phases of an outage.
 
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::run::Outage;
 use labrun_topology::Timing;
+
+/// The highest `takeover_after`, and the time that the standbys then need to get the key.
+const LONGEST_TAKEOVER_MS: u64 = 12_000;
 
 /// The limit that a setting sets for one kind of fault on one path.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -36,6 +40,19 @@ pub fn releases_the_key(fault: &str) -> bool {
     matches!(fault, "stop" | "restart" | "crash" | "switchover" | "")
 }
 
+/// Whether an early takeover, instead of the end of the lease, can explain that the leader key changed `waited_ms` after a
+/// fault.
+pub fn can_be_early_takeover(waited_ms: u64, timing: &Timing) -> bool {
+    let setting = timing.other.get("takeover_after").and_then(|text| serde_json::from_str(text).ok());
+    setting.is_some_and(|value| is_takeover_on(&value)) && waited_ms <= LONGEST_TAKEOVER_MS
+}
+
+/// Whether this value of `takeover_after` turns early takeovers on. It can have a unit.
+pub fn is_takeover_on(value: &Value) -> bool {
+    let is_positive = |text: &str| text.contains(|digit| matches!(digit, '1'..='9'));
+    value.as_f64().is_some_and(|seconds| seconds > 0.0) || value.as_str().is_some_and(is_positive)
+}
+
 /// Whether a path leads through an entry point of HAProxy. That of PgBouncer does, too.
 fn is_through_proxy(path: &str) -> bool {
     ["proxy", "pooler"].contains(&path) || path.starts_with("proxy:")
@@ -62,6 +79,8 @@ pub fn of_phase(mark: &str, fault: &str, path: &str, timing: &Timing) -> Option<
         _ if !knows_settings_of(mark, timing) => None,
         // Counted from the fault: the time until its detection is part of the same wait.
         "lock_free" if !releases_the_key(fault) => Some((timing.ttl_ms, "ttl")),
+        // In an early takeover, the key need not be seen free. This phase then includes the wait for `takeover_after`.
+        "lock_taken" if !releases_the_key(fault) && can_be_early_takeover(0, timing) => None,
         // A candidate that missed the event checks the key in its next cycle.
         "lock_taken" => Some((timing.loop_wait_ms, "loop_wait")),
         "proxy_up" if is_through_proxy(path) => Some((u64::from(timing.rise) * timing.inter_ms, "rise × inter")),
@@ -108,5 +127,15 @@ mod tests {
         assert_eq!(of("proxy_up", "stop", "proxy"), Some((6_000, "rise × inter")));
         assert_eq!(of("proxy_up", "stop", "direct"), None);
         assert_eq!(of("first_ack", "kill", "proxy"), None);
+    }
+
+    #[test]
+    fn an_early_takeover_needs_its_setting() {
+        let with = |value: &str| Timing { other: [("takeover_after".to_owned(), value.to_owned())].into(), ..timing() };
+        let values = ["1.5", "\"1500ms\"", "0", "\"0s\"", "null"];
+        assert_eq!(values.map(|value| can_be_early_takeover(1_600, &with(value))), [true, true, false, false, false]);
+        assert!(!can_be_early_takeover(1_600, &timing()) && !can_be_early_takeover(27_000, &with("1.5")));
+        let limit = |fault| of_phase("lock_taken", fault, "direct", &with("10"));
+        assert_eq!(["kill", "stop"].map(limit), [None, Some((10_000, "loop_wait"))]);
     }
 }

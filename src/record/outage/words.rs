@@ -45,17 +45,18 @@ fn of_requests(outage: &Outage, lang: Lang) -> String {
 fn whole(outage: &Outage, lang: Lang) -> String {
     let gap = texts::time(outage.gap_ms, lang);
     let through = if lang == Lang::Ru { "через HAProxy" } else { "through HAProxy" };
+    let pooled = if lang == Lang::Ru { "через PgBouncer" } else { "through PgBouncer" };
     let path = match (lang, outage.path.as_str()) {
         (_, "proxy") => through.to_owned(),
-        (Lang::Ru, "pooler") => "через PgBouncer".to_owned(),
-        (Lang::En, "pooler") => "through PgBouncer".to_owned(),
+        (_, "pooler") => pooled.to_owned(),
         (Lang::Ru, "direct") => "напрямую".to_owned(),
         (Lang::En, "direct") => "directly".to_owned(),
         (Lang::Ru, other) if other.starts_with("entry:") => other.replacen("entry:", "через ", 1),
         (Lang::En, other) if other.starts_with("entry:") => other.replacen("entry:", "through ", 1),
-        (_, other) => match other.strip_prefix("proxy:") {
-            Some(entry_point) => format!("{through} ({entry_point})"),
-            None => other.to_owned(),
+        (_, other) => match other.split_once(':') {
+            Some(("proxy", entry_point)) => format!("{through} ({entry_point})"),
+            Some(("pooler", node)) => format!("{pooled} ({node})"),
+            _ => other.to_owned(),
         },
     };
     match (lang, outage.closed) {

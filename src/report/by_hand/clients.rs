@@ -4,8 +4,8 @@ use super::script::{until, word};
 use super::{Done, Writer, texts};
 use crate::markdown::slug;
 use labrun_lab::entry_points::{self, takes_writes};
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Span, WorkloadStart};
+use labrun_lab::{localized, pooler};
 
 /// The most clients of a path that are processes of their own. If there are more, pgbench runs all but one.
 const MOST_PROCESSES: u32 = 16;
@@ -57,6 +57,16 @@ impl Writer<'_> {
             }
             let address = if name == "direct" { direct.clone() } else { word(&self.nodes.sql_address(&name)?) };
             paths.push(Path { label: slug(&format!("{} {name}", start.name)), name, address });
+        }
+        let is_routed =
+            |path: &Path| pooler::of_path(&self.run.lab.topology, &path.name).is_some_and(|it| it.is_routed());
+        if paths.iter().any(is_routed) && self.nodes.had_labrun_agent() {
+            self.script.note(&localized!(
+                "ОТЛИЧИЕ ОТ ПРОГОНА: Patroni не ждёт, пока labrun-agent route приостановит PgBouncer, поэтому при \
+                 переключении его клиенты могут получить ошибки.",
+                "DIFFERENT FROM THE RUN: Patroni does not wait until labrun-agent route has paused PgBouncer, so its \
+                 clients can get errors during a switchover."
+            ));
         }
         if start.readers > 0 {
             self.script.note(&localized!(

@@ -224,8 +224,12 @@ impl<'r> Writer<'r> {
                 _ if expression.trim() == "cluster.timeline" => self.timeline(&result["cluster"]),
                 _ => None,
             };
-            let is_fixed = expression.trim() != "cluster.timeline"
-                && self.values.is_fixed(expression, &result, &["node", "member", "to", "role", "cluster", "proxy"]);
+            let fixed: &[&str] = match &done.step.action {
+                // The project has the same dynamic configuration as the run.
+                StepAction::Http(http) if http.path == "/config" => &["node", "body", "json"],
+                _ => &["node", "member", "to", "role", "cluster", "proxy"],
+            };
+            let is_fixed = expression.trim() != "cluster.timeline" && self.values.is_fixed(expression, &result, fixed);
             let origin = match word.filter(|_| is_variable_name(name)) {
                 _ if is_fixed => Origin::Fixed,
                 Some(word) => {

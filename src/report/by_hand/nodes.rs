@@ -8,6 +8,7 @@ use super::script::{placeholder, word};
 use labrun_compose::project::{Project, Service as ComposeService};
 use labrun_lab::entry_points::{self, split};
 use labrun_lab::kinds::{Layer, service};
+use labrun_lab::model::AgentKind;
 use labrun_lab::pooler;
 use labrun_record::{NodeFacts, Run};
 use labrun_topology::Service;
@@ -54,6 +55,11 @@ impl<'r> Nodes<'r> {
 
     pub fn first_postgres(&self) -> Option<&'r str> {
         self.postgres().next()
+    }
+
+    /// Whether a node of the run had labrun-agent, which Patroni replaces in the project.
+    pub fn had_labrun_agent(&self) -> bool {
+        self.run.nodes.iter().any(|node| matches!(node.service, Service::Postgres { agent: AgentKind::Labrun, .. }))
     }
 
     /// Whether the node is outside of the database cluster.
@@ -140,7 +146,11 @@ impl<'r> Nodes<'r> {
         let is_pooler = |node: &&NodeFacts| matches!(node.service, Service::Pgbouncer { .. });
         let node = match split(via).map_or(via, |(node, _)| node) {
             "proxy" => self.get(self.proxy()?)?,
-            pooler::ROLE => self.run.nodes.iter().find(is_pooler)?,
+            pooler::ROLE => {
+                let mut poolers = self.run.nodes.iter().filter(is_pooler);
+                let name = pooler::named_in(via).filter(|name| *name != pooler::CONSOLE);
+                poolers.find(|node| name.is_none_or(|name| node.name == name))?
+            }
             node => self.get(node)?,
         };
         let port = match node.service {

@@ -38,6 +38,8 @@ pub struct Edits {
     pending_restart: BTreeSet<String>,
     /// Whether the file of a node has a certificate for the REST API, until the node reads the file.
     pending_tls: BTreeMap<String, bool>,
+    /// The values of `synchronous_mode` that steps have set, by cluster.
+    pub synchronous_mode: BTreeMap<String, Value>,
 }
 
 impl Writer<'_> {
@@ -126,6 +128,21 @@ impl Writer<'_> {
         self.restore_leader(first);
     }
 
+    /// Notes the changes of the dynamic configuration that matter for later commands.
+    fn configured(&mut self, node: &str, set: &Value) {
+        if let Some(mode) = set.get("synchronous_mode") {
+            self.edits.synchronous_mode.insert(self.nodes.scope(node).to_owned(), mode.clone());
+        }
+        if !set["takeover_after"].is_null() && set["takeover_after"] != 0 && self.nodes.had_labrun_agent() {
+            self.script.note(&localized!(
+                "ОТЛИЧИЕ ОТ ПРОГОНА: Patroni не учитывает takeover_after. Он заменяет убитого лидера только после \
+                 окончания аренды (ttl).",
+                "DIFFERENT FROM THE RUN: Patroni ignores takeover_after. It replaces a killed leader only when the lease \
+                 has expired (ttl)."
+            ));
+        }
+    }
+
     pub(super) fn operate(&mut self, operate: &OperateStep, done: &Done<'_>) -> Option<()> {
         let Source::Operation { body, .. } = &done.fact.source else { return None };
         let node = done.fact.node.as_deref()?;
@@ -143,6 +160,9 @@ impl Writer<'_> {
                 "On a busy machine, Patroni can answer 503 although the switchover is still in progress."
             ));
             command += " || has 'HTTP 503'";
+        }
+        if operate.operation == Operation::Configure && status == 200 {
+            self.configured(node, &body);
         }
         self.script.run(command);
         self.roles.may_have_changed();

@@ -156,8 +156,12 @@ impl Writer<'_> {
 
     /// Patroni's health check for a synchronous standby.
     fn sync_path(&self, node: &str) -> &'static str {
-        let is_quorum = self.nodes.settings(node)["bootstrap"]["dcs"]["synchronous_mode"] == "quorum";
-        if is_quorum { "/quorum" } else { "/sync" }
+        let at_start = &self.nodes.settings(node)["bootstrap"]["dcs"]["synchronous_mode"];
+        if self.edits.synchronous_mode.get(self.nodes.scope(node)).unwrap_or(at_start) == "quorum" {
+            "/quorum"
+        } else {
+            "/sync"
+        }
     }
 
     fn wait_for_sync_standbys(&mut self, standbys: &[&str], synchronous: &[String]) -> Option<()> {

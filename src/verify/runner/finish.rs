@@ -7,7 +7,7 @@ use super::ActiveRun;
 use crate::capabilities;
 use crate::workload::Judged;
 use crate::world::{World, entries};
-use labrun_lab::pooler::CONSOLE;
+use labrun_lab::pooler::{self, CONSOLE};
 use labrun_lab::{Lab, expr};
 use labrun_observe::dcs::server;
 use labrun_record::history::{Gap, Op};
@@ -17,8 +17,8 @@ use labrun_record::outage::clients;
 use labrun_record::outage::election;
 use labrun_record::outage::marks::Observed;
 use labrun_record::run::Outage;
-use labrun_record::{Run, Verdict};
-use labrun_topology::Service;
+use labrun_record::{Fact, Run, Source, Verdict};
+use labrun_topology::{Service, Timing};
 
 /// Without a fault or a move to another cluster, a shorter gap than this is normal and not an outage.
 const NOTICED_US: u64 = 1_000_000;
@@ -58,8 +58,8 @@ fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
     let Some(fact) = &judged.fact else { return Vec::new() };
     let paths = judged.judgement.paths.iter().filter(|(name, path)| match name.as_str() {
         _ if judged.judgement.is_http => true,
-        "proxy" | "pooler" | "direct" => true,
-        name if name.starts_with(entries::PATH) => true,
+        "proxy" | "direct" => true,
+        name if name.starts_with(entries::PATH) || pooler::is_path(name) => true,
         // Other entry points can be for reading only.
         name => name.starts_with("proxy:") && path.acked > 0,
     });
@@ -140,10 +140,10 @@ fn explained(
         return outage;
     }
     outage.dominant = outage::dominant(&outage.phases).map(|phase| phase.name.clone());
-    let timing = active_run.world.deployment().timing();
+    let timing = timing_at(deployment.timing(), &active_run.recorder.facts(), fault_us / 1000);
     let last = outage.phases.last().filter(|phase| phase.name == "first_ack");
     let clients = last.and_then(|phase| clients::in_last_phase(writes, phase, &observed));
-    outage.advice = advice(&outage, clients.as_ref(), timing);
+    outage.advice = advice(&outage, clients.as_ref(), &timing);
     if !["lock_taken", "promoted"].iter().any(|mark| outage.seen_by.contains_key(*mark))
         && !moves(active_run, fault_us, gap)
     {
@@ -155,6 +155,19 @@ fn explained(
             observed.field_by(gap.to_us).and_then(|field| election::why(field, observed.dcs?, leader, &hit));
     }
     outage
+}
+
+/// The settings of the deployment, with the `takeover_after` that steps had set by `at_ms`.
+fn timing_at(deployed: &Timing, facts: &[Fact], at_ms: u64) -> Timing {
+    let configures = |fact: &&Fact| {
+        let is_patch = matches!(&fact.source, Source::Operation { operation, .. } if operation == "configure");
+        is_patch && fact.at_ms <= at_ms && fact.value["status"] == 200
+    };
+    let mut timing = deployed.clone();
+    // The answer is the whole configuration.
+    let last = facts.iter().rfind(configures).map(|fact| fact.value["body"]["takeover_after"].to_string());
+    timing.other.extend(last.map(|value| ("takeover_after".to_owned(), value)));
+    timing
 }
 
 /// Whether another cluster than the first one got a leader between the fault and the end of the gap: it was promoted, so

@@ -39,6 +39,10 @@ pub(super) fn resolve(start: &WorkloadStart, deployment: &Deployment) -> Result<
             (pooler::ROLE, _) => {
                 resolved.push(direct(path, vec![deployment.pooler().ok_or_else(no_pooler)?.name.clone()]))
             }
+            (_, Some((pooler::ROLE, name))) => {
+                let node = deployment.node(name).filter(|node| node.console().is_some());
+                resolved.push(direct(path, vec![node.ok_or_else(|| no_pooler_named(name))?.name.clone()]))
+            }
             ("proxy", _) | (_, Some(("proxy", _))) => {
                 let proxy = &deployment.proxy().ok_or_else(no_proxy)?.name;
                 let at = match split(path) {
@@ -70,6 +74,13 @@ pub(super) fn resolve(start: &WorkloadStart, deployment: &Deployment) -> Result<
 
 fn no_pooler() -> Trouble {
     Trouble::NotThere(both("в развёртывании нет узла pgbouncer", "the deployment has no pgbouncer node"))
+}
+
+fn no_pooler_named(name: &str) -> Trouble {
+    Trouble::NotThere(both(
+        format!("в развёртывании нет узла pgbouncer `{name}`"),
+        format!("the deployment has no pgbouncer node `{name}`"),
+    ))
 }
 
 fn no_proxy() -> Trouble {
@@ -107,6 +118,13 @@ mod tests {
             other => panic!("{other:?}"),
         }
         assert!(matches!(resolved(lab, &["proxy:reed"], 1), Err(Trouble::NotThere(_))));
+    }
+
+    #[test]
+    fn a_path_can_lead_through_another_pooler() {
+        let paths = resolved("builtin:pgbouncer", &["pooler", "pooler:routed"], 0).unwrap();
+        assert_eq!(paths.iter().map(|path| path.nodes[0].as_str()).collect::<Vec<_>>(), ["pgbouncer", "routed"]);
+        assert!(matches!(resolved("builtin:pgbouncer", &["pooler:haproxy"], 0), Err(Trouble::NotThere(_))));
     }
 
     #[test]

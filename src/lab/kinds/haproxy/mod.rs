@@ -7,7 +7,6 @@ mod validate;
 
 use serde_json::{Value, json};
 
-pub use route::AGENT_PATH;
 pub use settings::{
     HaproxyCheck, HaproxyDefaults, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyPublish, HaproxyRoute, HaproxyServer,
     HaproxySettings, HaproxyTarget,
@@ -17,7 +16,7 @@ use super::launch::{without_nulls, words};
 use super::postgres::{REST_PORT, SQL_PORT};
 use super::{
     Argument, ConfigFile, Container, Kind, Layer, LocalFolders, LocalNode, NodeKind, Port, Probe, Process, Program,
-    Purpose, Service, Site, TemplateError,
+    Purpose, Service, Site, TemplateError, router,
 };
 use crate::meaning::Meaning;
 use crate::model::Topology;
@@ -82,9 +81,9 @@ impl NodeKind for HaproxyNode {
         let (mut process, mut files) = (Process::of(program(), ["-db", "-f", CONFIG]), Vec::new());
         if route::is_used(site, self) {
             context["socket"] = json!(SOCKET);
-            files.push(route::config(site, |server| site.address(server))?);
+            files.push(router::config(site, |server| site.address(server))?);
             // HAProxy takes the place of labrun-agent, so it remains the service's main process.
-            let agent = route::arguments(site, self, Some(route::CONFIG), CONFIG).into_iter().map(Argument::Text);
+            let agent = route::arguments(site, self, Some(router::CONFIG), CONFIG).into_iter().map(Argument::Text);
             process.command = [Argument::Agent].into_iter().chain(agent).chain(process.command).collect();
         }
         files.insert(0, ConfigFile::plain(CONFIG, site.render(CONFIG, &context)?));
@@ -97,9 +96,9 @@ impl NodeKind for HaproxyNode {
         let mut container = Container { image, ..Container::default() };
         if purpose != Purpose::Report && route::is_used(site, self) {
             context["socket"] = json!(route::SOCKET);
-            container.agent = Some(AGENT_PATH.to_owned());
+            container.agent = Some(router::AGENT_PATH.to_owned());
             container.command = words(&route::command(site, self));
-            container.environment = route::environment(site);
+            container.environment = router::environment(site);
         }
         let config = ConfigFile::plain(super::project_file(site, &KIND, name, CONFIG), site.render(CONFIG, &context)?);
         container.mounts.push((config, route::HAPROXY_PATH.to_owned()));

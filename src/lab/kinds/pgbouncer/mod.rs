@@ -4,16 +4,17 @@
 //! PostgreSQL (`auth_user`), so users that are created later can connect, too.
 
 pub mod pooler;
+mod route;
 mod settings;
 mod validate;
 
 use serde_json::{Value, json};
 
-pub use settings::{PgbouncerDefaults, PgbouncerNode, PgbouncerPublish, PgbouncerSettings, PoolMode};
+pub use settings::{PgbouncerDefaults, PgbouncerNode, PgbouncerPublish, PgbouncerRoute, PgbouncerSettings, PoolMode};
 
 use super::{
     ConfigFile, Container, Kind, Layer, LocalFolders, LocalNode, NodeKind, Port, Probe, Process, Program, Purpose,
-    Service, Site, TemplateError, postgres,
+    Service, Site, TemplateError, postgres, router,
 };
 use crate::meaning::Meaning;
 use crate::model::Topology;
@@ -69,27 +70,39 @@ impl NodeKind for PgbouncerNode {
 
     fn local(&self, site: &Site<'_>, name: &str, _: LocalFolders<'_>) -> Result<LocalNode, TemplateError> {
         let context = self.context(site, (&site.address(name), USERS), |host| site.host(host));
-        let files = vec![
+        let mut files = vec![
             ConfigFile::plain(CONFIG, site.render(CONFIG, &context)?),
             ConfigFile { path: USERS.to_owned(), content: user_line(&superuser(site)), secret: true },
         ];
         let program = Program::packaged("pgbouncer", KIND.title, "pgbouncer", "--version");
-        Ok((Process::of(program, [format!("./{CONFIG}")]), files))
+        let mut process = Process::of(program, [format!("./{CONFIG}")]);
+        if self.is_routed() {
+            files.push(router::config(site, |server| site.address(server))?);
+            // PgBouncer takes the place of labrun-agent, so it remains the service's main process.
+            process.command = route::local().chain(process.command).collect();
+        }
+        Ok((process, files))
     }
 
     /// The entry point of the image writes the password to a file from its environment, as that of PostgreSQL's image does.
-    fn container(&self, site: &Site<'_>, name: &str, _: Purpose) -> Result<Container, TemplateError> {
+    fn container(&self, site: &Site<'_>, name: &str, purpose: Purpose) -> Result<Container, TemplateError> {
         let context = self.context(site, ("*", &format!("{FOLDER}/{USERS}")), str::to_owned);
         let config = ConfigFile::plain(super::project_file(site, &KIND, name, CONFIG), site.render(CONFIG, &context)?);
         let (user, password) = superuser(site);
         // With this type, the entry point writes the password in plain text. PgBouncer needs it to log in to PostgreSQL.
         let environment = [("DB_USER", user), ("DB_PASSWORD", password), ("AUTH_TYPE", "scram-sha-256".to_owned())];
-        Ok(Container {
+        let mut container = Container {
             image: super::image(self, site.topology(), IMAGE).to_owned(),
             environment: environment.into_iter().map(|(name, value)| (name.to_owned(), json!(value))).collect(),
             mounts: vec![(config, format!("{FOLDER}/{CONFIG}"))],
             ..Container::default()
-        })
+        };
+        if purpose != Purpose::Report && self.is_routed() {
+            container.agent = Some(router::AGENT_PATH.to_owned());
+            container.command = route::command();
+            container.environment.extend(router::environment(site));
+        }
+        Ok(container)
     }
 
     fn project_files(&self, site: &Site<'_>, name: &str) -> Vec<String> {

@@ -22,6 +22,24 @@ pub fn target(topology: &Topology, node: &PgbouncerNode) -> Option<(String, u16)
     Some((proxy.to_owned(), point.port))
 }
 
+/// The node in the path `pooler:NODE` of a workload.
+pub fn named_in(path: &str) -> Option<&str> {
+    path.strip_prefix(ROLE)?.strip_prefix(':').filter(|node| !node.is_empty())
+}
+
+/// Whether the path of a workload leads through PgBouncer.
+pub fn is_path(path: &str) -> bool {
+    path == ROLE || named_in(path).is_some()
+}
+
+/// The PgBouncer node of the path `pooler` or `pooler:NODE`.
+pub fn of_path<'t>(topology: &'t Topology, path: &str) -> Option<&'t PgbouncerNode> {
+    topology.nodes.iter().find_map(|(name, node)| match node {
+        Node::Pgbouncer(node) if path == ROLE || named_in(path) == Some(name) => Some(&**node),
+        _ => None,
+    })
+}
+
 /// Whether `on` selects the console of a PgBouncer node.
 pub fn is_console(topology: &Topology, on: &str) -> bool {
     let is_pooler = |name: &str| match topology.nodes.get(name) {
@@ -53,6 +71,13 @@ mod tests {
         assert_eq!(target(json!({"to": "lb:read"})), Some(("lb".to_owned(), 5433)));
         assert_eq!(target(json!({"to": "pg"})), Some(("pg".to_owned(), 5432)));
         assert_eq!(target(json!({"to": "lb:reed"})), None);
+    }
+
+    #[test]
+    fn a_path_can_name_its_pooler() {
+        let paths = ["pooler", "pooler:pool", "pooler:lb", "pooler:", "pool", "proxy:pool"];
+        assert_eq!(paths.map(is_path), [true, true, true, false, false, false]);
+        assert_eq!(paths.map(|path| of_path(&topology(), path).is_some()), [true, true, false, false, false, false]);
     }
 
     #[test]

@@ -20,12 +20,24 @@ pub struct PgbouncerNode {
     /// HAProxy node].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
+    /// Whether `labrun-agent route` runs beside it [default: no].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub route: Option<PgbouncerRoute>,
     /// Ports to publish on the host.
     #[serde(default)]
     pub publish: PgbouncerPublish,
     /// Settings that override the defaults.
     #[serde(default)]
     pub settings: PgbouncerSettings,
+}
+
+/// How PgBouncer learns about a change of the leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PgbouncerRoute {
+    /// `labrun-agent route` watches the store, and holds the clients during a planned change. If `to` is a PostgreSQL node,
+    /// it also points PgBouncer to the current leader.
+    Store,
 }
 
 /// Published ports of a PgBouncer node.
@@ -127,6 +139,11 @@ pub struct PgbouncerSettings {
 }
 
 impl PgbouncerNode {
+    /// Whether `labrun-agent route` runs beside it.
+    pub fn is_routed(&self) -> bool {
+        self.route == Some(PgbouncerRoute::Store)
+    }
+
     /// PgBouncer's settings, with their names in its configuration file. Its own defaults apply to the others.
     pub fn effective(&self, defaults: &NodeDefaults) -> Map<String, Value> {
         let written = |settings: &PgbouncerSettings| match serde_json::to_value(settings) {

@@ -1,7 +1,8 @@
 //! Validates PgBouncer nodes: where they connect, and settings that are written to their configuration file.
 
+use crate::clusters;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
-use crate::entry_points::{self, MAIN};
+use crate::entry_points::{self, MAIN, takes_writes};
 use crate::localized;
 use crate::meaning::Meaning;
 use crate::model::{Node, PgbouncerNode, PgbouncerSettings, Topology};
@@ -10,6 +11,7 @@ use crate::pooler;
 impl Meaning<'_> {
     pub(crate) fn pgbouncer(&mut self, topology: &Topology, name: &str, node: &PgbouncerNode) {
         self.pooled(topology, name, node);
+        self.routed(topology, name, node);
         let levels = [
             (&node.settings, vec!["topology", "nodes", name, "settings"]),
             (&topology.defaults.pgbouncer.settings, vec!["topology", "defaults", "pgbouncer", "settings"]),
@@ -45,6 +47,36 @@ impl Meaning<'_> {
         let place = self.value(&["topology", "nodes", name, "to"]);
         let message = localized!("`{name}` не может подключиться к `{to}`", "`{name}` cannot connect to `{to}`");
         self.error(Code::UnknownTarget, message, place).with_help(help);
+    }
+
+    /// `labrun-agent route` follows the leader of the lab's first cluster.
+    fn routed(&mut self, topology: &Topology, name: &str, node: &PgbouncerNode) {
+        if !node.is_routed() {
+            return;
+        }
+        let to = node.to.as_deref().unwrap_or("proxy");
+        let is_elsewhere = match topology.nodes.get(to) {
+            Some(Node::Postgres(own)) => {
+                let first = topology.postgres_nodes().next().and_then(|(_, first)| clusters::of_node(topology, first));
+                clusters::of_node(topology, own) != first
+            }
+            _ => entry_points::find(topology, to).is_some_and(|point| !point.selects().is_none_or(takes_writes)),
+        };
+        let message = if topology.is_plain() {
+            localized!(
+                "для `route: store` нужны агенты и хранилище, а с `agent: none` их нет",
+                "`route: store` needs agents and a store, and there are none with `agent: none`"
+            )
+        } else if is_elsewhere {
+            localized!(
+                "`route: store` следит за лидером первого кластера, а `{to}` ведёт к другим узлам",
+                "`route: store` follows the leader of the first cluster, but `{to}` leads to other nodes"
+            )
+        } else {
+            return;
+        };
+        let place = self.value(&["topology", "nodes", name, "route"]);
+        self.error(Code::UnknownValue, message, place).with_help(localized!("уберите `route`", "remove `route`"));
     }
 
     /// A line break would end a setting and start another one.

@@ -45,8 +45,8 @@ pub struct WorkloadStart {
     /// The time limit for opening a session. If many clients connect at the same time, it takes longer [default: 1s].
     #[serde(default)]
     pub connect: Option<Span>,
-    /// The paths of the clients: `proxy`; `proxy:NAME` (another entry point of HAProxy); `pooler` (PgBouncer); `direct` (to
-    /// the node that accepts writes); `each` (to every PostgreSQL node, with separate clients; these paths have the nodes'
+    /// The paths of the clients: `proxy`; `proxy:NAME` (another entry point of HAProxy); `pooler` (the first PgBouncer
+    /// node); `pooler:NODE` (another one); `direct` (to the node that accepts writes); `each` (to every PostgreSQL node, with separate clients; these paths have the nodes'
     /// names); `entries` (each of the `entries` of an endpoints file, as the path `entry:NAME`). Clients do not write on an entry point that also leads to standbys.
     #[serde(default)]
     pub paths: Vec<String>,
@@ -202,12 +202,12 @@ impl Action for WorkloadStep {
             let (first, keys) = (seen.insert(way), ["paths", &index.to_string()]);
             let is_entry_point =
                 entry_points::split(way).is_some_and(|(node, name)| node == "proxy" && !name.is_empty());
-            if !is_entry_point && !WorkloadStart::PATHS.contains(&way.as_str()) {
+            if !is_entry_point && !pooler::is_path(way) && !WorkloadStart::PATHS.contains(&way.as_str()) {
                 let help = match nearest(way, WorkloadStart::PATHS) {
                     Some(near) => did_you_mean(near),
                     None => localized!(
-                        "используйте `proxy`, `proxy:ИМЯ`, `pooler`, `direct` или `each`",
-                        "use `proxy`, `proxy:NAME`, `pooler`, `direct` or `each`"
+                        "используйте `proxy`, `proxy:ИМЯ`, `pooler`, `pooler:УЗЕЛ`, `direct` или `each`",
+                        "use `proxy`, `proxy:NAME`, `pooler`, `pooler:NODE`, `direct` or `each`"
                     ),
                 };
                 let message =
@@ -266,7 +266,7 @@ impl Action for WorkloadStep {
         found
     }
 
-    /// Checks the entry points of HAProxy.
+    /// Checks the entry points of HAProxy, and the names of PgBouncer nodes.
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let WorkloadStep::Start(start) = self else { return Vec::new() };
         if let Some(request) = &start.http {
@@ -275,6 +275,10 @@ impl Action for WorkloadStep {
         let mut found = Vec::new();
         for (index, path) in start.paths.iter().enumerate() {
             let keys = ["start", "paths", &index.to_string()];
+            if let Some(node) = pooler::named_in(path) {
+                found.extend(pooler::of_path(topology, path).is_none().then(|| unknown_pooler(&keys, node)));
+                continue;
+            }
             found.extend(Mistake::in_entry_point(&keys, path, topology));
             let point = entry_points::find(topology, path).filter(|point| point.has_role || !point.is_main());
             if start.readers == 0 && point.is_some_and(|point| !point.selects().is_none_or(takes_writes)) {
@@ -291,6 +295,16 @@ impl Action for WorkloadStep {
         }
         found
     }
+}
+
+fn unknown_pooler(keys: &[&str], node: &str) -> Mistake {
+    let message =
+        localized!("в этой лабораторной нет узла PgBouncer `{node}`", "this lab has no PgBouncer node `{node}`");
+    let help = localized!(
+        "добавьте узел `{node}: {{kind: pgbouncer}}` или напишите `pooler`: это первый такой узел",
+        "add the node `{node}: {{kind: pgbouncer}}`, or write `pooler` for the first such node"
+    );
+    Mistake::new(Code::UnknownTarget, keys, message, help)
 }
 
 impl WorkloadStart {

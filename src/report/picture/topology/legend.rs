@@ -14,7 +14,10 @@ pub struct Legend {
 impl Legend {
     /// The entries for the lines that the picture contains, in as many rows as they need.
     pub fn of(view: &View, width: f64) -> Legend {
-        let has_sessions = !view.sessions.is_empty() || !view.direct.is_empty() || !view.proxies.is_empty();
+        let has_sessions = !view.sessions.is_empty()
+            || !view.direct.is_empty()
+            || !view.proxies.is_empty()
+            || !view.unproxied.is_empty();
         let lines = [
             (has_sessions, "lr-flow", &view.words.sessions),
             (view.checks().next().is_some(), "lr-check", &view.words.check),

@@ -60,7 +60,8 @@ pub fn draw(view: &View, width: f64) -> Svg {
         .collect();
     // The client's line is the outermost one, so that it crosses the others only where it ends.
     let pooled = view.proxies.len();
-    let outermost = pooled + usize::from(!view.pooled.is_empty());
+    let unproxied = pooled + usize::from(!view.pooled.is_empty());
+    let outermost = unproxied + view.unproxied.len();
     let left = Side { edge: if view.has_client() { TRACK * (to_f64(outermost) + 2.0) } else { 4.0 }, away: -1.0 };
     // Each node that needs others has one line.
     let mut needing: Vec<&String> = view.needs.iter().map(|(from, _)| from).collect();
@@ -85,6 +86,9 @@ pub fn draw(view: &View, width: f64) -> Svg {
     }
     for (pooler, proxy) in &view.pooled {
         left.connect(&mut svg, "lr-flow", pooled, (poolers.centers[*pooler] + 12.0, proxies.centers[*proxy] - 6.0));
+    }
+    for (track, (pooler, node)) in (unproxied..).zip(&view.unproxied) {
+        left.connect(&mut svg, "lr-flow", track, (poolers.centers[*pooler] + 12.0, databases.centers[*node] + 18.0));
     }
     let lines = view.checks().map(|pair| ("lr-check", pair));
     for (class, (proxy, node)) in lines.chain(view.sessions.iter().map(|pair| ("lr-flow", *pair))) {

@@ -47,6 +47,8 @@ pub struct View {
     pub stores: Vec<NodeBox>,
     /// Which proxies get sessions from which poolers: (pooler, proxy).
     pub pooled: Vec<(usize, usize)>,
+    /// Which databases get sessions from poolers without a proxy: (pooler, database).
+    pub unproxied: Vec<(usize, usize)>,
     /// Which databases get sessions from which proxies: (proxy, database). The other databases only get its health checks.
     pub sessions: Vec<(usize, usize)>,
     /// Who replicates from whom: (upstream, standby).
@@ -156,6 +158,15 @@ mod tests {
             // From the client to the pooler and to the other proxy, from the pooler to its proxy, and to the database.
             assert_eq!(drawn.matches("<polygon class=\"lr-flow-head\"").count(), 4, "{screen:?}");
             assert!(drawn.contains(">pool<"), "{screen:?}");
+        }
+    }
+
+    #[test]
+    fn a_pooler_can_lead_past_the_proxies() {
+        for screen in [Screen::Wide, Screen::Narrow] {
+            let pooled = View { poolers: vec![node("pool", None)], unproxied: vec![(0, 0)], ..view(1) };
+            // From the client to the pooler and both proxies, and to the database from the pooler and a proxy.
+            assert_eq!(draw(&pooled, screen).inline().matches("<polygon class=\"lr-flow-head\"").count(), 5);
         }
     }
 

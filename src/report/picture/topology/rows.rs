@@ -15,8 +15,11 @@ const BELOW: f64 = 74.0;
 const BELOW_SERVICES: f64 = 52.0;
 const CLIENT_WIDTH: f64 = 150.0;
 
-/// Whether the boxes of each row fit side by side.
+/// Whether the boxes of each row fit side by side, and no line has to skip a row.
 pub fn fits(view: &View, width: f64) -> bool {
+    if !view.unproxied.is_empty() {
+        return false;
+    }
     let tiers = needs::tiers(view);
     [&view.poolers, &view.proxies, &view.databases, &view.stores].into_iter().chain(&tiers).all(|nodes| {
         let room = box_width(nodes.len(), width);
