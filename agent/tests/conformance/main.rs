@@ -268,6 +268,7 @@ scenarios! {
     pooler::pooler_before_haproxy (labrun);
     pooler::pooler_before_other_haproxy (labrun);
     pooler::pooler_with_patroni (labrun, ctl);
+    pooler::pooler_with_a_released_agent (labrun, released);
     zookeeper_client::zookeeper_writes (labrun, zookeeper);
     zookeeper_client::zookeeper_3_4_writes (labrun, zookeeper);
     zookeeper_client::zookeeper_new_session (labrun, zookeeper);

@@ -43,6 +43,8 @@ pub struct Clients {
     /// When to undo what the record names. A former process may have left one.
     next_tidying: Option<Moment>,
     complaint: Complaint,
+    /// It outlasts the commands that succeed between two attempts.
+    failed_switch: Complaint,
 }
 
 impl Clients {
@@ -61,6 +63,7 @@ impl Clients {
             unloaded: None,
             next_tidying: Some(Moment::default()),
             complaint: Complaint::default(),
+            failed_switch: Complaint::default(),
         }
     }
 
@@ -142,7 +145,7 @@ impl Clients {
             Ok(switch) => self.resume(&switch?, &leader.name).await,
             Err(error) => Err(error),
         };
-        let is_settled = self.complaint.check(switched).is_some() && self.pools.is_written();
+        let is_settled = self.failed_switch.check(switched).is_some() && self.pools.is_written();
         if is_settled {
             (self.served, self.unloaded) = (Some(leader.name.clone()), None);
         }

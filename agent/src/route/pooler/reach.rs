@@ -5,6 +5,7 @@ use std::net::{IpAddr, UdpSocket};
 use std::path::Path;
 use std::time::Duration;
 
+use serde_json::Value;
 use tokio::sync::mpsc::Sender;
 use tokio::sync::oneshot;
 use tokio_postgres::Config;
@@ -65,7 +66,10 @@ fn is_local(address: IpAddr) -> bool {
 pub async fn is_serving(access: &Access, leader: &Member) -> bool {
     let path = if leader.role == "standby_leader" { "standby-leader" } else { "primary" };
     let url = format!("{}/{path}", leader.api_url.trim_end_matches('/').trim_end_matches("/patroni"));
-    peers::call_within(LIMIT, access, "GET", &url, None).await.is_some_and(|reply| reply.code == 200)
+    let reply = peers::call_within(LIMIT, access, "GET", &url, None).await.filter(|reply| reply.code == 200);
+    // Patroni answers with 200 as soon as it holds the lease: before the promotion, and during a restart.
+    let status: Value = reply.and_then(|reply| serde_json::from_slice(&reply.body).ok()).unwrap_or_default();
+    status["state"] == "running" && matches!(status["role"].as_str(), Some("primary" | "master" | "standby_leader"))
 }
 
 /// What connections to the address of a pool reach.

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::bouncer::{Bouncer, entry, reached};
 use super::load::{self, Load};
 use super::switch_over;
-use crate::harness::{Program, Stage};
+use crate::harness::{Node, Program, Stage, cast};
 
 /// With the entry `*`, and with `min_pool_size`, which opens connections by itself.
 pub async fn pooler_switchovers(stage: &Stage) {
@@ -24,7 +24,8 @@ pub async fn pooler_planned_stops(stage: &Stage) {
     let first = Bouncer::start(stage, "first", &entry("app", &cluster[0]), "").await;
     // With an entry of another cluster, each pool is paused by its name.
     let entries = format!("{}other = host=/nowhere\n", entry("app-2", &cluster[0]));
-    let second = Bouncer::start(stage, "second", &entries, "unix_socket_dir = .\nadmin_users =").await;
+    let second =
+        Bouncer::start(stage, "second", &entries, "unix_socket_dir = .\nadmin_users =\nstats_users = postgres").await;
     let _routes = (first.route(stage, &cluster[0], &[]).await, second.route(stage, &cluster[1], &[]).await);
     let mut load = Load::start(&cluster[0], &[(&first, "app"), (&second, "app-2")]).await;
 
@@ -46,9 +47,18 @@ pub async fn pooler_planned_stops(stage: &Stage) {
 
 /// Patroni does not wait for the pooler. A client between two transactions keeps its session all the same.
 pub async fn pooler_with_patroni(stage: &Stage) {
-    let cluster = stage.cluster(2).prepared();
+    without_announcements(stage, |node| node.use_program(Program::Patroni)).await;
+}
+
+pub async fn pooler_with_a_released_agent(stage: &Stage) {
+    let released = stage.install(&cast::released_agent().unwrap(), "released-agent");
+    without_announcements(stage, |node| node.use_labrun(&released)).await;
+}
+
+async fn without_announcements(stage: &Stage, choose_agent: impl Fn(&Node)) {
+    let cluster = stage.cluster(2).dcs(load::settings()).prepared();
     for (index, node) in cluster.nodes.iter().enumerate() {
-        node.use_program(Program::Patroni);
+        choose_agent(node);
         // Keeps the time between the request and the stop long enough for a busy machine.
         node.reconfigure(&json!({"postgresql": {"before_stop": "sleep 2"}}));
         node.start();
@@ -61,8 +71,6 @@ pub async fn pooler_with_patroni(stage: &Stage) {
     let _route = bouncer.route(stage, &cluster[0], &[]).await;
     bouncer.logs("pg1 does not announce its stops: it is Patroni", 1).await;
     let load = Load::start(&cluster[0], &[(&bouncer, "app")]).await;
-    cluster.caught_up(1, 0).await;
-    cluster.patch_config(0, load::settings()).await;
     switch_over(&cluster, 0).await;
     load.finish(&cluster[1]).await;
     bouncer.logs("a switchover was requested", 1).await;
@@ -70,6 +78,6 @@ pub async fn pooler_with_patroni(stage: &Stage) {
     cluster.ready().await;
     let client = bouncer.connect("app").await.unwrap();
     cluster[1].stop().await;
-    bouncer.logs("holding the clients", 2).await;
+    bouncer.logs("pointed app to pg1", 1).await;
     assert_eq!(reached(&client).await, Ok(cluster[0].address));
 }
