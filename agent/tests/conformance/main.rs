@@ -262,6 +262,7 @@ scenarios! {
     pooler::pooler_switchovers (labrun);
     pooler::pooler_planned_stops (labrun);
     pooler::pooler_limits (labrun);
+    pooler::pooler_mistakes (labrun);
     pooler::pooler_without_route (labrun);
     pooler::pooler_failover (labrun);
     pooler::pooler_other_pools (labrun);

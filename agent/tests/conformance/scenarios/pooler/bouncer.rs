@@ -60,12 +60,16 @@ impl Bouncer {
     /// Starts `labrun-agent route` with the configuration of `node`, and waits until it is ready.
     pub async fn route(&self, stage: &Stage, node: &Node, options: &[&str]) -> Running {
         let before = self.log().matches("ready to hold").count();
-        let mut route = Command::new(&stage.labrun);
-        route.arg("route").arg(node.yaml()).args(["--pgbouncer", "pgbouncer.ini"]).args(options);
-        route.env("RUNTIME_DIRECTORY", &self.dir);
-        let route = Running::start(route, &self.dir, &self.dir.join("route.log"));
+        let route = self.start_route(stage, node, options, &[]);
         self.logs("ready to hold", before + 1).await;
         route
+    }
+
+    pub fn start_route(&self, stage: &Stage, node: &Node, options: &[&str], variables: &[(&str, &str)]) -> Running {
+        let mut route = Command::new(&stage.labrun);
+        route.arg("route").arg(node.yaml()).args(["--pgbouncer", "pgbouncer.ini"]).args(options);
+        route.env("RUNTIME_DIRECTORY", &self.dir).envs(variables.iter().copied());
+        Running::start(route, &self.dir, &self.dir.join("route.log"))
     }
 
     /// The log of `route`.

@@ -1,10 +1,13 @@
 //! Nothing that goes wrong with a pooler or with `route` keeps the leader or the clients waiting for long.
 
+use std::os::unix::fs::PermissionsExt;
+
 use nix::sys::signal::Signal;
 use serde_json::json;
 
 use super::bouncer::{Bouncer, entry, reached, signal};
 use super::switch_over;
+use crate::harness::sql::{SUPERUSER, SUPERUSER_PASSWORD};
 use crate::harness::wait::ensure;
 use crate::harness::{Stage, until};
 
@@ -98,4 +101,40 @@ pub async fn pooler_without_route(stage: &Stage) {
         assert!(is_paused("closed").await, "the administrator's pause has ended");
         drop((long, route));
     }
+}
+
+/// A broken file, a hashed password, a file that cannot be changed, and a cluster that stays without a leader.
+pub async fn pooler_mistakes(stage: &Stage) {
+    let cluster = stage.cluster(1).started().await;
+    let bouncer = Bouncer::start(stage, "bouncer", &entry("app", &cluster[0]), "").await;
+    let (pools, entries) = (bouncer.dir.join("pools.ini"), bouncer.entries());
+    std::fs::write(&pools, format!("{entries}broken = password='secret\n")).unwrap();
+    let mut route = bouncer.start_route(stage, &cluster[0], &[], &[]);
+    let status = until("route ends", async || route.ended().ok_or("it runs".to_owned())).await;
+    assert!(status.code() == Some(3) && bouncer.log().contains("KEY=VALUE"), "{}", bouncer.log());
+    std::fs::write(&pools, entries).unwrap();
+    std::fs::set_permissions(&pools, std::fs::Permissions::from_mode(0o440)).unwrap();
+
+    let users = bouncer.dir.join("users.txt");
+    let hash = cluster[0].value(&format!("select 'md5' || md5('{SUPERUSER_PASSWORD}{SUPERUSER}')")).await.unwrap();
+    std::fs::write(&users, format!("\"{SUPERUSER}\" \"{hash}\"\n")).unwrap();
+    let route = bouncer.start_route(stage, &cluster[0], &[], &[]);
+    bouncer.logs("LABRUN_PGBOUNCER_PASSWORD", 1).await;
+    bouncer.logs("run this program as the owner of the file", 1).await;
+    drop(route);
+    std::fs::write(&users, format!("\"{SUPERUSER}\" \"{SUPERUSER_PASSWORD}\"\n")).unwrap();
+    std::fs::set_permissions(&pools, std::fs::Permissions::from_mode(0o640)).unwrap();
+    // The variable has priority over the file.
+    let route = bouncer.start_route(stage, &cluster[0], &[], &[("LABRUN_PGBOUNCER_PASSWORD", "wrong")]);
+    bouncer.logs("LABRUN_PGBOUNCER_PASSWORD", 2).await;
+    drop(route);
+
+    let _route = bouncer.route(stage, &cluster[0], &["--max-hold", "1"]).await;
+    cluster[0].stop().await;
+    bouncer.logs("the pools reach no leader", 1).await;
+    bouncer.logs("released the clients that were still held", 1).await;
+    cluster[0].start();
+    bouncer.leads_to("app", &cluster[0]).await;
+    bouncer.is_restored().await;
+    assert!(!bouncer.log().contains("secret"), "{}", bouncer.log());
 }

@@ -84,7 +84,7 @@ impl Load {
         }
         assert_eq!(leader.value(HISTORY).await.unwrap(), times.len().to_string());
         let slowest = times.iter().max().copied().unwrap();
-        eprintln!("{} transactions, none failed, the slowest took {slowest:.0?}", times.len());
+        eprintln!("{} transactions, none failed, the slowest took {} ms", times.len(), slowest.as_millis());
         slowest
     }
 }

@@ -10,7 +10,7 @@ mod proxied;
 use serde_json::json;
 
 use crate::harness::Cluster;
-pub use faults::{pooler_limits, pooler_without_route};
+pub use faults::{pooler_limits, pooler_mistakes, pooler_without_route};
 pub use planned::{pooler_planned_stops, pooler_switchovers, pooler_with_a_released_agent, pooler_with_patroni};
 pub use pools::{pooler_failover, pooler_other_pools};
 pub use proxied::{pooler_before_haproxy, pooler_before_other_haproxy};
