@@ -222,3 +222,15 @@ finally:
         synchronous_mode: "{{ old_mode }}"
         takeover_after: "{{ old_after }}"
         takeover_asynchronous: "{{ old_asynchronous }}"
+
+  # Without it, the next check could neither fail over nor switch over.
+  - id: synchronous
+    title:
+      ru: У лидера снова есть синхронная реплика
+      en: The leader has a synchronous standby again
+    when: old_mode is defined and old_mode == true
+    cluster: {}
+    within: replication
+    expect:
+      - cluster.sync_standbys != []
+      - cluster.members | selectattr('sync_state', 'equalto', 'sync') | list | length == cluster.sync_standbys | length
