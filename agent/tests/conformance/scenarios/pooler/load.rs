@@ -57,12 +57,14 @@ impl Load {
     pub async fn progresses(&mut self, leader: &Node) {
         let count = async || leader.value(HISTORY).await.map(|count| count.parse::<u64>().unwrap());
         let before = until("the leader answers", count).await;
+        // Under the full load, all waiting clients must be served, or one transaction would wait for two switchovers.
+        let more = if is_measuring() { 500 } else { 20 };
         until("pgbench commits", async || {
             for (run, prefix) in &mut self.runs {
                 let output = std::fs::read_to_string(prefix.with_extension("log")).unwrap();
                 assert!(run.ended().is_none() && !output.contains("error"), "{output}");
             }
-            ensure(count().await? >= before + 20, || "it does not".to_owned())
+            ensure(count().await? >= before + more, || "it does not".to_owned())
         })
         .await;
     }
