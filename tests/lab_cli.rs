@@ -86,6 +86,14 @@ fn warnings_are_errors_only_with_strict() {
 }
 
 #[test]
+fn a_pooler_with_the_variables_of_patroni_is_not_linted_as_a_node() {
+    let dir = tempfile::tempdir().expect("a folder");
+    assert_eq!(code(&labrun(&["export", "compose", "project", "pgbouncer"], dir.path())), 0);
+    let linted = labrun(&["lint", "project"], dir.path());
+    assert_eq!(code(&linted), 0, "{}", err(&linted));
+}
+
+#[test]
 fn schemas_are_printed_as_committed() {
     for of in ["lab", "check", "mutant", "endpoints", "run", "event", "series"] {
         let printed = labrun(&["schema", of], Path::new("."));

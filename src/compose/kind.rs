@@ -96,7 +96,9 @@ pub fn of(images: &[Dockerfile], service: &Service) -> Kind {
         return kind;
     }
     // A pooler often has the image or the variables of the nodes.
-    let is_pooler = |name: &String| ["pgbouncer", "pgpool"].contains(&name.as_str()) && service.name.contains(name);
+    let is_named =
+        |name: &str| service.name.contains(name) || service.image.iter().any(|it| last_part(it).starts_with(name));
+    let is_pooler = |name: &String| ["pgbouncer", "pgpool"].contains(&name.as_str()) && is_named(name);
     if started(&service.command).iter().any(is_pooler) {
         return Kind::Other;
     }
