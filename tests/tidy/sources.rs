@@ -10,7 +10,7 @@ use crate::files::{Files, assert_none, below, given, root};
 /// The modules of each crate, lowest first: a module may use those before it, never those after it. Dependencies
 /// between crates are checked by the compiler.
 const LAYERS: [(&str, &[&str]); 2] = [
-    ("agent/core", &["exit", "clock", "haproxy", "cluster", "config", "decide", "guard", "controller"]),
+    ("agent/core", &["exit", "clock", "haproxy", "pgbouncer", "cluster", "config", "decide", "guard", "controller"]),
     (
         "agent/src",
         &[
