@@ -332,6 +332,18 @@ mod tests {
     }
 
     #[test]
+    fn the_timelines_are_compared_again_if_ours_has_changed_since() {
+        let mut view = replica();
+        view.pg.can_rewind = true;
+        server(&mut view).wal_receiver = None;
+        view.facts.leader_timeline = Some(timeline("[[1,1,\"\"]]", true));
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data.timeline = Some(2);
+        let switched = Server { timeline: 2, ..server(&mut view).clone() };
+        view.learn_server(switched, NOW);
+        assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
+    }
+
+    #[test]
     fn the_history_is_read_again_when_the_same_leader_begins_another_timeline() {
         let mut view = replica();
         view.pg.can_rewind = true;

@@ -95,6 +95,10 @@ impl View {
             if !server.has_missed_switch {
                 server.timeline = server.timeline.max(before.timeline);
             }
+            // The former upstream may have sent another timeline with the leader's number after the comparison.
+            if server.timeline > before.timeline {
+                self.facts.leader_timeline.take_if(|known| known.shared && known.timeline == server.timeline);
+            }
             // WAL that arrives later is received, or replayed as it arrives.
             server.has_read_all |= before.has_read_all;
             if server.position() > before.position() {

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use super::request::keys_created;
-use super::{Readiness, Request, Versions, duration};
+use super::{Origin, Readiness, Request, Versions, duration};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
 use crate::config::SyncMode;
@@ -48,7 +47,7 @@ pub(super) fn in_force(view: &View) -> Option<(&Promise, Duration)> {
     let request = &promise.request;
     let is_valid = cluster.leader_name() == Some(&request.leader)
         && Versions::of(cluster) == Some(request.versions())
-        && request.created.is_none_or(|created| created == keys_created(cluster));
+        && request.origin.is_none_or(|origin| Origin::of(cluster) == Some(origin));
     Some(promise).filter(|_| is_valid).zip(duration(view))
 }
 

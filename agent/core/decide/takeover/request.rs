@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::cluster::Cluster;
@@ -32,15 +32,26 @@ pub struct Request {
     /// The other standbys of the group.
     #[serde(default)]
     pub others: Vec<String>,
-    /// See [`keys_created`]. Earlier releases do not send it.
+    /// Earlier releases do not send it.
     #[serde(default)]
-    pub created: Option<i64>,
+    pub origin: Option<Origin>,
 }
 
-/// The later one of the transactions that created the leader key and the sync key. In ZooKeeper, a key that is created
-/// again begins with the same versions, and a request for the former key may still be on its way.
-pub(super) fn keys_created(cluster: &Cluster) -> i64 {
-    cluster.leader.as_ref().map_or(0, |key| key.created).max(cluster.sync_created)
+/// Tells the leader key and the sync key from former ones. In ZooKeeper, a key that is created again begins with the same
+/// versions, and a request for the former key may still be on its way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// The owner of the leader key. A store that was emptied uses its transaction numbers again, but not its sessions.
+    pub session: i64,
+    /// The later one of the transactions that created the two keys.
+    pub created: i64,
+}
+
+impl Origin {
+    pub(super) fn of(cluster: &Cluster) -> Option<Origin> {
+        let key = cluster.leader.as_ref()?;
+        Some(Origin { session: key.session, created: key.created.max(cluster.sync_created) })
+    }
 }
 
 fn always() -> bool {
@@ -54,9 +65,9 @@ impl Request {
 
     /// Earlier releases would ignore `others` and take over alone. They reject a request without `binding`.
     pub fn to_json(&self) -> String {
-        let Request { leader, sync, config, binding, others, created } = self;
+        let Request { leader, sync, config, binding, others, origin } = self;
         let (key, value) = if others.is_empty() { ("binding", json!(binding)) } else { ("others", json!(others)) };
-        json!({"leader": leader, "sync": sync, "config": config, "created": created, key: value}).to_string()
+        json!({"leader": leader, "sync": sync, "config": config, "origin": origin, key: value}).to_string()
     }
 }
 

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::limit::{self, Limit, has_ended};
-use super::request::keys_created;
-use super::{Call, Readiness, Request, Versions, duration};
+use super::{Call, Origin, Readiness, Request, Versions, duration};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Sync};
 use crate::config::SyncMode;
@@ -138,8 +137,8 @@ pub fn begin_requests(view: &mut View, now: Moment) -> Vec<Call> {
         standby.due(binding, duration).filter(|due| now >= *due)?;
         let group = limit::in_force(view).filter(|_| binding.is_some()).into_iter().flat_map(Limit::names);
         let others = group.filter(|other| other != name).map(str::to_owned).collect();
-        let (leader, created) = (view.me.name.clone(), Some(keys_created(cluster)));
-        let request = Request { leader, sync, config, binding: binding.is_some(), others, created };
+        let (leader, origin) = (view.me.name.clone(), Origin::of(cluster));
+        let request = Request { leader, sync, config, binding: binding.is_some(), others, origin };
         Some(Call { standby: name.clone(), api_url: standby.api_url.clone(), request, within: duration / 4 })
     };
     let calls: Vec<_> = view.facts.succession.standbys.iter().filter_map(call).collect();

@@ -88,8 +88,14 @@ fn an_earlier_release_cannot_read_a_request_to_a_group() {
     struct Released {
         binding: bool,
     }
-    let alone =
-        Request { leader: "pg2".into(), sync: 3, config: 4, binding: true, others: Vec::new(), created: Some(9) };
+    let alone = Request {
+        leader: "pg2".into(),
+        sync: 3,
+        config: 4,
+        binding: true,
+        others: Vec::new(),
+        origin: Some(Origin { session: i64::MAX, created: 9 }),
+    };
     let together = Request { others: vec!["pg3".into()], ..alone.clone() };
     assert!(serde_json::from_str::<Released>(&alone.to_json()).unwrap().binding);
     assert!(serde_json::from_str::<Released>(&together.to_json()).is_err());
@@ -212,7 +218,14 @@ fn a_synchronous_standby_whose_agent_is_silent_is_replaced_if_there_is_another()
 
 fn request(others: &[&str]) -> Request {
     let others = others.iter().map(ToString::to_string).collect();
-    Request { leader: "pg2".into(), sync: 0, config: 0, binding: true, others, created: Some(1) }
+    Request {
+        leader: "pg2".into(),
+        sync: 0,
+        config: 0,
+        binding: true,
+        others,
+        origin: Some(Origin { session: 2, created: 1 }),
+    }
 }
 
 /// A standby that has agreed to a binding request this long ago.
@@ -307,6 +320,7 @@ fn a_standby_takes_over_only_from_the_leader_and_the_state_that_it_has_agreed_to
     assert!(change(|view| request_switchover(view, Some("2099-01-01T00:00:00Z"))));
     assert!(!change(|view| request_switchover(view, None)));
     assert!(!change(write_sync_key));
+    assert!(!change(|view| view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().session = 3));
     assert!(!change(|view| view.dcs.cluster.as_mut().unwrap().sync_created = 2));
     assert!(!change(|view| view.dcs.cluster.as_mut().unwrap().config.as_mut().unwrap().version = 1));
     assert!(!change(|view| view.facts.takeover_promise.as_mut().unwrap().request.leader = "pg3".into()));

@@ -137,7 +137,8 @@ impl Focus {
                 plan.synchronous = mode != false;
                 plan.set("synchronous_mode", mode);
                 plan.take_over_early();
-                (plan.write_pause, plan.fault_pause) = (50, 2000);
+                // A leader that has stopped in vain rests for a minute, so longer schedules mostly test the lease.
+                (plan.write_pause, plan.fault_pause, plan.faults_last) = (50, 2000, 20_000);
             }
         }
     }

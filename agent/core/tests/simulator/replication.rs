@@ -116,7 +116,11 @@ impl World {
         let leader = view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref());
         let timeline = view.facts.leader_timeline.as_ref();
         let is_current = |created: i64| self.lease.created == Some(created);
-        leader.is_some_and(|leader| is_current(leader.created))
+        // Its former upstream may have sent the other timeline after the agent's last observation.
+        let has_seen_timeline =
+            view.pg.server.as_ref().is_none_or(|seen| seen.timeline >= self.wal.timeline(at.data.tip));
+        has_seen_timeline
+            && leader.is_some_and(|leader| is_current(leader.created))
             && timeline.is_some_and(|known| is_current(known.created))
     }
 

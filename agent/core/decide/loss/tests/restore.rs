@@ -100,7 +100,7 @@ fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
         config: 0,
         binding: true,
         others: Vec::new(),
-        created: None,
+        origin: None,
     };
     view.facts.takeover_promise = Some(takeover::Promise { at: EARLIER, request });
     read(&mut view, NOW, |keys| keys.sync.as_mut().unwrap().version = 10);

@@ -26,7 +26,7 @@ impl Mutation {
             (Mutation::TakesOverTooSoon, Some(promise), _) => promise.at = earlier(promise.at),
             (Mutation::TakesOverRegardless, Some(promise), Some(sync)) => promise.request.sync = sync.version,
             (Mutation::TrustsAReusedVersion | Mutation::RevivesAnOldPromise, Some(promise), _) => {
-                promise.request.created = None
+                promise.request.origin = None
             }
             (Mutation::TakesOverAlone, Some(promise), _) => promise.request.others.clear(),
             (Mutation::CountsAShortSilence, ..) => {

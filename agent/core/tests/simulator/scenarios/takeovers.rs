@@ -16,6 +16,7 @@ pub const ALL: &[Scenario] = &[
     VOTER_BEHIND,
     UNFENCED_LEADER,
     SHORT_ISOLATION,
+    CUT_ONE_BY_ONE,
 ];
 
 /// The longest election in etcd, with its default settings.
@@ -126,5 +127,16 @@ pub const SHORT_ISOLATION: Scenario = Scenario {
         script.inject(Fault::Store(StoreFault::RejectsWrites));
         script.expect(2000, move |world| !world.nodes[leader].is_writable(), "the leader does not stop");
         script.repair(Repair::Network).wait(2000, 5000).repair(Repair::Writes);
+    },
+};
+
+/// The leader loses the store and one standby, and a little later the other one, which it relies on until then.
+pub const CUT_ONE_BY_ONE: Scenario = Scenario {
+    name: "CutOneByOne",
+    settings: Plan::take_over_early,
+    steps: |script, Cast { leader, standby, other }| {
+        await_group(script, leader).act(move |world| world.inject(Fault::CutBoth(leader, world.network.zookeeper())));
+        script.inject(Fault::CutBoth(leader, standby)).wait(300, 1200).inject(Fault::CutBoth(leader, other));
+        script.expect(3000, move |world| !world.has_lease(leader), "no standby takes over early");
     },
 };
