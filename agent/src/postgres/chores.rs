@@ -63,6 +63,10 @@ pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, p
     }
     checkpointer_has_read(&connection).await?;
     let position = connection.text("SELECT pg_current_wal_flush_lsn()").await?.unwrap_or_default();
+    // Waiting commits are released only by a reply of the new synchronous standby, and without new WAL it replies every
+    // 10 s. The end of a transaction with an ID is such WAL.
+    let waiting = "SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep'";
+    connection.rows(&format!("SELECT txid_current() WHERE EXISTS ({waiting})")).await?;
     position.parse().map(Some).map_err(|_| Error::Other(format!("`{position}` is not a WAL position")))
 }
 
