@@ -5,11 +5,13 @@ mod entry;
 mod hold;
 mod ini;
 mod select;
+mod usable;
 
 pub use entry::{Address, Mark, Pool, rewrite};
 pub use hold::{Cause, Hold, Step};
 pub use ini::{Configuration, Error, password, read};
 pub use select::{Members, Selection, Selector, Way};
+pub use usable::Unusable;
 
 /// The name of the entry for all databases that have no entry of their own.
 pub const FALLBACK: &str = "*";

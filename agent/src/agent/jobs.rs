@@ -178,6 +178,9 @@ async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>)
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
         stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, planned).await;
+    } else {
+        // While it exists, health checks ignore this job.
+        drop(planned);
     }
     start(context, how).await
 }

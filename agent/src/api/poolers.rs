@@ -24,7 +24,7 @@ use crate::clock::{self, Moment};
 pub const PERIOD: Duration = Duration::from_secs(30);
 /// How long a subscription lasts between two requests, apart from the time that an announcement allows.
 const GRACE: Duration = Duration::from_secs(2);
-/// Half of the API's connections are left for others.
+/// The most subscribers, and the most open requests. Half of the API's connections are left for others.
 const MOST: usize = 128;
 const LONGEST_NAME: usize = 100;
 
@@ -139,7 +139,8 @@ impl Poolers {
     fn open<'a>(&'a self, name: &'a str, action: Action) -> Option<OpenRequest<'a>> {
         let is_admitted = self.0.send_if_modified(|state| {
             state.subscribers.retain(|_, one| one.is_subscribed());
-            if state.subscribers.len() >= MOST && !state.subscribers.contains_key(name) {
+            let open_requests: usize = state.subscribers.values().map(|one| one.open_requests).sum();
+            if open_requests >= MOST || (state.subscribers.len() >= MOST && !state.subscribers.contains_key(name)) {
                 return false;
             }
             let subscriber = state.subscribers.entry(name.to_owned()).or_default();
@@ -235,6 +236,13 @@ mod tests {
     use super::*;
 
     const FOREVER: Duration = Duration::from_secs(3600);
+
+    #[test]
+    fn one_name_cannot_take_all_connections() {
+        let poolers = Poolers::default();
+        let open: Vec<_> = (0..=MOST).filter_map(|_| poolers.open("a", Action::Wait)).collect();
+        assert_eq!(open.len(), MOST);
+    }
 
     #[tokio::test]
     async fn a_stop_waits_for_each_subscriber_until_it_answers_or_leaves() {

@@ -47,6 +47,14 @@ pub enum Error {
     )]
     PgBouncer(#[from] crate::pgbouncer::Error),
 
+    #[error("cannot use {}: {problem}", path.display())]
+    #[diagnostic(code(route::pgbouncer_unusable), help("{}", problem.remedy()))]
+    Unusable { path: PathBuf, problem: crate::pgbouncer::Unusable },
+
+    #[error("{variable} is not a connection string")]
+    #[diagnostic(code(route::test_login), help("write it as `user=NAME password=SECRET`"))]
+    TestLogin { variable: &'static str },
+
     #[error("cannot use the folder {}: {source}", path.display())]
     #[diagnostic(code(route::runtime_folder), help("set RUNTIME_DIRECTORY to a folder in which this user can write"))]
     RuntimeFolder { path: PathBuf, source: std::io::Error },

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::clients::Clients;
 use super::pause::PgBouncer;
 use super::pools::leader_address;
-use super::reach::OwnProxy;
+use super::reach::{self, OwnProxy};
 use super::record::RecordFile;
 use super::subscribe::{Event, Subscriptions};
 use super::{Options, obstacle};
@@ -50,10 +50,13 @@ impl Conductor {
         let record = RecordFile::of(&options.file, &format!("{}/{}", cluster.namespace, cluster.scope));
         let record = record.map_err(|(path, source)| Error::RuntimeFolder { path, source })?;
         let pgbouncer = PgBouncer::new(options.file.clone(), record)?;
+        let usable = pgbouncer.configuration.check(&options.pools);
+        usable.map_err(|problem| Error::Unusable { path: options.file.clone(), problem })?;
+        reach::check_login()?;
         let access = Access::new(&cluster.peers)?;
         let (sender, events) = mpsc::channel(64);
         Ok(Conductor {
-            clients: Clients::new(options, &cluster.scope, pgbouncer, access.clone(), own_proxy),
+            clients: Clients::new(options, &cluster_name(cluster), pgbouncer, access.clone(), own_proxy),
             hold: Hold::new(options.max_hold),
             subscriptions: Subscriptions::new(own_name(), access, sender),
             events,
@@ -183,6 +186,14 @@ impl Conductor {
             self.keys.as_ref().map(|_| now.until(self.next_review)),
         ];
         pauses.into_iter().flatten().min().unwrap_or(REVIEW)
+    }
+}
+
+/// The cluster's name in PgBouncer's file. Clusters in different namespaces can have the same scope.
+fn cluster_name(cluster: &ClusterAccess) -> String {
+    match cluster.namespace.trim_matches('/') {
+        "service" => cluster.scope.clone(),
+        namespace => format!("{namespace}/{}", cluster.scope),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use tokio_postgres::config::SslMode;
@@ -58,10 +58,13 @@ pub struct Servers {
 pub struct Console(Session);
 
 impl Console {
-    /// Tries the Unix sockets first: with `so_reuseport`, only they lead to the process of this file.
+    /// Tries the Unix socket first. With `so_reuseport` it tries nothing else: the port may lead to another process.
     pub async fn open(file: &Path, configuration: &Configuration) -> Result<Console, Error> {
         let port = configuration.setting("listen_port").and_then(|port| port.parse().ok()).unwrap_or(DEFAULT_PORT);
-        let mut failure = Error::NotRunning(format!("port {port}"));
+        let mut failure = Error::NotRunning(match configuration.socket_folder() {
+            Some(folder) if configuration.shares_port() => format!("a Unix socket in {folder}"),
+            _ => format!("port {port}"),
+        });
         for mut login in logins(file, configuration, port) {
             login.port(port).dbname(CONSOLE);
             match limited(async { Ok(Session::open(login).await) }).await? {
@@ -137,8 +140,7 @@ impl Console {
 
 /// The ways to log in that may work, in order.
 fn logins(file: &Path, configuration: &Configuration, port: u16) -> Vec<Config> {
-    let folder = configuration.setting("unix_socket_dir").unwrap_or("/tmp");
-    let folder: Option<PathBuf> = (!folder.is_empty()).then(|| files::located(file, Path::new(folder)));
+    let folder = configuration.socket_folder().map(|folder| files::located(file, Path::new(folder)));
     let socket = folder.and_then(|folder| Some((folder.join(format!(".s.PGSQL.{port}")).metadata().ok()?, folder)));
     let mut administrator = Config::new();
     let user = configuration.list("admin_users").next().unwrap_or(CONSOLE);
@@ -152,7 +154,7 @@ fn logins(file: &Path, configuration: &Configuration, port: u16) -> Vec<Config> 
         }
         logins.push(administrator.clone().host_path(&folder).ssl_mode(SslMode::Disable).clone());
     }
-    for host in configuration.list("listen_addr") {
+    for host in configuration.list("listen_addr").filter(|_| !configuration.shares_port()) {
         let host = match host {
             "*" | "0.0.0.0" => "127.0.0.1",
             "::" => "::1",
@@ -178,4 +180,20 @@ fn text<'a>(row: &'a SimpleQueryRow, column: &str) -> &'a str {
 
 fn number(row: &SimpleQueryRow, column: &str) -> u64 {
     text(row, column).parse().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_that_other_processes_share_is_never_used() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("pgbouncer.ini");
+        for (shares, expected) in [(0, 1), (1, 0)] {
+            let text = format!("[pgbouncer]\nlisten_addr = *\nunix_socket_dir = gone\nso_reuseport = {shares}");
+            std::fs::write(&file, text).unwrap();
+            assert_eq!(logins(&file, &files::read(&file).unwrap(), DEFAULT_PORT).len(), expected);
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! PgBouncer's files on disk.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -53,8 +53,10 @@ pub fn change(main: &Path, changes: &[Change]) -> Result<(), String> {
             format!("cannot change {}: an entry is not UTF-8, or the leader's address is invalid", path.display())
         })?;
         if new != *old {
-            write(path, &new).map_err(|error| {
-                format!("cannot change {}: {error}; run this program as the owner of the file", path.display())
+            write(path, old, &new).map_err(|error| {
+                let is_denied = error.kind() == ErrorKind::PermissionDenied;
+                let remedy = if is_denied { "; run this program as the owner of the file" } else { "" };
+                format!("cannot change {}: {error}{remedy}", path.display())
             })?;
         }
     }
@@ -76,32 +78,75 @@ fn lock(main: &Path) -> Option<File> {
 
 /// Replaces the file at once if that is possible. It is not in Debian's /etc/pgbouncer, which belongs to root, for a file
 /// that is mounted into a container, and for a file of another user.
-fn write(path: &Path, text: &[u8]) -> io::Result<()> {
+fn write(path: &Path, old: &[u8], new: &[u8]) -> io::Result<()> {
     let mut file = File::options().write(true).open(path)?;
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let temporary = path.with_file_name(format!(".{name}.labrun-agent"));
-    let replaced = replace(path, &temporary, &file.metadata()?, text);
-    match replaced.inspect_err(|_| drop(fs::remove_file(&temporary))) {
-        // Overwriting could leave half a file.
-        Err(error) if error.kind() == io::ErrorKind::StorageFull => Err(error),
+    let copied = write_copy(&temporary, &file.metadata()?, new);
+    // Editors and tools take no lock, and flushing the copy takes time.
+    let written = ensure_unchanged(path, old).and_then(|()| match copied.and_then(|()| fs::rename(&temporary, path)) {
+        // A file system that copies on write needs space for overwriting too.
+        Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => Err(error),
         Err(_) => {
-            // Until the file is shortened, empty lines cover the end of the former text.
-            let mut padded = text.to_vec();
-            padded.resize(text.len().max(file.metadata()?.len() as usize), b'\n');
-            file.write_all(&padded)?;
-            file.set_len(text.len() as u64)?;
+            overwrite(&mut file, old.len(), new)?;
+            file.set_len(new.len() as u64)?;
             file.sync_data()
         }
         Ok(()) => Ok(()),
+    });
+    let _ = fs::remove_file(&temporary);
+    written
+}
+
+fn write_copy(path: &Path, original: &fs::Metadata, text: &[u8]) -> io::Result<()> {
+    let _ = fs::remove_file(path);
+    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    fchown(&file, Some(original.uid()), Some(original.gid()))?;
+    file.set_permissions(original.permissions())?;
+    file.write_all(text)?;
+    file.sync_data()
+}
+
+fn ensure_unchanged(path: &Path, old: &[u8]) -> io::Result<()> {
+    match fs::read(path)? == old {
+        true => Ok(()),
+        false => Err(io::Error::other("another program is changing it")),
     }
 }
 
-fn replace(path: &Path, temporary: &Path, old: &fs::Metadata, text: &[u8]) -> io::Result<()> {
-    let _ = fs::remove_file(temporary);
-    let mut file = File::options().write(true).create_new(true).mode(0o600).open(temporary)?;
-    fchown(&file, Some(old.uid()), Some(old.gid()))?;
-    file.set_permissions(old.permissions())?;
-    file.write_all(text)?;
-    file.sync_data()?;
-    fs::rename(temporary, path)
+/// The file is valid after each step. It first grows by empty lines, so that a full disk is noticed while the former text
+/// is whole. Until it is shortened, empty lines also cover the end of that text.
+fn overwrite(file: &mut (impl Write + Seek), old_length: usize, new: &[u8]) -> io::Result<()> {
+    file.seek(SeekFrom::Start(old_length as u64))?;
+    file.write_all(&vec![b'\n'; new.len().saturating_sub(old_length)])?;
+    let mut padded = new.to_vec();
+    padded.resize(new.len().max(old_length), b'\n');
+    file.rewind()?;
+    file.write_all(&padded)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overwriting_on_a_full_disk_keeps_the_former_text() {
+        let mut disk = *b"a = 1\n\0";
+        assert!(overwrite(&mut io::Cursor::new(&mut disk[..]), 6, b"; mark\na = 2\n").is_err());
+        assert_eq!(&disk, b"a = 1\n\n");
+        overwrite(&mut io::Cursor::new(&mut disk[..]), 7, b"a=2").unwrap();
+        assert_eq!(&disk, b"a=2\n\n\n\n");
+    }
+
+    #[test]
+    fn an_edit_since_the_file_was_read_is_kept() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("pgbouncer.ini");
+        fs::write(&path, "edited").unwrap();
+        assert!(write(&path, b"read", b"new").is_err());
+        assert_eq!(fs::read(&path).unwrap(), b"edited");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        write(&path, b"edited", b"new").unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"new");
+    }
 }

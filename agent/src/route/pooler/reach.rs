@@ -15,6 +15,7 @@ use super::session::{Session, is_refused_login, message};
 use crate::api::peers::{self, Access};
 use crate::clock::{self, Moment};
 use crate::pgbouncer::{Address, Configuration, FALLBACK, Pool};
+use crate::route::Error;
 use crate::route::inform::Event;
 use crate::route::keys::{Keys, Member};
 use crate::route::source::Source;
@@ -79,6 +80,14 @@ pub enum Reached {
     Other,
     /// A server that refuses the login, with its message.
     Unknown(String),
+}
+
+/// The parser's message is left out, because it can repeat a part of the password.
+pub fn check_login() -> Result<(), Error> {
+    match std::env::var(LOGIN).map(|text| text.parse::<Config>()) {
+        Ok(Err(_)) => Err(Error::TestLogin { variable: LOGIN }),
+        _ => Ok(()),
+    }
 }
 
 /// The login for the test: the first user with a known password among those that PgBouncer itself uses.

@@ -35,11 +35,7 @@ impl RecordFile {
         let provided = std::env::var_os("RUNTIME_DIRECTORY").and_then(|list| std::env::split_paths(&list).next());
         let folder = provided.unwrap_or_else(std::env::temp_dir).join(format!("labrun-agent-route-{user}"));
         let name = || {
-            DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-            let found = fs::symlink_metadata(&folder)?;
-            if !found.is_dir() || found.uid() != user || found.mode() & 0o022 != 0 {
-                return Err(io::Error::other("other users can change it"));
-            }
+            create_private(&folder)?;
             let path = std::path::absolute(pgbouncer)?;
             let digest = Md5::digest([path.as_os_str().as_bytes(), cluster.as_bytes()].join(&0));
             Ok(digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>())
@@ -48,6 +44,7 @@ impl RecordFile {
     }
 
     pub fn read(&self) -> Option<Record> {
+        ensure_private(self.0.parent()?).ok()?;
         serde_json::from_slice(&fs::read(&self.0).ok()?).ok()
     }
 
@@ -55,8 +52,7 @@ impl RecordFile {
     pub fn write(&self, record: &Record) -> Result<(), String> {
         let temporary = self.0.with_extension(std::process::id().to_string());
         let write = || {
-            // Old temporary folders are removed from time to time.
-            self.0.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o700).create(folder))?;
+            self.0.parent().map_or(Ok(()), create_private)?;
             fs::write(&temporary, serde_json::to_vec(record)?)?;
             fs::rename(&temporary, &self.0)
         };
@@ -65,5 +61,36 @@ impl RecordFile {
 
     pub fn remove(&self) {
         let _ = fs::remove_file(&self.0);
+    }
+}
+
+fn create_private(folder: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    ensure_private(folder)
+}
+
+/// Each use needs this: old temporary folders are removed from time to time, and anybody can then take the name.
+fn ensure_private(folder: &Path) -> io::Result<()> {
+    let found = fs::symlink_metadata(folder)?;
+    match found.is_dir() && found.uid() == nix::unistd::geteuid().as_raw() && found.mode() & 0o022 == 0 {
+        true => Ok(()),
+        false => Err(io::Error::other("other users can change the folder")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn a_folder_that_is_no_longer_private_is_not_used() {
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = temporary.path().join("route");
+        let file = RecordFile(folder.join("record"));
+        file.write(&Record::default()).unwrap();
+        assert!(file.read().is_some());
+        fs::set_permissions(&folder, fs::Permissions::from_mode(0o777)).unwrap();
+        assert!(file.read().is_none() && file.write(&Record::default()).is_err());
     }
 }

@@ -72,6 +72,7 @@ impl Subscriber {
                 }
                 Err(None) => ("its REST API does not answer".to_owned(), retry),
                 Err(Some(501)) => ("it is Patroni or an older labrun-agent".to_owned(), RETRY_REFUSED),
+                Err(Some(503)) => ("it has too many poolers".to_owned(), RETRY_REFUSED),
                 Err(Some(code)) => {
                     let remedy = "check `ctl` and `restapi` in the configuration, and its `restapi.allowlist`";
                     (format!("its REST API answers with the status {code}; {remedy}"), RETRY_REFUSED)

@@ -103,7 +103,7 @@ pub async fn pooler_without_route(stage: &Stage) {
     }
 }
 
-/// A broken file, a hashed password, a file that cannot be changed, and a cluster that stays without a leader.
+/// Files that are broken or unusable, a hashed password, a file that cannot be changed, and a cluster that stays without a leader.
 pub async fn pooler_mistakes(stage: &Stage) {
     let cluster = stage.cluster(1).started().await;
     let bouncer = Bouncer::start(stage, "bouncer", &entry("app", &cluster[0]), "").await;
@@ -112,7 +112,17 @@ pub async fn pooler_mistakes(stage: &Stage) {
     let mut route = bouncer.start_route(stage, &cluster[0], &[], &[]);
     let status = until("route ends", async || route.ended().ok_or("it runs".to_owned())).await;
     assert!(status.code() == Some(3) && bouncer.log().contains("KEY=VALUE"), "{}", bouncer.log());
-    std::fs::write(&pools, entries).unwrap();
+    for (text, login, words) in [
+        (format!("{entries}[pgbouncer]\nso_reuseport = 1\n"), "", "unix_socket_dir"),
+        ("app = host=/nowhere\n".to_owned(), "", "route::pgbouncer_unusable"),
+        (entries.clone(), "password='secret", "LABRUN_PGBOUNCER_TEST_LOGIN"),
+    ] {
+        std::fs::write(&pools, text).unwrap();
+        let before = bouncer.log().len();
+        let mut route = bouncer.start_route(stage, &cluster[0], &[], &[("LABRUN_PGBOUNCER_TEST_LOGIN", login)]);
+        let status = until("route ends", async || route.ended().ok_or("it runs".to_owned())).await;
+        assert!(status.code() == Some(3) && bouncer.log()[before..].contains(words), "{}", bouncer.log());
+    }
     std::fs::set_permissions(&pools, std::fs::Permissions::from_mode(0o440)).unwrap();
 
     let users = bouncer.dir.join("users.txt");
