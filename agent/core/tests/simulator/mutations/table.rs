@@ -193,7 +193,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TrustsARestoredSyncKey, "but it lacks the commit acknowledged", 34),
         (ForgetsALostSyncKey, "but it lacks the commit acknowledged", 15),
         (FollowsARestoredLeaderKey, "the commit acknowledged", 1159),
-        (PausesDuringABootstrap, "belong to different clusters", 377),
+        (PausesDuringABootstrap, "belong to different clusters", 5760),
         (RevivesAnOldPromise, "accepts writes while", 151),
         (WritesAnOldSyncKey, "but it lacks the commit acknowledged", 317),
         (BootstrapsBesideACluster, "belong to different clusters", 115),
