@@ -65,7 +65,7 @@ fn work(data_dir: &Path) -> (Option<u64>, bool) {
 }
 
 /// A title is `postgres: [CLUSTER_NAME: ]KIND [ACTIVITY]`.
-fn is_a(kind: &str, title: &str) -> bool {
+pub(super) fn is_a(kind: &str, title: &str) -> bool {
     let Some(rest) = title.strip_prefix("postgres: ") else { return false };
     rest.split(": ").any(|part| part.split(' ').next() == Some(kind))
 }

@@ -38,6 +38,7 @@ pub(crate) mod program;
 pub mod promote;
 pub mod rewind;
 mod rewind_options;
+mod silent_clients;
 pub mod slots;
 pub mod sql;
 pub mod start;

@@ -8,7 +8,7 @@ use crate::api::poolers::PlannedStop;
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
 
-use super::{chores, pidfd, postmaster, program};
+use super::{chores, pidfd, postmaster, program, silent_clients};
 
 /// The time limit for a checkpoint before the shutdown.
 const CHECKPOINT: Duration = Duration::from_secs(60);
@@ -40,7 +40,11 @@ pub async fn stop(
         }
         postmaster::signal(pid, Signal::SIGINT);
         drop(planned);
-        if has_ended(pid, limit).await {
+        let is_stopped = tokio::select! {
+            is_stopped = has_ended(pid, limit) => is_stopped,
+            never = silent_clients::disconnect(&config.data_dir, pid) => match never {},
+        };
+        if is_stopped {
             return;
         }
         tracing::warn!("PostgreSQL did not stop in time; requesting an immediate shutdown");

@@ -16,8 +16,9 @@
 //!    standbys in it that each possible winner has them.
 //! 4. **A copy always remains.** At least one usable data directory contains all acknowledged commits.
 //! 5. **Diverged WAL is never mixed** (`replication`). An agent that knows the leader does not let PostgreSQL stream
-//!    from a different timeline with the same number. If PostgreSQL does so while its agent is down, the agent repairs
-//!    it later (7). A data directory that an interrupted pg_rewind left inconsistent is never started (`lifecycle`).
+//!    from a different timeline with the same number. If PostgreSQL does so while its agent is down, or its former upstream
+//!    has sent such a timeline after the comparison, the agent repairs it later (7).
+//!    A data directory that an interrupted pg_rewind left inconsistent is never started (`lifecycle`).
 //! 6. **One cluster**: all complete data directories have the same system identifier.
 //! 7. **The cluster recovers.** Within [`HEALTHY_WITHIN`] after the last fault, the leader accepts writes, all other
 //!    nodes stream from it on its timeline, and the sync key and `synchronous_standby_names` have the configured number

@@ -101,7 +101,10 @@ impl World {
             // It repeats the request until nobody can take over any more.
             let versions = (call.request.sync, call.request.config);
             let is_new = std::mem::replace(&mut self.nodes[node].bound_by, versions) != versions;
-            if is_new && self.nodes[node].stopped_in_vain.is_some_and(|stopped| asked < stopped + REST) {
+            // The first request for a limit may have waited for an earlier one until the limit had ended.
+            let has_ended =
+                self.nodes[node].agent.as_ref().is_some_and(|it| takeover::has_ended(it.view(), Moment(asked)));
+            if is_new && !has_ended && self.nodes[node].stopped_in_vain.is_some_and(|stopped| asked < stopped + REST) {
                 let name = &self.names[node];
                 self.report_violation(format!("{name} has stopped in vain and binds itself again too soon"));
             }

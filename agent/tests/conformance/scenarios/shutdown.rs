@@ -133,3 +133,21 @@ pub async fn recovery_of_a_backend_takes_too_long(stage: &Stage) {
     assert!(cluster[0].log().contains("the recovery takes longer than 1 s"));
     cluster.streams(0).await;
 }
+
+/// A client that connects during a shutdown and sends nothing does not keep it from ending cleanly.
+pub async fn silent_client_during_a_shutdown(stage: &Stage) {
+    let cluster = stage.cluster(1).started().await;
+    let node = &cluster[0];
+    let (_client, backend) = session(node).await;
+    kill(backend, Signal::SIGSTOP).unwrap();
+    node.signal(Signal::SIGTERM);
+    let logs = |words| ensure(node.log().contains(words), || node.log());
+    until("the shutdown begins", async || logs("received fast shutdown request")).await;
+    let _silent = std::net::TcpStream::connect((node.address, sql::PORT)).unwrap();
+    // The postmaster accepts connections in their order.
+    assert!(node.value("select 1").await.is_err());
+    kill(backend, Signal::SIGCONT).unwrap();
+    assert!(node.ended().await.success());
+    assert!(node.log().contains("its client sends nothing") && !node.log().contains("killing it"), "{}", node.log());
+    logs("database system is shut down").unwrap();
+}
