@@ -9,7 +9,7 @@ impl<R: Rules> Controller<R> {
     /// the watchdog are informed before the requests, because these bind this node.
     pub(super) fn confirm_leadership(&mut self) {
         takeover::learn_silence(&mut self.view, self.now);
-        takeover::learn_end(&mut self.view, self.now);
+        takeover::update_succession(&mut self.view, self.now);
         self.logged_group.retain(|name, _| self.view.facts.succession.standbys.contains_key(name));
         if let Some(limit) = self.rules.new_limit(&self.view, self.now) {
             self.view.facts.succession.limit = Some(limit);

@@ -99,7 +99,7 @@ impl Selector {
             _ if is_named => Ok(Way::Direct),
             Some(true) => Ok(Way::Direct),
             Some(false) => Err(STAYS),
-            // Whoever has a proxy for the leader bypasses it on purpose.
+            // If there is a proxy for the leader, an entry that names a member probably means that member.
             None if own.is_some() => Err("it bypasses HAProxy; if it is for the leader, select it with --pool"),
             None if members.addresses.iter().any(|(name, _)| *name == pool.name) => Err(STAYS),
             None => first_decision(&address, all, members),

@@ -54,7 +54,7 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
             if let Some(pid) = context.pid {
-                stop::stop(config, settings, pid, *mode, limit, planned).await;
+                stop::stop_when(config, settings, pid, *mode, limit, hold_clients(planned)).await;
             } else {
                 clone::clean_up(config, settings).await;
             }
@@ -73,6 +73,12 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
     }
 }
 
+/// Waits until the poolers hold their clients, if the stop is a planned one.
+async fn hold_clients(planned: Option<PlannedStop>) -> Option<PlannedStop> {
+    planned.as_ref()?.wait_for_poolers().await;
+    planned
+}
+
 /// Bootstraps a new cluster. If that fails, the data directory is renamed, so that the next attempt begins from
 /// scratch.
 async fn bootstrap(context: &Context, created: i64) -> Result<(), Error> {
@@ -80,7 +86,7 @@ async fn bootstrap(context: &Context, created: i64) -> Result<(), Error> {
     if result.is_err() {
         let config = &*context.config;
         if let Some(pid) = postmaster::running(&config.data_dir) {
-            stop::stop(config, &context.settings, pid, StopMode::Immediate, None, None).await;
+            stop::stop(config, &context.settings, pid, StopMode::Immediate, None).await;
         }
         datadir::keep_failed(config).await?;
     }
@@ -124,7 +130,7 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
             };
             custom::recovered(config, settings, pid).await?;
             initdb::populate(config, settings).await?;
-            stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None, None).await;
+            stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None).await;
             custom::close(config, settings)?;
             start(context, &StartAs::Primary).await?;
         }
@@ -142,7 +148,7 @@ async fn copy_slots(
     let (config, settings) = (&*context.config, &context.settings);
     let states = slots::fetch(config, settings, from, names).await?;
     if let Some(pid) = context.pid {
-        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: false }, None, None).await;
+        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: false }, None).await;
     }
     let result = slots::put(&config.data_dir, &states);
     start(context, &StartAs::Standby(follow.clone())).await?;
@@ -177,7 +183,7 @@ async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>)
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
-        stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, planned).await;
+        stop::stop_when(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, hold_clients(planned)).await;
     } else {
         // While it exists, health checks ignore this job.
         drop(planned);
@@ -189,7 +195,7 @@ async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>)
 async fn discard(context: &Context) -> Result<(), Error> {
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
-        stop::stop(config, settings, pid, StopMode::Immediate, None, None).await;
+        stop::stop(config, settings, pid, StopMode::Immediate, None).await;
     }
     postmaster::wait_for_orphans(&config.data_dir).await;
     datadir::give_up(config).await

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::api::poolers::PlannedStop;
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
 
@@ -19,13 +18,19 @@ const IMMEDIATE: Duration = Duration::from_secs(8);
 const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Stops the postmaster and returns when it has ended. If `limit` is exceeded, the shutdown becomes an immediate one.
-pub async fn stop(
+pub async fn stop(config: &Config, settings: &Settings, pid: i32, mode: StopMode, limit: Option<Duration>) {
+    stop_when(config, settings, pid, mode, limit, std::future::ready(())).await;
+}
+
+/// The same, but a fast shutdown awaits `ready` as the last step before it disconnects the clients. Its result is dropped
+/// when the shutdown has begun.
+pub async fn stop_when<T>(
     config: &Config,
     settings: &Settings,
     pid: i32,
     mode: StopMode,
     limit: Option<Duration>,
-    planned: Option<PlannedStop>,
+    ready: impl Future<Output = T>,
 ) {
     if mode == (StopMode::Fast { checkpoint: true }) {
         // A checkpoint in advance shortens the shutdown, during which clients are disconnected.
@@ -34,12 +39,9 @@ pub async fn stop(
     }
     if let StopMode::Fast { .. } = mode {
         before_stop(settings).await;
-        // This comes last, because the poolers' clients wait from now on.
-        if let Some(planned) = &planned {
-            planned.wait_for_poolers().await;
-        }
+        let ready = ready.await;
         postmaster::signal(pid, Signal::SIGINT);
-        drop(planned);
+        drop(ready);
         let is_stopped = tokio::select! {
             is_stopped = has_ended(pid, limit) => is_stopped,
             never = silent_clients::disconnect(&config.data_dir, pid) => match never {},

@@ -36,7 +36,7 @@ pub enum Store {
     Etcd,
 }
 
-/// A table of the page. Each has clusters of its own, and can be measured and published without the other.
+/// A table of the page. Each has its own clusters, and can be measured and published without the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Table {
     /// Three nodes: the leader's node is killed in each replication mode.
@@ -175,7 +175,7 @@ impl Part {
     }
 }
 
-/// One round with one agent on one store. It has a cluster of its own for each table.
+/// One round with one agent on one store. It has a separate cluster for each table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Round {
     pub number: u32,

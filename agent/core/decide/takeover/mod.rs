@@ -51,7 +51,7 @@ pub(super) use limit::{is_about_to_end, patience, stop_at, term};
 pub use promise::{Promise, Silence, answer, is_leader_late, learn_silence, silence};
 pub(super) use promise::{due_within, must_be_detached};
 pub use request::{Call, Origin, Readiness, Request, Versions};
-pub use succession::{Standby, Succession, begin_requests, learn_answer, learn_end, new_limit};
+pub use succession::{Standby, Succession, begin_requests, learn_answer, new_limit, update_succession};
 pub use succession::{ready_group, ready_successor, release, request_due};
 
 use super::View;

@@ -40,7 +40,8 @@ pub struct Standby {
     /// The last answer, and how many requests it has missed since.
     answer: Option<Readiness>,
     pub missed: u32,
-    /// How many requests in a row it has missed or refused. At first it may only not know the new leader.
+    /// How many requests in a row it has missed or refused. The first refusals may only mean that it has not seen the new
+    /// leader yet.
     failed: u32,
 }
 
@@ -91,7 +92,8 @@ fn wanted_group<'a>(view: &'a View, cluster: &Cluster) -> Vec<&'a str> {
     let voters = ready.iter().filter(|name| sync.has_standby(name)).count();
     let may_be_alone = matches!(view.settings.sync_mode, SyncMode::On { .. }) && sync.quorum == 0;
     // With one standby in the group, the loss of its machine can stop the leader. If a third machine works but does not
-    // take part, that would be the cluster's first failure. Synchronous mode has always accepted this.
+    // take part, that would be the cluster's first failure. Synchronous mode accepts this risk, so that early takeovers
+    // also work beside Patroni and earlier releases.
     let answering = view.facts.succession.standbys.values().filter(|standby| standby.missed == 0).count();
     let is_large_enough = ready.len() > 1 || answering == 1 || may_be_alone;
     if has_candidate && is_large_enough && (is_asynchronous || voters > sync.quorum as usize) {
@@ -168,7 +170,7 @@ pub fn learn_answer(view: &mut View, call: &Call, asked: Moment, answer: Option<
 
 /// Called before each decision. Follows the members, and notices when the limit ends although the leader is not replaced:
 /// it reached nobody, or its agent got no processor time.
-pub fn learn_end(view: &mut View, now: Moment) {
+pub fn update_succession(view: &mut View, now: Moment) {
     let leader = view.dcs.cluster.as_ref().and_then(Cluster::leader_name);
     if leader.is_some_and(|leader| leader != view.me.name) {
         view.facts.succession.rests_until = None;

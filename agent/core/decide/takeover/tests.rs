@@ -32,7 +32,7 @@ fn of_three(mut view: View, mode: SyncMode) -> View {
 
 /// One step of the leader. The standbys give these answers, in the order of their names.
 fn ask(view: &mut View, now: Moment, answers: [Option<Readiness>; 2]) -> Vec<Call> {
-    learn_end(view, now);
+    update_succession(view, now);
     if let Some(limit) = new_limit(view, now) {
         view.facts.succession.limit = Some(limit);
     }
@@ -166,10 +166,10 @@ fn in_asynchronous_mode_the_leader_creates_an_empty_sync_key() {
 fn a_leader_that_has_stopped_for_nothing_relies_on_the_lease_for_a_minute() {
     let binds = |silent: u64, holder: &str, after: u64| {
         let mut view = leader(SYNCHRONOUS, ago(silent), [Candidate; 2]);
-        learn_end(&mut view, NOW);
+        update_succession(&mut view, NOW);
         write_sync_key(&mut view);
         view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().name = holder.into();
-        learn_end(&mut view, NOW);
+        update_succession(&mut view, NOW);
         view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().name = "pg1".into();
         new_limit(&view, NOW + Duration::from_secs(after)).is_some()
     };
