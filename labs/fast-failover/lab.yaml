@@ -23,7 +23,7 @@ goal:
 
 about:
   audience: {ru: администраторы, en: administrators}
-  takes: 45s
+  takes: 28s
   after: [ha-postgres]
   learn:
     - {ru: "сокращать перерыв в записи, который добавляет HAProxy", en: shorten the outage that HAProxy adds to a failover}
