@@ -236,6 +236,18 @@ services:
 ";
 
     #[test]
+    fn variables_that_multiply_each_other_stop_at_the_limit() {
+        let doubled = (0..40).map(|level| format!("V{}=$V{level}$V{level}\n", level + 1));
+        let copies = (0..100).map(|copy| format!("COPY{copy}=$V20\n"));
+        let variables: String = ["V0=x\n".to_owned()].into_iter().chain(doubled).chain(copies).collect();
+        let compose = "services:\n  pg:\n    image: mine\n    env_file: pg.env\n";
+        let project = Project::read(&[file("compose.yaml", compose), file("pg.env", &variables)]);
+        let environment = &project.services[0].environment;
+        assert_eq!(environment["V3"], "xxxxxxxx");
+        assert!(environment.values().map(String::len).sum::<usize>() < 17 << 20);
+    }
+
+    #[test]
     fn it_is_known_how_each_file_gets_into_its_container() {
         let project = Project::read(&[
             file("Dockerfile", "FROM postgres:15\nCOPY *.yml /\n"),

@@ -1,6 +1,6 @@
 //! The files that make up a compose project: the compose file, what it includes, its variables, and its overrides.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -16,6 +16,8 @@ use crate::topology::ConfigFile;
 
 /// The longest chain of services that extend each other. A longer one is a circle, which Compose rejects.
 const MAX_EXTENDED: usize = 10;
+/// The bytes that variables can add to a project. Without a limit, 40 lines such as `B=$A$A` would fill the memory.
+const MAX_INSERTED: usize = 16 << 20;
 
 /// The texts of a project by path.
 pub struct Sources<'a> {
@@ -30,6 +32,8 @@ pub struct Sources<'a> {
     included: RefCell<HashSet<String>>,
     /// The files that were parsed.
     parsed: RefCell<HashMap<String, Rc<Parsed>>>,
+    /// The bytes that variables have added.
+    inserted: Cell<usize>,
 }
 
 /// A compose file. Its paths are relative to its folder.
@@ -52,7 +56,15 @@ impl<'a> Sources<'a> {
         let templates = templates.filter(|path| texts.contains_key(path.as_str()));
         let used = RefCell::new(templates.chain([dotenv]).collect());
         let templates = files.iter().filter_map(|file| Some((made_from(&file.path)?, file.content.as_str()))).collect();
-        Self { texts, templates, variables, used, included: RefCell::default(), parsed: RefCell::default() }
+        let (included, parsed, inserted) = Default::default();
+        Self { texts, templates, variables, used, included, parsed, inserted }
+    }
+
+    /// A variable's value to insert into a text. Above the limit, it counts as unknown.
+    fn within_limit(&self, value: Option<&String>) -> Option<String> {
+        let inserted = Some(self.inserted.get() + value?.len()).filter(|bytes| *bytes <= MAX_INSERTED)?;
+        self.inserted.set(inserted);
+        value.cloned()
     }
 
     /// Whether a file belongs to the compose file.
@@ -121,7 +133,7 @@ impl<'a> Sources<'a> {
         self.used.borrow_mut().insert(path.to_owned());
         let file = Arc::new(File::new(path, text));
         let mut tree = yaml::parse(&file).ok()?;
-        tree.change_texts(&|text| variables::expand(text, &|name| self.variables.get(name).cloned()));
+        tree.change_texts(&|text| variables::expand(text, &|name| self.within_limit(self.variables.get(name))));
         let mut services = IndexMap::new();
         for service in compose::services(&file, &tree, &self.variables) {
             services.entry(service.name.clone()).or_insert(service);
@@ -180,7 +192,8 @@ impl<'a> Sources<'a> {
             self.used.borrow_mut().insert(path.clone());
             let mut set = HashMap::<String, (String, FilePosition)>::new();
             for one in variables::assignments(text) {
-                let known = |name: &str| set.get(name).map(|(value, _)| value).or(self.variables.get(name)).cloned();
+                let known =
+                    |name: &str| self.within_limit(set.get(name).map(|(value, _)| value).or(self.variables.get(name)));
                 let value = variables::expand(&one.value, &known);
                 set.insert(one.name, (value, FilePosition { file: path.clone(), line: one.line, span: one.span }));
             }

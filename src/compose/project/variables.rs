@@ -5,6 +5,8 @@ use std::ops::Range;
 
 /// The most variables in the default of another one. Each takes a level of recursion.
 const MAX_NESTED: usize = 16;
+/// The bytes by which a text can grow. Later variables in it stay as written.
+const MAX_GROWTH: usize = 1 << 20;
 
 /// The words of a command. A shell's operators and quotes do not belong to them.
 pub fn words(command: &str) -> Vec<String> {
@@ -17,7 +19,7 @@ pub fn words(command: &str) -> Vec<String> {
 pub fn expand(text: &str, value: &impl Fn(&str) -> Option<String>) -> String {
     let mut out = String::new();
     let mut rest = text;
-    while let Some(at) = rest.find('$') {
+    while let Some(at) = rest.find('$').filter(|_| out.len() <= text.len() + MAX_GROWTH) {
         out.push_str(&rest[..at]);
         let after = &rest[at + 1..];
         let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
@@ -150,6 +152,12 @@ mod tests {
         ] {
             assert_eq!(expand(text, &value), expected, "{text}");
         }
+    }
+
+    #[test]
+    fn a_text_stops_growing_at_the_limit() {
+        let expanded = expand(&"$A".repeat(10_000), &|_| Some("x".repeat(1000)));
+        assert!(expanded.len() < 2 * MAX_GROWTH && expanded.ends_with("$A"));
     }
 
     #[test]
