@@ -26,7 +26,11 @@ The ports are published only on this machine (127.0.0.1).
 /// Writes the project of a plan, with a README, to a folder that is empty or does not exist yet.
 pub fn write_project(dir: &Path, plan: &Plan) -> Result<Vec<PathBuf>, Diagnostic> {
     let project = plan.project.iter().cloned();
-    let files = project.map(|file| NewFile { path: file.path, text: file.content, secret: file.secret });
+    let files = project.map(|file| {
+        // The nodes' variables include the cluster's passwords, and no container needs to read the compose file.
+        let secret = file.secret || file.path == "docker-compose.yml";
+        NewFile { path: file.path, text: file.content, secret }
+    });
     let readme = NewFile { path: "README.md".to_owned(), text: readme(plan), secret: false };
     into_new_folder(dir, files.chain([readme]))
 }
@@ -78,6 +82,18 @@ fn what(node: &NodePlan, port: u16) -> String {
 mod tests {
     use super::*;
     use crate::topology::{PlanPlace, sketch};
+
+    #[cfg(unix)]
+    #[test]
+    fn only_the_owner_can_read_the_compose_file_with_the_passwords() {
+        use std::os::unix::fs::PermissionsExt;
+        let plan = sketch(&crate::lab::load("ha-postgres").unwrap(), 0, PlanPlace::Docker).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        write_project(dir.path(), &plan).unwrap();
+        let compose = dir.path().join("docker-compose.yml");
+        assert!(std::fs::read_to_string(&compose).unwrap().contains("POSTGRES_PASSWORD"));
+        assert_eq!(compose.metadata().unwrap().permissions().mode() & 0o077, 0);
+    }
 
     #[test]
     fn the_readme_of_a_lab_of_services_describes_no_cluster() {
