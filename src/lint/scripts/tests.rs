@@ -1,6 +1,6 @@
 //! Tests for the rules that follow a script.
 
-use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, PATRONI, SCRIPT, reports};
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, PATRONI, SCRIPT, assert_cases, reports};
 
 const TOOLS: Edit = (DOCKERFILE, "python3-venv", "python3-venv gettext-base");
 const WGET: Edit = (DOCKERFILE, "python3-venv", "python3-venv wget");
@@ -159,4 +159,15 @@ fn a_password_becomes_neither_a_variable_nor_a_host_in_a_message() {
 #[test]
 fn a_script_is_parsed_without_going_back() {
     assert_eq!(super::tree::parse("cat <<E \"\nE\n\"\ntrue").map(|list| list.len()), Some(2));
+}
+
+#[test]
+fn a_note_names_the_services_whose_scripts_exceed_a_limit() {
+    let [copy, command] = SCRIPT;
+    let start = format!("#!/bin/sh\nA={}\nA=$A$A$A$A\nL='{}'\n", "x".repeat(1000), "a ".repeat(40));
+    let note = ["note … `first` … `second` … too large to follow"];
+    for (body, expected) in [(":".to_owned(), &[][..]), ("B=$A ".repeat(40), &note), (":\n".repeat(40), &note)] {
+        let text = format!("{start}for a in $L; do\n{body}\ndone\nexec patroni /etc/patroni.yml\n");
+        assert_cases("etcd", &[(&[copy, command, ("start.sh", "", text.leak())], expected)]);
+    }
 }

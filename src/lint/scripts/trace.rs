@@ -134,12 +134,17 @@ impl<'a> Trace<'a> {
         trace
     }
 
+    /// Whether the start has exceeded a limit, so that its rest is not followed.
+    pub fn is_cut(&self) -> bool {
+        self.commands > MAX_COMMANDS || !self.variables.work.spend(0)
+    }
+
     /// Follows commands, and returns whether the last one succeeds, if that is known.
     fn list(&mut self, list: &List, place: &Place) -> Option<bool> {
         let (mut status, mut before) = (Some(true), Joint::Next);
         for (command, joint) in list {
             self.commands += 1;
-            if self.commands > MAX_COMMANDS || !self.variables.work.spend(0) {
+            if self.is_cut() {
                 self.flow = Flow::Ended;
             }
             if matches!(self.flow, Flow::Left | Flow::Ended) {
@@ -370,7 +375,7 @@ impl<'a> Trace<'a> {
         }
     }
 
-    /// Follows a script in a shell of its own.
+    /// Follows a script in a new shell.
     fn shell(&mut self, script: &Arc<File>, options: &[String], arguments: &[String], place: &Place, is_last: bool) {
         let saved = (self.variables.saved(), self.exits_at_failure, self.exports_all, self.flow);
         let Variables { values, exported, .. } = &mut self.variables;

@@ -7,7 +7,7 @@ use super::trace::Trace;
 use super::{rendered, stops};
 use crate::Located;
 use crate::haproxy::proxy;
-use crate::lab::diagnostic::{Code, Diagnostic};
+use crate::lab::diagnostic::{Code, Diagnostic, listed};
 use crate::lab::localized;
 use labrun_compose::haproxy::Haproxy;
 use labrun_compose::kind::{Kind, last_part};
@@ -71,23 +71,26 @@ fn line_of(finding: &Diagnostic) -> Option<(&str, &str)> {
 pub(crate) fn remove(submission: &Submission, findings: &mut Vec<Diagnostic>) {
     let all = findings.clone();
     remove_changeable(submission, findings);
-    let services = &submission.project.services;
     // A wrong indentation can hide the variables and the mounts of a service.
     if !crate::compose::schema::judge(submission).is_empty() {
         return;
     }
-    let is_followed = |service: &&Service| {
-        [Kind::Haproxy, Kind::Etcd].contains(&service.kind)
-            || service.name.contains("bouncer")
-            || submission.member_of(&service.name).is_some()
-    };
-    let followed = services.iter().filter(is_followed).take(MAX_FOLLOWED);
-    let traces: Vec<_> = followed.map(|service| (service, Trace::of(submission, service))).collect();
+    let traces: Vec<_> = traces(submission).collect();
     findings.extend(stops::judge(submission, &traces, findings));
     let edited = edited_on_host(submission);
     let mut found = rendered::judge(submission, &traces, findings, &all);
     found.retain(|finding| finding.file.as_ref().is_none_or(|file| !edited.contains(file.name.as_str())));
     findings.extend(found);
+}
+
+fn traces(submission: &Submission) -> impl Iterator<Item = (&Service, Trace<'_>)> {
+    let is_followed = |service: &&Service| {
+        [Kind::Haproxy, Kind::Etcd].contains(&service.kind)
+            || service.name.contains("bouncer")
+            || submission.member_of(&service.name).is_some()
+    };
+    let followed = submission.project.services.iter().filter(is_followed).take(MAX_FOLLOWED);
+    followed.map(|service| (service, Trace::of(submission, service)))
 }
 
 fn remove_changeable(submission: &Submission, findings: &mut Vec<Diagnostic>) {
@@ -196,6 +199,15 @@ pub(crate) fn notes(submission: &Submission) -> Vec<String> {
         notes.push(localized!(
             "настройки, которые Patroni получает от скрипта или из образа, не проверены",
             "the settings that Patroni gets from a script or from its image were not checked"
+        ));
+    }
+    let cut = traces(submission).filter(|(_, trace)| trace.is_cut()).map(|(service, _)| service.name.as_str());
+    let cut: Vec<_> = cut.collect();
+    if !cut.is_empty() {
+        notes.push(localized!(
+            "стартовые скрипты {} слишком велики, чтобы проследить их до конца: их последние команды и файлы, которые они пишут, не проверены",
+            "the start scripts of {} are too large to follow to their end: their last commands and the files that they write were not checked",
+            listed(cut.iter().copied())
         ));
     }
     notes
