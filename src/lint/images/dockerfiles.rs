@@ -210,7 +210,9 @@ fn invalid(built: &Dockerfile) -> Option<(&Step, Failure)> {
             localized!("начните файл с `FROM`", "start the file with `FROM`"),
         ),
     };
-    Some((step, Failure::new(reason, help)))
+    // The line can belong to a here-document whose end was not recognised.
+    let has_document = built.sources.iter().chain([built]).any(|one| one.stage.mentions("<<"));
+    Some((step, Failure::new(reason, help).certain_if(!has_document)))
 }
 
 fn missing_sources<'a>(submission: &Submission, service: &Service, built: &'a Dockerfile) -> Vec<(&'a Step, Failure)> {
@@ -228,7 +230,8 @@ fn missing_sources<'a>(submission: &Submission, service: &Service, built: &'a Do
     let is_node = submission.runs_node(&service.name) || service.kind == Kind::Patroni;
     let failure = |copy: &Copy| {
         // The context is the root for the builder, so `..` leads nowhere.
-        let path = within_project(&format!("{context}/{}", copy.source.trim_start_matches("../")));
+        let path =
+            within_project(&format!("{context}/{}", copy.source.trim_matches(['"', '\'']).trim_start_matches("../")));
         // A pattern may match nothing, but its folder must exist.
         let fixed = path.find(['*', '?']).map_or(Some(path.as_str()), |end| Some(path[..end].rsplit_once('/')?.0))?;
         // The script that builds an image can first collect its files.

@@ -1,13 +1,19 @@
 //! An image that neither a service nor the instructions build is checked as if it came from the Dockerfile that fits. What
-//! follows only from this guess is no error.
+//! follows only from this guess is no error. The same holds for a Dockerfile that does not describe a service exactly.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use crate::lab::diagnostic::{Diagnostic, File};
-use labrun_compose::base::name_and_tag;
+use labrun_compose::base::{Base, RELEASES, name_and_tag};
 use labrun_compose::files::Read;
-use labrun_compose::project::{Service, builds};
+use labrun_compose::project::{Copy, Dockerfile, Service, builds, read_dockerfile};
+use labrun_compose::runs::image;
 use labrun_compose::submission::Submission;
+
+/// The most services for which a Dockerfile is read again.
+const MAX_REREAD: usize = 50;
+/// The entry point of the official images.
+const ENTRY_POINT: &str = "/usr/local/bin/docker-entrypoint.sh";
 
 /// Whether a start probably pulls the image of a service, so that nobody has to build its Dockerfile.
 pub(crate) fn is_published(submission: &Submission, service: &Service) -> bool {
@@ -19,7 +25,31 @@ pub(crate) fn is_published(submission: &Submission, service: &Service) -> bool {
     service.is_image_assumed && service.image.as_deref().is_some_and(is_public)
 }
 
-/// Makes warnings of the errors that the project does not have without the guessed Dockerfiles.
+/// Whether the container of a service differs from what the rules see. They read a Dockerfile once, with the `target` and
+/// the `args` of its first service, and they assume the entry point of the official image.
+fn is_inexact(submission: &Submission, service: &Service, built: &Dockerfile) -> bool {
+    let replaces = |copy: &Copy| {
+        copy.target == ENTRY_POINT
+            || (copy.target.trim_end_matches('/') == "/usr/local/bin" && copy.source.ends_with("docker-entrypoint.sh"))
+    };
+    let is_replaced = built.copies.iter().any(replaces) || service.volumes.iter().any(|one| one.target == ENTRY_POINT);
+    let differs = |file| {
+        let own = read_dockerfile(file, &service.build_args, service.build_target.as_deref());
+        own.stage.steps.iter().map(|step| &step.text).ne(built.stage.steps.iter().map(|step| &step.text))
+    };
+    (is_replaced && service.entrypoint.is_none() && built.stage.entrypoint.is_empty())
+        || built.copies.iter().any(|copy| copy.source.contains(['"', '\'']))
+        || built.stage.steps.first().is_some_and(|step| differs(submission.file(&step.at)))
+}
+
+/// The official base of a Dockerfile, if a digest pins it to a build whose release the tag does not name.
+fn pinned(built: &Dockerfile) -> Option<(&String, &str)> {
+    let image = built.base.as_deref().filter(|image| image.contains("@sha256:"))?;
+    let tag = Base::of(image)?.tag;
+    RELEASES.iter().all(|release| !tag.contains(release.name)).then_some((&built.path, image))
+}
+
+/// Makes warnings of the errors that the project does not have without the guessed parts of its Dockerfiles.
 pub(crate) fn soften(read: &Read, submission: &Submission, findings: &mut [Diagnostic]) {
     // No registry has an image without an owner.
     let is_certain = |image: &str| {
@@ -29,19 +59,33 @@ pub(crate) fn soften(read: &Read, submission: &Submission, findings: &mut [Diagn
     let services = submission.project.services.iter();
     let services = services.filter(|one| one.is_image_assumed && !one.image.as_deref().is_some_and(is_certain));
     let guessed: HashSet<_> = services.filter_map(|service| service.dockerfile.as_ref()).collect();
-    if guessed.is_empty() || findings.iter().all(|finding| finding.warning) {
+    let project = &submission.project;
+    let building = project.services.iter().filter_map(|service| Some((service, image(project, service)?)));
+    let inexact = building.take(MAX_REREAD).filter(|(service, built)| is_inexact(submission, service, built));
+    let inexact: HashSet<_> = inexact.map(|(_, built)| &built.path).collect();
+    let pinned: HashMap<_, _> = project.dockerfiles.iter().filter_map(pinned).collect();
+    if (guessed.is_empty() && inexact.is_empty() && pinned.is_empty()) || findings.iter().all(|one| one.warning) {
         return;
     }
     let mut without = read.clone();
-    // An empty file still exists for a service that only stands for its build.
-    for file in without.files.iter_mut().filter(|file| guessed.contains(&file.name)) {
-        *file = File::new(file.name.clone(), "").into();
+    for file in &mut without.files {
+        if guessed.contains(&file.name) || inexact.contains(&file.name) {
+            // The file must still exist, because a service can name it in `build`.
+            *file = File::new(file.name.clone(), "").into();
+        } else if let Some(image) = pinned.get(&file.name) {
+            let unknown = format!("{}:$PINNED", name_and_tag(image).0);
+            *file = File::new(file.name.clone(), file.text.replace(image, &unknown)).into();
+        }
     }
     let place = |finding: &Diagnostic| {
         let file = finding.file.as_ref().map(|file| file.name.clone());
         (finding.code, file, finding.labels.first().map(|(span, _)| span.start))
     };
-    let remaining = crate::judge(&Submission::read(&without), &|_| HashMap::new());
+    let mut remaining = crate::judge(&Submission::read(&without), &|_| HashMap::new());
+    // The build that was read does take place.
+    let is_read = |name: &String| !guessed.contains(name) && !pinned.contains_key(name);
+    let of_builds = super::dockerfiles::judge(submission).into_iter();
+    remaining.extend(of_builds.filter(|finding| finding.file.as_ref().is_some_and(|file| is_read(&file.name))));
     let certain: BTreeSet<_> = remaining.iter().filter(|finding| !finding.warning).map(place).collect();
     for finding in findings.iter_mut().filter(|finding| !finding.warning) {
         finding.warning = !certain.contains(&place(finding));

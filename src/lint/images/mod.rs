@@ -27,4 +27,6 @@ pub(crate) mod tools;
 pub(crate) mod versions;
 
 #[cfg(test)]
+mod certainty;
+#[cfg(test)]
 mod tests;

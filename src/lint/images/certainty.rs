@@ -1,0 +1,59 @@
+//! Tests with projects that can work, although they look like a mistake that is otherwise certain.
+
+use std::collections::HashMap;
+
+use crate::lab::diagnostic::Code;
+use crate::lint_project;
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, SCRIPT, SYSTEM_PIP, reports, written};
+
+const ROOT: Edit = (DOCKERFILE, "USER postgres\n", "");
+const NO_COMMAND: Edit = (COMPOSE, "    command: patroni /etc/patroni.yml\n", "");
+
+fn line(text: &str) -> Edit {
+    (DOCKERFILE, "ENV PATH", format!("{text}\nENV PATH").leak())
+}
+
+fn service(text: &str) -> Edit {
+    (COMPOSE, "  proxy:\n", format!("  other: {text}\n  proxy:\n").leak())
+}
+
+/// Whether an error says that a service cannot start, or lacks a file.
+fn fails(edits: &[Edit]) -> bool {
+    let found = lint_project(written("etcd", edits).path(), &[], &|_| HashMap::new()).unwrap();
+    found.findings.iter().any(|one| !one.warning && [Code::CannotStart, Code::NotReached].contains(&one.code))
+}
+
+#[test]
+fn services_can_build_one_dockerfile_differently() {
+    let stages = [
+        (DOCKERFILE, "FROM postgres:15", "FROM debian:12 AS store\nCMD [\"etcd\"]\nFROM postgres:15 AS node"),
+        (COMPOSE, "build: .", "build: {context: ., target: node}"),
+        (COMPOSE, "image: quay.io/coreos/etcd:v3.5.21", "build: {context: ., target: store}"),
+    ];
+    assert!(!fails(&stages));
+    assert!(fails(&[&stages[..], &[(DOCKERFILE, "AS store", "AS store\nRUN apk add etcd")]].concat()));
+    let unused = (COMPOSE, "second:\n    build: .", "second:\n    build: {context: ., args: {NAME: second}}");
+    assert!(fails(&[unused, ROOT]));
+}
+
+#[test]
+fn a_script_can_replace_the_official_entry_point() {
+    let script = ("start.sh", "", "#!/bin/sh\nexec gosu postgres patroni /etc/patroni.yml\n");
+    let copy = line("COPY --chmod=755 start.sh /usr/local/bin/docker-entrypoint.sh");
+    assert!(!fails(&[script, copy, ROOT]) && !fails(&[script, copy, ROOT, NO_COMMAND]));
+}
+
+#[test]
+fn a_digest_hides_the_release() {
+    let base = |text| (DOCKERFILE, "postgres:15", text);
+    let package = (DOCKERFILE, "python3-venv", "python3.11-venv");
+    assert!(!fails(&[base("postgres@sha256:12ab")]) && !fails(&[base("postgres:15@sha256:12ab"), package]));
+    assert!(fails(&[base("postgres:15-trixie@sha256:12ab"), package]));
+    assert!(fails(&[base("postgres:15@sha256:12ab"), ROOT]));
+}
+
+#[test]
+fn quotes_and_here_documents_are_no_mistakes() {
+    assert!(!fails(&[(DOCKERFILE, "patroni.yml /etc/patroni.yml", "\"patroni.yml\" \"/etc/patroni.yml\"")]));
+    assert!(!fails(&[line("RUN PYTHONUTF8=1 python3 - <<PY\nprint(1)\nPY")]));
+}
