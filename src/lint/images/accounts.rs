@@ -121,7 +121,7 @@ pub(crate) fn failure(built: &Dockerfile) -> Option<(&Step, Failure)> {
             let adds =
                 ["useradd", "adduser", "groupadd"].contains(&program) && last == "postgres" && !words.contains(&"-f");
             // `adduser NAME GROUP` adds a user to a group, and `useradd NAME -g GROUP` ends with a group.
-            let is_group = words[words.len() - 2].eq_ignore_ascii_case("-g")
+            let is_group = ["-g", "-G", "--gid", "--groups"].contains(&words[words.len() - 2])
                 || (program == "adduser" && base.is_alpine() != Some(true));
             // Options can also follow the name.
             let is_forced = words.iter().any(|word| word.starts_with('-') && word.contains(['f', 'U']));

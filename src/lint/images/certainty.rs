@@ -57,3 +57,17 @@ fn quotes_and_here_documents_are_no_mistakes() {
     assert!(!fails(&[(DOCKERFILE, "patroni.yml /etc/patroni.yml", "\"patroni.yml\" \"/etc/patroni.yml\"")]));
     assert!(!fails(&[line("RUN PYTHONUTF8=1 python3 - <<PY\nprint(1)\nPY")]));
 }
+
+#[test]
+fn a_build_can_pin_comment_and_configure() {
+    for packages in ["python3-venv=3.13.*", "python3-venv # pip for python"] {
+        assert!(!fails(&[(DOCKERFILE, "python3-venv", packages)]), "{packages}");
+    }
+    let [a, b, c] = SYSTEM_PIP;
+    let allowed = (DOCKERFILE, "RUN pip3", "RUN pip3 config --global set global.break-system-packages true && pip3");
+    assert!(!fails(&[a, b, c, allowed]));
+    assert!(!fails(&[line("RUN useradd app --gid postgres")]));
+    let mirror =
+        "postgres:15.1-buster\nRUN sed -i s,deb.debian.org,mirror.example/debian-archive, /etc/apt/sources.list";
+    assert!(!fails(&[(DOCKERFILE, "postgres:15", mirror)]));
+}

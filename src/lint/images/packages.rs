@@ -83,7 +83,7 @@ pub(crate) fn failures<'a>(built: &'a Dockerfile, list: &dyn Fn(&str) -> Option<
         progress.words.extend(assigned(&step.text));
         // Conditions and scripts can do anything.
         is_certain &= !has(&["if ", "case ", "| bash", "| sh", "xargs", "$(cat"]);
-        for mut words in commands(&step.text).filter(|words| !words.is_empty()) {
+        for mut words in commands(&step.text).map(without_comment).filter(|words| !words.is_empty()) {
             let Some(rest) = remaining.checked_sub(1) else { return failures };
             remaining = rest;
             let listed =
@@ -126,14 +126,20 @@ pub(crate) fn failures<'a>(built: &'a Dockerfile, list: &dyn Fn(&str) -> Option<
             if words.iter().any(|word| ["python-pip", "python3-pip"].contains(word)) {
                 progress.has_lost_pip = words.iter().any(|word| ["remove", "purge"].contains(word));
             }
+            // A package can have a version: `python3-venv=3.13.*`.
+            progress.words.extend(words.iter().filter_map(|word| Some(word.split_once('=')?.0)));
             progress.words.extend(words);
         }
     }
     failures
 }
 
-/// Whether a later `|| true` covers a command, or it only stands in for an installation that probably succeeds. `first` is
-/// the command's first word, as a part of `text`.
+fn without_comment(words: Vec<&str>) -> Vec<&str> {
+    words.into_iter().take_while(|word| !word.starts_with('#')).collect()
+}
+
+/// Whether a later `|| true` covers a command, or it is only the fallback of an installation that probably succeeds.
+/// `first` is the command's first word, as a part of `text`.
 fn may_fail(text: &str, first: &str) -> bool {
     let start = first.as_ptr().addr().saturating_sub(text.as_ptr().addr());
     let (before, rest) = text.split_at_checked(start).unwrap_or(("", text));
@@ -207,11 +213,12 @@ fn out_of_support<'a>(built: &'a Dockerfile, image: &str) -> Option<(&'a Step, F
         ),
         false => localized!("используйте более новый базовый образ", "use a newer base image"),
     };
-    let has_own_sources = built.stage.mentions("/etc/apt/sources.list ")
-        || built
-            .copies
-            .iter()
-            .any(|copy| ["/etc/apt/sources.list", "/etc/apt/", "/etc/apt"].contains(&copy.target.as_str()));
+    let has_own_sources =
+        built.stage.steps.iter().any(|step| step.text.split([' ', ';']).any(|word| word == "/etc/apt/sources.list"))
+            || built
+                .copies
+                .iter()
+                .any(|copy| ["/etc/apt/sources.list", "/etc/apt/", "/etc/apt"].contains(&copy.target.as_str()));
     let is_certain = is_certain
         && !has_own_sources
         && !step.text.contains("||")

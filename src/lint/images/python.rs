@@ -60,8 +60,15 @@ fn without_option() -> Failure {
 impl Python {
     pub fn take(&mut self, step: &Step) {
         let has = |parts: &[&str]| parts.iter().any(|part| step.text.contains(part));
-        self.is_allowed |=
-            has(&["BREAK_SYSTEM_PACKAGES", "EXTERNALLY", "pip.conf", "config set", "PIP_TARGET", "PIP_PREFIX"]);
+        self.is_allowed |= has(&[
+            "BREAK_SYSTEM_PACKAGES",
+            "EXTERNAL",
+            "pip.conf",
+            "config set",
+            ".break-",
+            "PIP_TARGET",
+            "PIP_PREFIX",
+        ]);
         let is_own = |folder: &str| folder.ends_with("/bin") && !folder.starts_with("/usr/") && folder != "/bin";
         let changes_path = step.keyword == "ENV"
             && step.text.split(['=', ' ']).any(|word| word == "PATH")
