@@ -71,3 +71,17 @@ fn a_build_can_pin_comment_and_configure() {
         "postgres:15.1-buster\nRUN sed -i s,deb.debian.org,mirror.example/debian-archive, /etc/apt/sources.list";
     assert!(!fails(&[(DOCKERFILE, "postgres:15", mirror)]));
 }
+
+#[test]
+fn a_manual_step_or_a_registry_can_provide_what_is_missing() {
+    let (copy, readme) = (line("COPY etcd.tar.gz /tmp/"), |text| ("README.md", "", text));
+    assert!(fails(&[copy]));
+    for step in ["Download etcd.tar.gz first.", "wget https://example.org/etcd.tar.gz"] {
+        assert!(!fails(&[copy, readme(step)]) && reports(&[copy, readme(step)], "has no etcd.tar.gz"), "{step}");
+    }
+    let published = (COMPOSE, "build: .", "build: .\n    image: ann/node");
+    assert!(!fails(&[copy, published]) && fails(&[copy, published, readme("docker compose up --build")]));
+    let gone = service("{image: centos}");
+    assert!(fails(&[gone]) && !fails(&[gone, readme("docker load -i images.tar")]));
+    assert!(!fails(&[service("{image: 'centos@sha256:12ab'}")]));
+}

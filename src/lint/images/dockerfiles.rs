@@ -277,7 +277,7 @@ fn missing_sources<'a>(submission: &Submission, service: &Service, built: &'a Do
         };
         Some((
             built.stage.steps.iter().find(|step| step.at == copy.at)?,
-            Failure::new(reason, help).certain_if(is_certain),
+            Failure::new(reason, help).certain_if(is_certain && !is_asked_for(folder, fixed)),
         ))
     };
     // The words of a comment are no sources that the author meant.
@@ -289,7 +289,8 @@ fn missing_sources<'a>(submission: &Submission, service: &Service, built: &'a Do
 fn is_asked_for(folder: &Folder, path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let verbs = ["reate", "enerate", "opy", "ownload", "lace ", "ut ", "озда", "копир", "генер", "mkdir", "clone"];
-    folder.has_template(path) || folder.is_written(path) || verbs.iter().any(|verb| folder.explains(&[verb, name]))
+    let mut steps = verbs.iter().chain(&["wget ", "curl "]);
+    folder.has_template(path) || folder.is_written(path) || steps.any(|step| folder.explains(&[step, name]))
 }
 
 /// Reports a source that the project has, but whose path starts at another folder than the context, so that nothing

@@ -38,10 +38,9 @@ fn tried<'a>(submission: &Submission, service: &'a Service) -> Option<&'a str> {
     (!matches!(service.pull_policy.as_deref(), Some("build" | "never")) && !is_built()).then_some(name)
 }
 
-/// Whether the name of a service's image looks like that of a published release, which a start would not build.
+/// Whether a registry may have the image of a service, so that a start would not build it.
 pub(crate) fn may_be_pulled(submission: &Submission, service: &Service) -> bool {
-    let is_release = |name: &str| !builds::is_own_image(name) && name_and_tag(name).1.contains('.');
-    service.image.as_deref().is_some_and(|name| is_release(name) || is_official(name))
+    service.image.as_deref().is_some_and(|name| !builds::is_own_image(name) || is_official(name))
         && tried(submission, service).is_some()
 }
 

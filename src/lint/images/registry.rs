@@ -24,9 +24,11 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             // A registry can have the image whose base is gone.
             let is_indirect = service.dockerfile.as_ref() != Some(&at.file) && *at != service.at;
             let is_renamed = || submission.folder.explains(&["docker tag", &format!(" {}", name_and_tag(name).0)]);
+            // A digest can outlive its tag, and an archive can have any image.
+            let may_exist = || name.contains('@') || submission.folder.explains(&["docker load"]);
             let finding = withdrawn(name, service)
                 .filter(|_| !is_renamed())
-                .map(|finding| finding.warning_if(is_indirect))
+                .map(|finding| finding.warning_if(is_indirect || may_exist()))
                 .or_else(|| {
                     unpublished(name).filter(|_| {
                         !is_named_by_project(submission, name) && !is_built(submission, name_and_tag(name).0)
