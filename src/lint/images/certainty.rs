@@ -85,3 +85,31 @@ fn a_manual_step_or_a_registry_can_provide_what_is_missing() {
     assert!(fails(&[gone]) && !fails(&[gone, readme("docker load -i images.tar")]));
     assert!(!fails(&[service("{image: 'centos@sha256:12ab'}")]));
 }
+
+#[test]
+fn an_image_can_have_more_than_its_commands_name() {
+    let bare = (DOCKERFILE, " psycopg2-binary", "");
+    for step in ["RUN /opt/patroni/bin/pip install /wheels/*.whl", "RUN poetry install", "RUN cat /setup | bash"] {
+        assert!(!fails(&[bare, line(step)]) && reports(&[bare, line(step)], "without a driver"), "{step}");
+    }
+    let listed = line("COPY requirements.txt /\nRUN /opt/patroni/bin/pip install -r /requirements.txt");
+    assert!(fails(&[bare, listed, ("requirements.txt", "", "flask\n")]));
+    assert!(!fails(&[bare, listed, ("requirements.txt", "", "-r base.txt\n")]));
+    assert!(!fails(&[bare, (DOCKERFILE, "python3-venv", "python3-venv patroni")]));
+    let zookeeper = "FROM ubuntu:22.04\nRUN apt-get update && apt-get install -y zookeeper\n\
+                     CMD [\"/usr/share/zookeeper/bin/zkServer.sh\", \"start-foreground\"]\n";
+    let built = service("{build: {dockerfile: Dockerfile.zk}, environment: [ZOO_MY_ID=1]}");
+    assert!(!fails(&[built, ("Dockerfile.zk", "", zookeeper)]));
+}
+
+#[test]
+fn only_a_service_that_runs_patroni_certainly_needs_its_parts() {
+    let tool = ("Dockerfile.tool", "", "FROM python:3.12\nRUN pip install patroni[etcd3] uvicorn\n");
+    assert!(!fails(&[tool, service("{build: {dockerfile: Dockerfile.tool}, hostname: a, command: uvicorn a:b}")]));
+    assert!(!fails(&[service("{image: 'postgres:15', environment: [PATRONI_SCOPE=shop, POSTGRES_PASSWORD=a]}")]));
+    assert!(!fails(&[NO_COMMAND, ("README.md", "", "docker compose exec first patroni /etc/patroni.yml")]));
+    assert!(!fails(&[(COMPOSE, "build: .", "image: ongres/patroni"), (COMPOSE, "patroni /etc", "patroni -c /etc")]));
+    let [copy, command] = SCRIPT;
+    let as_root = |text| fails(&[copy, command, ROOT, ("start.sh", "", text)]);
+    assert!(as_root("exec patroni /etc/patroni.yml") && !as_root("service patroni start\nsleep infinity"));
+}

@@ -22,7 +22,10 @@ impl<'a> Image<'a> {
         let base = Base::of(built.base.as_deref()?)?;
         let runs = || built.stage.runs.iter().map(|(run, _)| run.as_str());
         let list = |name: &str| {
-            Some(format!("pip install {}", requirements(submission, service, built, name)?.replace(['\n', '\r'], " ")))
+            // A list can include another one.
+            let text = requirements(submission, service, built, name)?;
+            let is_whole = !text.lines().any(|line| line.starts_with("-r") || line.starts_with("--requirement"));
+            is_whole.then(|| format!("pip install {}", text.replace(['\n', '\r'], " ")))
         };
         let mut texts: Vec<Option<String>> = runs().map(|run| Some(run.to_owned())).collect();
         for words in runs().flat_map(commands) {
@@ -80,8 +83,26 @@ impl<'a> Image<'a> {
         self.installed.as_ref().is_none_or(|text| commands(text).any(is_open))
     }
 
-    /// The program that installs Patroni from PyPI, with its location.
+    /// Whether it may have more than its commands name: from a lock file, a package file or a downloaded script.
+    pub fn may_have_more(&self) -> bool {
+        let is_open = |words: Vec<&str>| match words[..] {
+            ["sh" | "bash"] | ["sh" | "bash", "-" | "-s", ..] => true,
+            _ => words.iter().any(|word| {
+                let name = word.rsplit('/').next().unwrap_or(word);
+                ["uv", "poetry", "pipenv", "pdm", "setup.py", "ansible-playbook"].contains(&name)
+                    || [".whl", ".deb"].iter().any(|end| name.ends_with(end))
+            }),
+        };
+        self.has_unnamed_packages() || self.built.stage.runs.iter().flat_map(|(run, _)| commands(run)).any(is_open)
+    }
+
+    /// The program that installs Patroni from PyPI, with its location, unless the distribution's package is there, too.
     pub fn pip_of_patroni(&self) -> Option<(&'a str, &'a FilePosition)> {
+        let is_packaged =
+            |words: Vec<&str>| matches!(words[..], ["apt" | "apt-get" | "apk", ..]) && words.contains(&"patroni");
+        if self.built.stage.runs.iter().flat_map(|(run, _)| commands(run)).any(is_packaged) {
+            return None;
+        }
         let is_listed = self.installed.as_deref().is_some_and(installs_patroni);
         self.built.stage.runs.iter().find_map(|(run, at)| {
             let installs =

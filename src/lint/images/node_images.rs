@@ -4,6 +4,7 @@ use super::contents::Image;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
+use crate::scripts::entry::runs_patroni;
 use crate::scripts::shell::commands;
 use labrun_compose::base::{Base, LATEST_POSTGRES, Product};
 use labrun_compose::kind::{self, Kind, installs_patroni};
@@ -17,8 +18,12 @@ fn cannot_start(message: String, help: String) -> Diagnostic {
 
 /// Reports nodes whose image has no Patroni.
 pub(crate) fn without_patroni(submission: &Submission) -> Vec<Diagnostic> {
+    let has_nodes = submission.project.services.iter().any(runs_patroni);
     let finding = |service: &Service| {
-        let has_none = match Image::of(submission, service) {
+        let image = Image::of(submission, service);
+        // Beside the nodes, a plain PostgreSQL can share their variables.
+        let is_doubtful = image.as_ref().is_some_and(Image::may_have_more) || (has_nodes && !runs_patroni(service));
+        let has_none = match image {
             Some(image) => {
                 let is_copied =
                     image.built.copies.iter().any(|copy| [".", "patroni.py"].contains(&copy.source.as_str()));
@@ -34,7 +39,7 @@ pub(crate) fn without_patroni(submission: &Submission) -> Vec<Diagnostic> {
                 "соберите образ, в котором он установлен: `FROM postgres:17`, `RUN apt-get update && apt-get install -y patroni`, `USER postgres`",
                 "build an image that has it: `FROM postgres:17`, `RUN apt-get update && apt-get install -y patroni`, `USER postgres`"
             );
-            cannot_start(localized!("в образе `{}` нет Patroni", "the image of `{}` has no Patroni", service.name), help).within(submission, &service.at)
+            cannot_start(localized!("в образе `{}` нет Patroni", "the image of `{}` has no Patroni", service.name), help).warning_if(is_doubtful).within(submission, &service.at)
         })
     };
     let is_node = |service: &&Service| {
@@ -59,6 +64,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         findings.extend(member.and_then(|member| super::foreign::moving_bin_dir(submission, member, service)));
         let Some(image) = is_node.then(|| Image::of(submission, service)).flatten() else { continue };
         findings.extend(not_started(submission, service, &image).or_else(|| out_of_reach(submission, service, &image)));
+        let first = findings.len();
         findings.extend(as_root(submission, service, &image));
         findings.extend(super::stages::finding(submission, service, &image));
         findings.extend(other_folder(submission, service, &image));
@@ -67,19 +73,25 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             let has_name = |line: &String| names.iter().any(|name| line.contains(name));
             service.startup.lines().iter().any(|line| line.contains("install ") && has_name(line))
         };
-        findings.extend(no_driver(submission, &image).filter(|_| !installs(&["psycopg", " -r "])));
+        let mut lacking = Vec::from_iter(no_driver(submission, &image).filter(|_| !installs(&["psycopg", " -r "])));
         if !installs(&["etcd", "kazoo", "consul", "patroni[", " -r "]) {
-            findings.extend(match member.filter(|member| member.store().is_some()) {
+            lacking.extend(match member.filter(|member| member.store().is_some()) {
                 Some(member) => no_client(submission, member, &image),
                 None => no_client_at_all(submission, &image),
             });
         }
         findings.extend(super::patronictl::finding(submission, service, &image));
-        findings.extend(no_server(submission, &image).filter(|_| !installs(&[" postgresql"])).or_else(|| {
+        let server = no_server(submission, &image).filter(|_| !installs(&[" postgresql"]));
+        let may_have_more = image.may_have_more();
+        findings.extend(lacking.into_iter().map(|finding| finding.warning_if(may_have_more)));
+        findings.extend(server.map(|finding| finding.warning_if(may_have_more)).or_else(|| {
             let is_extended = image.base.is_extended();
             let image = image.as_official()?;
             Some(wrong_bin_dir(submission, member?, service, &image)?.warning_if(is_extended))
         }));
+        // Only Patroni needs all this.
+        let is_needed = runs_patroni(service);
+        findings[first..].iter_mut().for_each(|finding| finding.warning |= !is_needed);
     }
     findings
 }
@@ -131,7 +143,9 @@ fn not_started(submission: &Submission, service: &Service, image: &Image<'_>) ->
         }
         _ => return None,
     };
-    Some(cannot_start(message, help).within(submission, &service.at))
+    let folder = &submission.folder;
+    let is_manual = folder.documents("patroni /") || folder.explains(&["docker", "exec", "patroni /"]);
+    Some(cannot_start(message, help).warning_if(is_manual).within(submission, &service.at))
 }
 
 /// Reports a command with the full path of a Patroni that is installed elsewhere.

@@ -5,14 +5,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::lines;
+use super::shell::commands;
 use crate::Located;
 use crate::images::dockerfiles::Failure;
 use crate::lab::diagnostic::{Code, Diagnostic, File};
 use crate::lab::localized;
-use labrun_compose::kind::{Kind, is_script, last_part};
+use labrun_compose::kind::{Kind, is_script, last_part, started};
 use labrun_compose::origin::{self, Origin, mount};
 use labrun_compose::project::Service;
-use labrun_compose::runs::{configurations, image};
+use labrun_compose::runs::{base_name, configurations, image};
 use labrun_compose::submission::Submission;
 use labrun_compose::{base::Base, spilo};
 
@@ -66,6 +67,18 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     findings
 }
 
+/// Whether the command or a script of a service visibly runs Patroni. An image can also have it only for `patronictl`, or
+/// hand it to a program that is not understood.
+pub(crate) fn runs_patroni(service: &Service) -> bool {
+    let is_it =
+        |word: &str| ["patroni", "patroni.py", "labrun-agent"].contains(&word.rsplit('/').next().unwrap_or(word));
+    let runs = |words: Vec<&str>| match words[..] {
+        ["gosu" | "su-exec" | "su" | "runuser" | "setpriv", ..] => words.into_iter().any(is_it),
+        _ => started(&words.into_iter().map(str::to_owned).collect::<Vec<_>>()).iter().any(|name| is_it(name)),
+    };
+    service.startup.lines().iter().flat_map(|line| commands(line)).any(runs)
+}
+
 /// Reports arguments that Patroni refuses. They often come from an `ENTRYPOINT`, to which `command` is appended.
 fn arguments(submission: &Submission, service: &Service) -> Option<Diagnostic> {
     let (_, rest) =
@@ -88,7 +101,15 @@ fn arguments(submission: &Submission, service: &Service) -> Option<Diagnostic> {
             "его единственный аргумент — путь к файлу; `command` дописывается к `ENTRYPOINT`",
             "its only argument is the path of its file; `command` is appended to `ENTRYPOINT`"
         );
-        Diagnostic::error(Code::CannotStart, message).within(submission, &service.at).advice(help)
+        // The entry point of a foreign image gets the command first.
+        let project = &submission.project;
+        let is_direct = service.entrypoint.is_some()
+            || image(project, service).is_some_and(|built| !built.stage.entrypoint.is_empty())
+            || base_name(project, service).is_some_and(|name| Base::of(name).is_some() || name.contains("spilo"));
+        Diagnostic::error(Code::CannotStart, message)
+            .warning_if(!is_direct)
+            .within(submission, &service.at)
+            .advice(help)
     })
 }
 
@@ -118,7 +139,8 @@ fn as_root(submission: &Submission, service: &Service) -> Option<Diagnostic> {
             }
             None => localized!("напишите `user: postgres`", "write `user: postgres`"),
         };
-        Diagnostic::error(Code::CannotStart, message).within(submission, &service.at).advice(help)
+        let finding = Diagnostic::error(Code::CannotStart, message).warning_if(!runs_patroni(service));
+        finding.within(submission, &service.at).advice(help)
     })
 }
 
@@ -179,7 +201,7 @@ fn mounted_script(submission: &Submission, service: &Service) -> Option<Diagnost
         [shell, option, text, ..] if shell.ends_with("sh") && option.starts_with('-') && option.ends_with('c') => {
             // A script can be the argument of a command that continues in the next line.
             let is_plain = !super::shell::is_conditional(text) && !text.contains("\\\n");
-            super::shell::commands(text).filter_map(|words| words.first().copied()).filter(|_| is_plain).collect()
+            commands(text).filter_map(|words| words.first().copied()).filter(|_| is_plain).collect()
         }
         [program, ..] if service.kind == Kind::Other && service.entrypoint.is_some() => vec![program.as_str()],
         _ => return None,
@@ -202,6 +224,8 @@ fn not_started(submission: &Submission, service: &Service) -> Option<Diagnostic>
     let built = image(&submission.project, service);
     let (at, missing) = match origin::of(&submission.project, &submission.folder, service, path) {
         Origin::MissingMount(volume, source) => (&volume.at, source),
+        // Packages keep their scripts there.
+        Origin::Nowhere if path.starts_with("/usr/share/") || path.starts_with("/usr/lib/") => return None,
         Origin::Nowhere if !path.ends_with("docker-entrypoint.sh") => (&service.at, path.clone()),
         Origin::Project(source) if is_direct => {
             // A shell, also that of an entry point, runs a script without `#!` itself.
