@@ -113,3 +113,30 @@ fn only_a_service_that_runs_patroni_certainly_needs_its_parts() {
     let as_root = |text| fails(&[copy, command, ROOT, ("start.sh", "", text)]);
     assert!(as_root("exec patroni /etc/patroni.yml") && !as_root("service patroni start\nsleep infinity"));
 }
+
+#[test]
+fn a_failing_line_must_be_reached_and_must_end_the_container() {
+    let [copy, command] = SCRIPT;
+    let script =
+        |text| ("start.sh", "", &*format!("#!/bin/bash\nset -e\n{text}\nexec patroni /etc/patroni.yml\n").leak());
+    assert!(fails(&[copy, command, script("curl store:2379")]));
+    for lines in [
+        "curl store:2379 \\\n  -d a || true",
+        "show() { cat $1 | jq .; }",
+        "command -v jq && jq -n 1",
+        "apt-get -y install curl\ncurl store:2379",
+        "if [ -n \"$1\" ]; then\n  exec \"$@\"\nfi\ncurl store:2379",
+        "sudo chown postgres /etc\ncat /etc/patroni.yml > /etc/p.yml",
+        "cat /etc/hosts > /var/lib/haproxy/hosts",
+    ] {
+        assert!(!fails(&[copy, command, (DOCKERFILE, "python3-venv", "python3-venv sudo"), script(lines)]), "{lines}");
+    }
+    let run = |text| (COMPOSE, "patroni /etc/patroni.yml", text);
+    let before = |text| fails(&[copy, run(text), script("curl store:2379")]);
+    assert!(
+        before("sh -c '/start.sh && patroni /etc/patroni.yml'")
+            && !before("sh -c '/start.sh; patroni /etc/patroni.yml'")
+    );
+    let short = ("start.sh", "", "#!/bin/bash\r\nexec patroni /etc/patroni.yml");
+    assert!(fails(&[copy, command, short]) && !fails(&[copy, run("bash /start.sh"), short]));
+}

@@ -271,8 +271,9 @@ pub(crate) fn requirements<'a>(
     Some(&submission.folder.texts.get(&service.copied_path(source))?.text)
 }
 
-/// The folders in which postgres may be able to write in a new container.
-const OPEN: [&str; 10] = [
+/// The folders in which the user of an official image may be able to write in a new container.
+const OPEN: [&str; 11] = [
+    "/var/lib/haproxy",
     "/tmp",
     "/var/tmp",
     "/dev",

@@ -46,13 +46,18 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         )) {
             continue;
         }
-        findings.extend(script.and_then(|script| line_ends(submission, service, script)));
+        let is_needed = script.is_none() || !goes_on_after_script(service);
+        findings.extend(script.and_then(|script| {
+            let may_work = !is_needed || may_survive_line_ends(submission, service, script);
+            Some(line_ends(submission, service, script)?.warning_if(may_work))
+        }));
         let name = script.map_or_else(
             || localized!("команда `{}`", "the command of `{}`", service.name),
             |script| script.name.clone(),
         );
         let text = script.map_or_else(|| lines::of_command(service), |script| script.text.clone());
         for (span, Failure { reason, help, is_certain }) in lines::failures(submission, service, &text) {
+            let is_certain = is_certain && is_needed;
             let message = match is_certain {
                 true => localized!("{name} не дойдёт до конца: {reason}", "{name} does not get to its end: {reason}"),
                 false => localized!("{name}, вероятно, не сработает: {reason}", "{name} probably fails: {reason}"),
@@ -65,6 +70,24 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         }
     }
     findings
+}
+
+/// Whether the command of a service goes on if its first script fails: `sh -c "/prepare.sh; exec patroni …"`.
+fn goes_on_after_script(service: &Service) -> bool {
+    let command = service.command.join(" ").replace("&&", " ").replace(">&", " ");
+    let mut rest = command
+        .trim_end()
+        .split_inclusive([' ', ';', '\n'])
+        .skip_while(|word| !is_script(word.trim_end_matches([' ', ';', '\n'])));
+    rest.any(|word| word.contains([';', '&', '|', '\n'])) && !command.contains("set -e") && !command.contains(" -ec ")
+}
+
+/// Whether a script with CRLF may still start its server. A shell that gets it as an argument ignores `#!`, and goes on
+/// after most of the broken lines.
+fn may_survive_line_ends(submission: &Submission, service: &Service, script: &File) -> bool {
+    let is_argument = matches!(&service.command[..], [shell, path, ..] if !is_script(shell) && shell.ends_with("sh") && is_script(path));
+    (is_argument && !["then\r", "do\r", "ml\r", "\"\r"].iter().any(|end| script.text.contains(end)))
+        || submission.folder.documents("dos2unix")
 }
 
 /// Whether the command or a script of a service visibly runs Patroni. An image can also have it only for `patronictl`, or

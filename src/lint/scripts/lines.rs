@@ -66,6 +66,13 @@ fn runs_patroni(line: &str) -> bool {
     commands(line).any(is_it) && !line.contains(" --") && !line.contains(" &") && !line.starts_with('#')
 }
 
+/// Whether the first command of a text, with its continued lines, may not run or may fail without harm.
+fn is_optional(text: &str) -> bool {
+    let continued = text.lines().take(30).take_while(|line| line.ends_with('\\')).count();
+    ["command -v ", "which ", "test "].iter().any(|guard| text.starts_with(guard))
+        || text.lines().take(continued + 1).any(|line| is_conditional(line) || line.contains("() {"))
+}
+
 struct Script<'a> {
     submission: &'a Submission,
     service: &'a Service,
@@ -104,13 +111,17 @@ impl Script<'_> {
                 exits_at_failure = sets_errexit(line).unwrap_or(exits_at_failure);
             }
             let is_loop = ["until", "while"].contains(&first);
-            let is_reached = depth == 0 && !line.starts_with(char::is_whitespace) && (is_loop || !is_conditional(line));
+            let is_reached = depth == 0
+                && !line.starts_with(char::is_whitespace)
+                && (is_loop || !is_optional(&self.text[span.start..]));
             depth += usize::from(["if", "case"].contains(&first) && !line.ends_with("fi"));
             depth += usize::from((is_loop || first == "for") && !line.contains("done"));
             depth += usize::from(!["", "#"].contains(&first) && line.ends_with('{'));
             depth = depth.saturating_sub(usize::from(["fi", "esac", "done", "}"].contains(&first)));
             let runs_patroni = runs_patroni(line);
-            may_have_left |= !is_reached && runs_patroni && line.contains("exec ");
+            // A script that runs itself again comes back here.
+            let replaces_shell = line.contains("exec ") && !["$0", "BASH_SOURCE"].iter().any(|own| line.contains(own));
+            may_have_left |= !is_reached && replaces_shell && !line.trim_start().starts_with('#');
             if !is_reached || is_continued || (line.starts_with('#') && span.start > 0) {
                 continue;
             }
@@ -137,7 +148,7 @@ impl Script<'_> {
     }
 
     fn missing_program(&self, line: &str, is_loop: bool, is_fatal: bool) -> Option<Failure> {
-        if ["apt-get install", "apt install", "apk add"].iter().any(|text| self.service.startup.mentions(text)) {
+        if ["apt-get ", "apt ", "apk "].iter().any(|text| self.service.startup.mentions(text)) {
             return None;
         }
         let official = self.service.image.as_deref().filter(|_| self.service.dockerfile.is_none()).and_then(Base::of);
@@ -167,7 +178,9 @@ impl Script<'_> {
         let waits_forever = is_loop && !self.text.contains("break") && !is_conditional(line);
         let is_certain = if is_loop { waits_forever } else { is_fatal || line.starts_with("#!") };
         let (reason, help) = not_installed(program);
-        (is_certain || is_loop || program == "envsubst").then(|| Failure::new(reason, help).certain_if(is_certain))
+        let is_missing = !self.image.as_ref().is_some_and(Image::may_have_more);
+        (is_certain || is_loop || program == "envsubst")
+            .then(|| Failure::new(reason, help).certain_if(is_certain && is_missing))
     }
 
     /// Reports a line that starts Patroni without a file, or with one that the container does not have.
@@ -327,7 +340,7 @@ impl Script<'_> {
                 "пишите в /tmp или в папку, которую Dockerfile отдаёт этому пользователю",
                 "write to /tmp, or to a folder that the Dockerfile gives to this user"
             );
-            Failure::new(reason, help).certain_if(program != "mkdir")
+            Failure::new(reason, help).certain_if(program != "mkdir" && !self.service.startup.mentions("sudo "))
         })
     }
 }
