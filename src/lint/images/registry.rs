@@ -185,6 +185,7 @@ fn local(submission: &Submission, service: &Service, image: &str) -> Option<Diag
         }
         // No official image has `_` in its name.
         None if name.contains('_') && service.image.as_deref() != Some(image) => true,
+        None if service.image.as_deref() != Some(image) && is_own_base(submission, name) => true,
         None => {
             is_of_cluster
                 && !is_official
@@ -213,6 +214,16 @@ fn local(submission: &Submission, service: &Service, image: &str) -> Option<Diag
         "give the service a `build`, or say in the README how to get the image"
     );
     Some(Diagnostic::warning(Code::NotProvided, message).advice(help))
+}
+
+/// Whether the name in a `FROM` is one that authors give to their base images, and Compose does not provide it.
+fn is_own_base(submission: &Submission, name: &str) -> bool {
+    let project = &submission.project;
+    // Compose names an image `PROJECT-SERVICE`.
+    let is_of_service = |service: &Service| service.build.is_some() && name.ends_with(&format!("-{}", service.name));
+    name.split('-').any(|word| ["base", "common", "custom", "local", "my", "patroni", "etcd", "pg"].contains(&word))
+        && !project.services.iter().chain(&project.inactive).any(is_of_service)
+        && !submission.compose_trees.iter().any(|(file, _)| file.text.contains("additional_contexts"))
 }
 
 /// Whether a service builds the image with this name.

@@ -136,3 +136,11 @@ fn only_a_command_gives_an_image_an_unpublished_name() {
     assert!(reports(&with("To build a cluster, edit patroni/patroni.yml.\n"), "cannot be pulled"));
     assert!(!reports(&with("docker build -t patroni/patroni ../source\n"), "cannot be pulled"));
 }
+
+#[test]
+fn a_local_base_must_be_built() {
+    let own = base("lab-base:1");
+    assert!(reports(&[own], "nothing in the project builds it"));
+    assert!(!reports(&[own, ("README.md", "", "docker build -t lab-base:1 base\n")], "nothing in the project"));
+    assert!(!reports(&[base("buildpack-deps")], "nothing in the project"));
+}

@@ -7,6 +7,7 @@ use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use labrun_compose::base::Base;
+use labrun_compose::etcd;
 use labrun_compose::kind::{Kind, installs_patroni, is_script, is_server};
 use labrun_compose::project::{Service, words};
 use labrun_compose::runs::{base_name, image};
@@ -24,7 +25,8 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     for service in submission.project.services.iter().take(MAX_SERVICES) {
         let fault = split_command(submission, service)
             .or_else(|| one_item(submission, service))
-            .or_else(|| never_starts(submission, service));
+            .or_else(|| never_starts(submission, service))
+            .or_else(|| unused_script(submission, service));
         findings.extend(fault.map(|fault| warning(fault).within(submission, &service.at)));
         findings.extend(incomplete_patroni(service).map(|fault| warning(fault).within(submission, &service.at)));
         let script = service.startup.scripts.first();
@@ -149,7 +151,7 @@ fn in_background(service: &Service, line: &str, after: &str) -> Option<Fault> {
         })
 }
 
-/// Reports words that were meant as a command of their own, or as a part of another one.
+/// Reports words that were meant as a separate command, or as a part of another one.
 fn misplaced(line: &str) -> Option<Fault> {
     let is_start = |pair: &[&str]| program(pair[0]) == "patroni" && pair[1].contains(".y");
     let words: Vec<_> = line.split_whitespace().collect();
@@ -200,6 +202,34 @@ fn never_starts(submission: &Submission, service: &Service) -> Option<Fault> {
             localized!("{} заканчивается, не запустив Patroni", "{} ends without starting Patroni", script.name),
             localized!("закончите его строкой `exec patroni ФАЙЛ`", "end it with `exec patroni FILE`"),
         )
+    })
+}
+
+/// Reports a mounted script that would start etcd, if the container starts without it.
+fn unused_script(submission: &Submission, service: &Service) -> Option<Fault> {
+    // Other images have entry points that a mount can replace.
+    let is_plain = service.kind == Kind::Etcd && (etcd::is_official(service) || etcd::is_bitnami(service));
+    let is_direct = service.command.first().is_none_or(|first| program(first) == "etcd" || first.starts_with('-'));
+    let starts = |words: Vec<&str>| words.first().is_some_and(|first| program(first) == "etcd");
+    let mut volumes =
+        service.volumes.iter().filter(|volume| is_plain && is_direct && !volume.target.contains("bitnami"));
+    volumes.find_map(|volume| {
+        let script = submission.folder.texts.get(volume.source.as_ref().filter(|source| is_script(source))?)?;
+        let is_unused = commands(&script.text).any(starts) && !submission.folder.explains(&["docker", &volume.target]);
+        let (name, target) = (&service.name, &volume.target);
+        is_unused.then(|| {
+            (
+                localized!(
+                    "{} подключён к `{name}`, но не выполняется: etcd запускается без его настроек",
+                    "{} is mounted in `{name}`, but never runs: etcd starts without its settings",
+                    script.name
+                ),
+                localized!(
+                    "перенесите настройки в `environment` или, если в образе есть оболочка, напишите `entrypoint: [sh, {target}]`",
+                    "move the settings to `environment`, or write `entrypoint: [sh, {target}]` if the image has a shell"
+                ),
+            )
+        })
     })
 }
 

@@ -171,3 +171,13 @@ fn a_note_names_the_services_whose_scripts_exceed_a_limit() {
         assert_cases("etcd", &[(&[copy, command, ("start.sh", "", text.leak())], expected)]);
     }
 }
+
+#[test]
+fn a_mounted_script_for_etcd_must_run() {
+    let mount = (COMPOSE, "    healthcheck:", "    volumes: ['./etcd.sh:/etcd.sh']\n    healthcheck:");
+    let (script, run) =
+        (|text| ("etcd.sh", "", text), (COMPOSE, "    healthcheck:", "    command: sh /etcd.sh\n    healthcheck:"));
+    assert!(reports(&[mount, script("exec etcd --name store")], "never runs"));
+    assert!(!reports(&[mount, script("exec etcd --name store"), run], "never runs"));
+    assert!(!reports(&[mount, script("etcdctl member list")], "never runs"));
+}
