@@ -18,8 +18,11 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let of = |member: &Member| {
         // A single node works without replication.
         let is_alone = crate::compose::parts::is_alone(submission, member) && pg_hba(member).is_some();
-        let kept_out = || kept_out(submission, member).map(|finding| finding.warning_if(is_alone));
-        let finding = invalid_line(member).or_else(kept_out).or_else(|| locked_out(member));
+        let lacking = || {
+            let kept_out = kept_out(submission, member).map(|finding| finding.warning_if(is_alone));
+            Some(kept_out.or_else(|| locked_out(member))?.warning_if(may_get_lines(submission, member)))
+        };
+        let finding = invalid_line(member).or_else(lacking);
         finding
             .or_else(|| only_with_tls(member))
             .or_else(|| not_local(member))
@@ -124,6 +127,16 @@ pub(crate) fn has_other_lines(member: &Member) -> bool {
         || text.contains("hba_file")
         || text.contains("- include")
         || member.service.as_ref().is_some_and(by_service)
+}
+
+/// Whether a node can get lines after its start, or from another node that creates the cluster.
+fn may_get_lines(submission: &Submission, member: &Member) -> bool {
+    let is_edited =
+        ["edit-config", ">>", "sed -i", "tee "].iter().any(|edit| submission.folder.explains(&[edit, "pg_hba"]));
+    let mut nodes = submission.members.iter().take(100);
+    is_edited
+        || super::bootstrap::source(submission, member).is_some_and(|script| script.text.contains("hba"))
+        || (pg_hba(member).is_none() && nodes.any(|node| PATHS[1..].iter().any(|path| node.tree.find(path).is_some())))
 }
 
 /// Reports lines that are only for replication: neither clients nor Patroni itself can log in then.
@@ -306,7 +319,7 @@ fn overlap(a: Network, b: Network) -> bool {
     (a.0.to_bits() ^ b.0.to_bits()).leading_zeros() >= a.1.min(b.1)
 }
 
-/// Reports lines that keep Patroni out of its own server, to which it connects through `localhost`.
+/// Reports lines that keep Patroni out of its server, to which it connects through `localhost`.
 fn not_local(member: &Member) -> Option<Diagnostic> {
     let (lines, span) = pg_hba(member).filter(|_| is_replaced(member) && !has_other_lines(member))?;
     let listens = member.known(&["postgresql", "listen"])?;

@@ -4,6 +4,8 @@ pub(crate) mod access;
 pub(crate) mod addresses;
 pub(crate) mod bootstrap;
 mod bootstrap_sql;
+#[cfg(test)]
+pub(crate) mod certainty_tests;
 pub(crate) mod cloning;
 pub(crate) mod data;
 pub(crate) mod early_roles;

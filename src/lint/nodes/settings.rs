@@ -10,7 +10,7 @@ use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use crate::lab::yaml::{Data, Node};
 use labrun_compose::member::Member;
-use labrun_compose::project::is_open;
+use labrun_compose::project::{Service, is_open};
 use labrun_compose::submission::Submission;
 
 /// The settings that a node needs: the path, an example, and whether Patroni exits without it.
@@ -226,6 +226,9 @@ fn no_bootstrap(submission: &Submission) -> Option<Diagnostic> {
         member.tree.get("bootstrap").is_none() && (member.lacks(&["bootstrap"]) || has_known_file(submission, member))
     };
     let is_certain = submission.members.iter().all(|member| member.is_whole);
+    // Patroni takes over a database that exists when it starts.
+    let creates = |service: &Service| service.startup.may_run(&["initdb", "pg_basebackup", "pg_createcluster"]);
+    let may_have_data = submission.members.iter().filter_map(|member| member.service.as_ref()).any(creates);
     (submission.members.iter().all(has_none) && (submission.is_whole() || !is_certain)).then(|| {
         let message = localized!(
             "ни у одного узла нет раздела `bootstrap`, поэтому все ждут лидера",
@@ -236,7 +239,7 @@ fn no_bootstrap(submission: &Submission) -> Option<Diagnostic> {
             "add `bootstrap` with `dcs` and `pg_hba` to the configuration file"
         );
         Diagnostic::error(Code::InvalidSetting, message)
-            .warning_if(!is_certain || may_have_parts)
+            .warning_if(!is_certain || may_have_parts || may_have_data)
             .on(&first.file, first.anchor.clone())
             .advice(help)
     })

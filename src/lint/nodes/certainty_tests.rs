@@ -1,0 +1,45 @@
+//! Tests of the circumstances that turn an error about nodes into a warning.
+
+use std::fs;
+
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, NO_ADDRESS, PATRONI, SCRIPT, warnings, written};
+
+const FOR_REPLICATION: &str = "    - host replication replicator 0.0.0.0/0 md5\n";
+
+/// Checks that a mistake is an error, and only a warning after each further set of edits.
+pub(crate) fn assert_doubted(text: &str, mistake: &[Edit], doubts: &[&[Edit]]) {
+    assert!(warnings(&written("etcd", mistake), text).contains(&false), "{text}");
+    for doubt in doubts {
+        let found = warnings(&written("etcd", &[mistake, doubt].concat()), text);
+        assert!(found.contains(&true) && !found.contains(&false), "{text}: {doubt:?}: {found:?}");
+    }
+}
+
+/// The project in which the second node has a copy of the file with these replacements.
+fn with_copy(edits: &[Edit], changes: &[(&str, &str)]) -> tempfile::TempDir {
+    let mount = (COMPOSE, "- second-data:", "- ./second.yml:/etc/patroni.yml\n      - second-data:");
+    let dir = written("etcd", &[edits, &[mount]].concat());
+    let text = fs::read_to_string(dir.path().join(PATRONI)).unwrap();
+    let text = changes.iter().fold(text, |text, (from, to)| text.replace(from, to));
+    fs::write(dir.path().join("second.yml"), text).unwrap();
+    dir
+}
+
+#[test]
+fn lines_of_pg_hba_can_come_from_elsewhere() {
+    let by_hand =
+        ("README.md", "", "patronictl edit-config -s 'postgresql.pg_hba=[\"host replication all all md5\"]'\n");
+    let by_script = [
+        (PATRONI, "  initdb:", "  post_init: /setup.sh\n  initdb:"),
+        (DOCKERFILE, "", "COPY --chmod=755 setup.sh /\n"),
+        ("setup.sh", "", "#!/bin/sh\nFILE=$PGDATA/pg_hba.conf\necho host replication all all md5 >> $FILE\n"),
+    ];
+    assert_doubted("accepts replication", &[(PATRONI, FOR_REPLICATION, "")], &[&[by_hand], &by_script]);
+    assert_eq!(warnings(&with_copy(&[], &[("pg_hba:", "other:")]), "only from its own machine"), [true]);
+}
+
+#[test]
+fn a_script_can_create_the_database() {
+    let script = ("start.sh", "", "#!/bin/sh\ninitdb -D $PGDATA/pgdata\nexec patroni /etc/patroni.yml\n");
+    assert_doubted("no node has the section", &[(PATRONI, "bootstrap:", "other:")], &[&[SCRIPT[0], SCRIPT[1], script]]);
+}
