@@ -56,10 +56,13 @@ fn differing(submission: &Submission) -> Vec<Diagnostic> {
                     ),
                 );
                 let (file, span) = submission.place_of_setting(member, &path);
+                // The lines under `bootstrap` come from the node that creates the cluster.
+                let is_trusted =
+                    |is_replication| [first, member].iter().any(|node| super::hba::trusts(node, is_replication));
                 // Only pg_rewind logs in to another node as one of the other users.
                 let is_needed = (what == "username" && user != "rewind")
-                    || (user == "replication" && !super::hba::trusts(member))
-                    || (user == "superuser" && super::hba::is_replaced(member));
+                    || (user == "replication" && !is_trusted(true))
+                    || (user == "superuser" && super::hba::is_replaced(member) && !is_trusted(false));
                 findings.push(
                     finding.warning_if(!is_needed).at(file, span, localized!("отличается", "differs")).advice(
                         localized!(

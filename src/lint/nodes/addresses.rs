@@ -4,6 +4,7 @@ use crate::lab::localized;
 use std::collections::HashMap;
 
 use crate::Located;
+use crate::compose::parts::is_alone;
 use crate::haproxy::proxy_checks::leads_to_leader;
 use crate::lab::diagnostic::{Code, Diagnostic, typo};
 use labrun_compose::kind::Kind;
@@ -159,7 +160,8 @@ fn address(submission: &Submission, member: &Member, section: &str, port: u16) -
     let wrong = |path: &[&str], message: String, help: String| {
         let (file, span) = submission.place_of_setting(member, path);
         // Replication and failover work without the REST APIs of the other nodes. A switchover does not.
-        let is_needed = section == "postgresql" || path[1] == "listen";
+        // Only replicas use the address that PostgreSQL announces.
+        let is_needed = path[1] == "listen" || (section == "postgresql" && !is_alone(submission, member));
         Some(Diagnostic::error(Code::WrongAddress, message).warning_if(!is_needed).on(file, span).advice(help))
     };
     let listens = member.known(&[section, "listen"]);
@@ -212,7 +214,7 @@ fn address(submission: &Submission, member: &Member, section: &str, port: u16) -
         .map(|finding| {
             finding.warning_if(match section {
                 "restapi" => !is_checked_by_proxy(submission, service, listen_port),
-                _ => crate::compose::parts::is_alone(submission, member) && !has_proxy_or_pooler(submission),
+                _ => is_alone(submission, member) && !has_proxy_or_pooler(submission),
             })
         });
     }

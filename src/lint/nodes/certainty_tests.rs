@@ -43,3 +43,21 @@ fn a_script_can_create_the_database() {
     let script = ("start.sh", "", "#!/bin/sh\ninitdb -D $PGDATA/pgdata\nexec patroni /etc/patroni.yml\n");
     assert_doubted("no node has the section", &[(PATRONI, "bootstrap:", "other:")], &[&[SCRIPT[0], SCRIPT[1], script]]);
 }
+
+#[test]
+fn a_trusted_user_needs_no_password() {
+    let is_warning = |edits: &[Edit], changes: &[_]| warnings(&with_copy(edits, changes), "differs between") == [true];
+    let replica = [("bootstrap:", "other:"), ("password: replicate", "password: other")];
+    assert!(!is_warning(&[], &replica) && is_warning(&[(PATRONI, "md5", "trust")], &replica));
+    let own = |lines| [(PATRONI, "  bin_dir:", lines)];
+    let superuser = [("secret", "other")];
+    assert!(!is_warning(&own("  pg_hba: [host all all all md5]\n  bin_dir:"), &superuser));
+    assert!(is_warning(&own("  pg_hba: [host all all 127.0.0.1/32 trust]\n  bin_dir:"), &superuser));
+}
+
+#[test]
+fn a_single_node_needs_nothing_for_replicas() {
+    let alone = [(COMPOSE, "  second:\n", "  second:\n    profiles: [other]\n"), (COMPOSE, "      - second\n", "")];
+    assert_doubted("`postgresql` has no address", &[NO_ADDRESS], &[&alone]);
+    assert_doubted("replication.password", &[(PATRONI, "      password: replicate\n", "")], &[&alone]);
+}

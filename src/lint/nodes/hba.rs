@@ -288,16 +288,15 @@ pub(crate) fn is_for_all(line: &str) -> bool {
     matches!(line.split_whitespace().collect::<Vec<_>>()[..], ["host", _, _, "0.0.0.0/0" | "all" | "samenet", ..])
 }
 
-/// Whether the replication user needs no password.
-pub(crate) fn trusts(member: &Member) -> bool {
-    pg_hba(member).is_some_and(|(lines, _)| {
-        lines.iter().any(|(line, _)| {
-            line.starts_with("host")
-                && line.contains("replication")
-                && line.ends_with("trust")
-                && !line.contains("127.")
-        })
-    })
+/// Whether a replica needs no password for its leader, or Patroni none for its server.
+pub(crate) fn trusts(member: &Member, is_replication: bool) -> bool {
+    let fits = |line: &str| match is_replication {
+        true => line.starts_with("host") && line.contains("replication") && !line.contains("127."),
+        false => {
+            !line.contains("replication") && (line.starts_with("host") || member.file.text.contains("use_unix_socket"))
+        }
+    };
+    pg_hba(member).is_some_and(|(lines, _)| lines.iter().any(|(line, _)| line.ends_with("trust") && fits(line)))
 }
 
 /// Whether the lines replace those of initdb, which let every local user in.

@@ -81,7 +81,9 @@ fn missing(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
             path[path.len() - 1]
         );
         let is_fatal = *is_fatal
-            || (path.contains(&"password") && super::hba::needs_password(member, path.contains(&"replication")));
+            || (path.contains(&"password")
+                && !crate::compose::parts::is_alone(submission, member)
+                && super::hba::needs_password(member, path.contains(&"replication")));
         Diagnostic::error(Code::InvalidSetting, message)
             .warning_if(!is_fatal)
             .on(&member.file, member.place(path))
