@@ -418,6 +418,7 @@ fn left_out(submission: &Submission, haproxy: &Haproxy, pool: &Pool) -> Vec<Diag
             && (member.known(&["scope"]).is_some() || !is_served(member))
             && !crate::nodes::recovery::is_barred(member)
     };
+    let has_standby = crate::nodes::recovery::has_standby(submission);
     let missing =
         submission.members.iter().filter(may_lead).filter(|member| member.service.as_ref().is_some_and(is_missing));
     missing
@@ -436,7 +437,7 @@ fn left_out(submission: &Submission, haproxy: &Haproxy, pool: &Pool) -> Vec<Diag
             Some(
                 Diagnostic::error(Code::WrongServer, message)
                     // The same scope in another DCS is another cluster.
-                    .warning_if(member.known(&["scope"]).is_none() || is_served(member))
+                    .warning_if(member.known(&["scope"]).is_none() || is_served(member) || has_standby)
                     .at(&haproxy.file, pool.span.clone(), localized!("здесь", "here"))
                     .advice(help),
             )

@@ -42,22 +42,25 @@ fn scopes(submission: &Submission) -> Option<Diagnostic> {
         *sizes.entry(scope(member)).or_default() += member.service.as_ref().map_or(1, |service| service.replicas)
     });
     // Several clusters are intended if each has several nodes, or one follows another.
-    let has_standby = members.iter().any(|member| member.tree.find(&["bootstrap", "dcs", "standby_cluster"]).is_some());
+    let has_standby = super::recovery::has_standby(submission);
     let other = *members.iter().rev().find(|member| sizes[&scope(member)] == 1 && !has_standby)?;
     let first = *members.iter().find(|member| scope(member) != scope(other))?;
-    // Each cluster can have a pool of its own, and be scaled at the start.
+    // Each cluster can have a separate pool, and be scaled at the start.
     let pools = submission.proxies.iter().flat_map(|(haproxy, _)| &haproxy.pools);
     let is_other = |host: &str| other.service.as_ref().is_some_and(|service| service.names().any(|name| name == host));
     let has_own_pool =
         pools.clone().any(|pool| leads_to_leader(pool) && pool.servers.iter().all(|server| is_other(&server.host)));
+    let is_in_pool = pools.flat_map(|pool| &pool.servers).any(|server| is_other(&server.host));
     // A single node beside a whole cluster can be the target of an upgrade.
     let is_beside = sizes[&scope(first)] > 1
-        && !pools.flat_map(|pool| &pool.servers).any(|server| is_other(&server.host))
+        && !is_in_pool
         && scope(first).0 == scope(other).0
         && typo(&scope(other).1, [scope(first).1.as_str()]).is_none();
     if has_own_pool || is_beside {
         return None;
     }
+    // Without a proxy for both, two single nodes can be shards, or the two ends of a logical replication.
+    let may_be_meant = sizes[&scope(first)] == 1 && other.service.is_some() && !is_in_pool;
     let (ours, theirs) = (scope(first), scope(other));
     let path = if ours.1 == theirs.1 { ["namespace"] } else { ["scope"] };
     let (ours, theirs) = if path == ["scope"] { (ours.1, theirs.1) } else { (ours.0, theirs.0) };
@@ -69,6 +72,7 @@ fn scopes(submission: &Submission) -> Option<Diagnostic> {
     let (file, span) = submission.place_of_setting(other, &path);
     Some(
         Diagnostic::error(Code::OtherScope, message)
+            .warning_if(may_be_meant)
             .at(file, span, localized!("другое имя кластера", "a different cluster name"))
             .advice(localized!(
                 "у всех узлов кластера должны совпадать `scope` и `namespace`, иначе каждый из этих узлов станет \

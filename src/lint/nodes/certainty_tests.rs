@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, NO_ADDRESS, PATRONI, SCRIPT, warnings, written};
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, NO_ADDRESS, PATRONI, SCRIPT, warnings, written};
 
 const FOR_REPLICATION: &str = "    - host replication replicator 0.0.0.0/0 md5\n";
 
@@ -60,4 +60,24 @@ fn a_single_node_needs_nothing_for_replicas() {
     let alone = [(COMPOSE, "  second:\n", "  second:\n    profiles: [other]\n"), (COMPOSE, "      - second\n", "")];
     assert_doubted("`postgresql` has no address", &[NO_ADDRESS], &[&alone]);
     assert_doubted("replication.password", &[(PATRONI, "      password: replicate\n", "")], &[&alone]);
+}
+
+#[test]
+fn several_clusters_can_be_meant() {
+    let scope = (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_SCOPE: reports");
+    let unlisted = (HAPROXY, "    server second second:5432 check port 8008\n", "");
+    assert_doubted(
+        "two clusters",
+        &[scope],
+        &[&[(COMPOSE, "  proxy:\n", "  proxy:\n    profiles: [other]\n"), unlisted]],
+    );
+    let standby = (PATRONI, "    ttl:", "    standby_cluster: {host: first}\n    ttl:");
+    let far = [
+        (COMPOSE, "services:\n", "services:\n  far: {image: 'quay.io/coreos/etcd:v3.5.21'}\n"),
+        (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_ETCD3_HOSTS: far:2379"),
+    ];
+    assert_doubted("does not know the other servers", &far, &[&[standby]]);
+    assert_doubted("has no server for", &[unlisted], &[&[standby]]);
+    let consul = (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CONSUL_HOST: a.example");
+    assert_doubted("keeps its state", &[consul], &[&[standby]]);
 }

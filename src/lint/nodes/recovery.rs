@@ -282,3 +282,12 @@ fn nobody_leads(submission: &Submission) -> Option<Diagnostic> {
             )),
     )
 }
+
+/// Whether some nodes are a standby cluster. That can have the scope of the main one, in another DCS.
+pub(crate) fn has_standby(submission: &Submission) -> bool {
+    submission.members.iter().any(|member| {
+        let host = member.service.as_ref().and_then(|service| service.environment.get("STANDBY_HOST"));
+        member.tree.find(&["bootstrap", "dcs", "standby_cluster"]).is_some()
+            || host.is_some_and(|host| !host.is_empty())
+    })
+}

@@ -8,6 +8,7 @@ use super::etcd_values;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, did_you_mean, typo};
 use crate::lab::localized;
+use crate::nodes::recovery::has_standby;
 use labrun_compose::base::name_and_tag;
 use labrun_compose::etcd::{self, Setting, is_bitnami};
 use labrun_compose::project::{FilePosition, Service, Volume, is_open};
@@ -181,7 +182,12 @@ fn separate(submission: &Submission, alone: Vec<&Service>) -> Option<Diagnostic>
         "перечислите все серверы в `{list}` у каждого из них",
         "list all servers in `{list}`, for each of them"
     );
-    Some(Diagnostic::error(Code::WrongDcs, message).within(submission, &server.at).advice(help))
+    Some(
+        Diagnostic::error(Code::WrongDcs, message)
+            .warning_if(has_standby(submission))
+            .within(submission, &server.at)
+            .advice(help),
+    )
 }
 
 fn of_etcd(submission: &Submission, server: &Service) -> Option<Failure> {

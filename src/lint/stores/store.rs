@@ -4,6 +4,7 @@ use super::store_usage::{forwards, is_gateway, used_etcds};
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, listed, nearest};
 use crate::lab::localized;
+use crate::nodes::recovery::has_standby;
 use labrun_compose::client_port;
 use labrun_compose::etcd;
 use labrun_compose::kind::Kind;
@@ -142,6 +143,7 @@ fn different(submission: &Submission, first: &Member, store: Store) -> Option<Di
     let (file, span) = submission.place_of_store(other, own);
     Some(
         Diagnostic::error(Code::WrongDcs, message)
+            .warning_if(has_standby(submission))
             .at(file, span, localized!("другая DCS", "another DCS"))
             .advice(localized!("укажите всем узлам одну и ту же DCS", "use the same DCS for all nodes")),
     )
