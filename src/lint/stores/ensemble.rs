@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use super::etcd_files;
 use super::etcd_values;
+use super::store_usage::may_get_settings;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, did_you_mean, typo};
 use crate::lab::localized;
@@ -44,7 +45,12 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let finding = |(server, failure): (&Service, Option<Failure>)| {
         let (at, reason, help) = failure?;
         let message = localized!("`{}` не сможет работать: {reason}", "`{}` cannot work: {reason}", server.name);
-        Some(Diagnostic::error(Code::CannotStart, message).within(submission, &at).advice(help))
+        Some(
+            Diagnostic::error(Code::CannotStart, message)
+                .warning_if(may_get_settings(server))
+                .within(submission, &at)
+                .advice(help),
+        )
     };
     let mut findings: Vec<_> = failures.filter_map(finding).collect();
     let others = submission.etcds.iter().filter(|server| {
@@ -70,7 +76,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     findings.extend(scaled(submission));
     findings.extend(never_new(submission, etcds.clone().collect()));
     findings.extend(etcds.clone().chain(zookeepers.clone()).filter_map(|server| of_bitnami(submission, server)));
-    // An image can have the list in a variable of its own.
+    // An image can have the list in another variable.
     let likely = || separate(submission, others.filter(is_alone).collect()).map(|finding| finding.warning_if(true));
     findings.extend(separate(submission, etcds.chain(zookeepers).filter(is_alone).collect()).or_else(likely));
     findings
@@ -95,7 +101,7 @@ pub(crate) fn scaled(submission: &Submission) -> Option<Diagnostic> {
     );
     let help = localized!(
         "опишите каждый сервер отдельным сервисом со своим именем и адресами",
-        "make each server a service of its own, with its own name and addresses"
+        "make each server a separate service, with its own name and addresses"
     );
     Some(Diagnostic::warning(Code::WrongDcs, message).within(submission, &server.at).advice(help))
 }
@@ -140,7 +146,9 @@ fn never_new(submission: &Submission, servers: Vec<&Service>) -> Option<Diagnost
         "with this `{flag}`, the servers of etcd do not create a cluster"
     );
     let at = etcd::setting(first, flag).filter(|setting| !is_open(&setting.text))?.at;
-    Some(Diagnostic::error(Code::CannotStart, message).within(submission, &at).advice(help))
+    // The instructions can give the first start another value.
+    let may_differ = may_get_settings(first) || submission.folder.explains(&["STATE", "new"]);
+    Some(Diagnostic::error(Code::CannotStart, message).warning_if(may_differ).within(submission, &at).advice(help))
 }
 
 /// Bitnami's images do not run as root, and have only /bitnami for data.
@@ -184,7 +192,7 @@ fn separate(submission: &Submission, alone: Vec<&Service>) -> Option<Diagnostic>
     );
     Some(
         Diagnostic::error(Code::WrongDcs, message)
-            .warning_if(has_standby(submission))
+            .warning_if(has_standby(submission) || may_get_settings(server))
             .within(submission, &server.at)
             .advice(help),
     )

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::net::IpAddr;
 
-use super::store_usage::{forwards, is_gateway, used_etcds};
+use super::store_usage::{forwards, is_gateway, may_get_settings, may_ignore_advertised, used_etcds};
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
@@ -34,7 +34,9 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let servers = submission.etcds.iter().filter(|_| is_used).filter(is_known);
     let used = used_etcds(submission);
     let finding = |service: &Service| {
-        let finding = unreachable(submission, service).or_else(|| advertised(submission, service))?;
+        let finding = unreachable(submission, service)
+            .or_else(|| advertised(submission, service))?
+            .warning_if(may_get_settings(service));
         if used.as_ref().is_none_or(|used| used.contains(service.name.as_str())) {
             return Some(finding);
         }
@@ -135,6 +137,7 @@ fn advertised(submission: &Submission, service: &Service) -> Option<Diagnostic> 
         urls.iter().any(|url| submission.service_at(&url.host).is_some_and(|found| found.kind == other.kind))
     };
     let has_working_peer = submission.etcds.iter().any(|other| other.name != service.name && is_right(other));
+    let may_be_ignored = submission.members.iter().any(may_ignore_advertised);
     let address = if is_closed(wrong) { format!("{}:{}", wrong.host, wrong.port) } else { wrong.host.clone() };
     let effect = match has_working_peer {
         true => localized!("Patroni не сможет использовать этот сервер etcd", "Patroni cannot use this server of etcd"),
@@ -147,7 +150,9 @@ fn advertised(submission: &Submission, service: &Service) -> Option<Diagnostic> 
     );
     Some(
         Diagnostic::error(Code::WrongAddress, message)
-            .warning_if(has_working_peer || (is_closed(wrong) && submission.surroundings.may_have_parts()))
+            .warning_if(
+                has_working_peer || may_be_ignored || (is_closed(wrong) && submission.surroundings.may_have_parts()),
+            )
             .at(
                 submission.file(&at),
                 at.span,

@@ -7,3 +7,6 @@ pub(crate) mod etcd_files;
 pub(crate) mod etcd_values;
 pub(crate) mod store;
 pub(crate) mod store_usage;
+
+#[cfg(test)]
+mod tests;

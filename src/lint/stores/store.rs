@@ -154,7 +154,7 @@ fn old_api(submission: &Submission, member: &Member) -> Option<Diagnostic> {
     let used = used_etcds(submission).unwrap_or_default();
     let server =
         submission.etcds.iter().find(|server| used.contains(server.name.as_str())).or(submission.etcds.first());
-    // Without a service of its own, etcd can run beside Patroni.
+    // Without a separate service, etcd can run beside Patroni.
     let host = server.or(member.service.as_ref().filter(|node| node.startup.mentions("etcd ")));
     // A Dockerfile can enable the API in many ways, so only a version that has it by default counts.
     let built =
@@ -200,7 +200,13 @@ fn old_api(submission: &Submission, member: &Member) -> Option<Diagnostic> {
     };
     let message = localized!("{message}, а Patroni использует его", "{message}, but Patroni uses it");
     let mut finding = Diagnostic::error(Code::OldEtcdApi, message);
+    // A variable without a value, or an image from elsewhere, can enable the API.
+    let is_doubtful = |server: &Service| {
+        etcd::setting(server, "enable-v2").is_some_and(|setting| is_open(&setting.text))
+            || !(etcd::is_official(server) || etcd::is_bitnami(server) || server.dockerfile.is_some())
+    };
     finding.warning = !is_error
+        || (version < Some((3, 6)) && server.is_some_and(is_doubtful))
         || member
             .service
             .as_ref()
@@ -241,11 +247,14 @@ fn addresses(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
                 || (address.span.is_some() && !service.unread_env_files.is_empty()),
         )
     };
+    let of_variable = || member.service.as_ref()?.environment.get(&format!("{}PORT", store.prefix())).cloned();
+    let given = of_variable().or_else(|| member.text(&[store.section(), "port"])).filter(|_| store.is_etcd());
+    let default_port = given.and_then(|port| port.parse().ok()).unwrap_or(store.port());
     let is_right = |address: &Address| {
         let server =
             submission.service_at(&address.host).filter(|server| store.is_served_by(server) && !address.has_scheme);
         server.is_some_and(|server| {
-            ports(store, server).is_none_or(|ports| ports.contains(&address.port.unwrap_or(store.port())))
+            ports(store, server).is_none_or(|ports| ports.contains(&address.port.unwrap_or(default_port)))
         })
     };
     // The node works as long as one of its servers answers.
@@ -292,7 +301,7 @@ fn addresses(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
             )
         };
         let Address { host, .. } = &address;
-        let port = address.port.unwrap_or(store.port());
+        let port = address.port.unwrap_or(default_port);
         if address.has_scheme {
             return finding(
                 localized!("`{}` не принимает URL", "`{}` does not accept URLs", address.path.join(".")),

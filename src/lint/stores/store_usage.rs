@@ -85,3 +85,20 @@ pub(crate) fn without_gateway(submission: &Submission, store: Store) -> Option<D
     let help = localized!("удалите эту настройку", "remove this setting");
     Some(Diagnostic::warning(Code::WrongDcs, message).within(submission, &setting.at).advice(help))
 }
+
+/// Whether a script or a shell can give etcd settings that the compose file does not have.
+pub(crate) fn may_get_settings(server: &Service) -> bool {
+    let assigns = |line: &String| line.split_whitespace().any(|word| word.starts_with("ETCD_") && word.contains('='));
+    !(etcd::is_official(server) && etcd::has_no_shell(server))
+        && (!server.startup.scripts.is_empty() || server.startup.lines().iter().any(assigns))
+}
+
+/// Whether a node may work although etcd advertises an address that does not lead to it from another container.
+pub(crate) fn may_ignore_advertised(member: &Member) -> bool {
+    let Some(node) = &member.service else { return false };
+    // In the host's network, the loopback address leads to the published ports.
+    node.network_mode.as_deref() == Some("host")
+        || member.addresses().is_none()
+        || node.environment.keys().any(|name| name.ends_with("USE_PROXIES") && !name.starts_with("PATRONI_"))
+        || ["USE_PROXIES", "use_proxies"].iter().any(|text| node.startup.mentions(text))
+}
