@@ -13,7 +13,7 @@ const MAX_LINES: usize = 300;
 /// Checks the line at this place of a section.
 pub(crate) fn line(section: &Section, place: usize) -> Checked<'_> {
     let words = &section.lines[place][..];
-    // A variable can stand for any number of words.
+    // A variable can contain any number of words.
     if words.iter().any(|word| word.text.is_empty() || word.text.contains('$')) {
         return Ok(());
     }
@@ -111,6 +111,7 @@ fn of_proxy<'a>(section: &Section, words: &'a [Word], texts: &[&str]) -> Checked
         {
             ends_after(words, 4)
         }
+        ["tcp-check", "expect", "status", ..] => Err(invalid(&words[2], "http-check expect status 200")),
         ["http-check", "send", ..] => request(words),
         ["tcp-check", "send", _, next, ..] if *next != "comment" => ends_after(words, 3),
         ["tcp-check", "send-binary", digits, ..]
@@ -170,6 +171,6 @@ fn condition(section: &Section, place: usize) -> Checked<'_> {
     }
     open.map_or(Ok(()), |word| {
         let reason = localized!("скобка в условии не закрыта", "a brace in the condition is not closed");
-        Err((word, reason, localized!("отделите `}}` пробелом", "write `}}` as a word of its own")))
+        Err((word, reason, localized!("отделите `}}` пробелом", "write `}}` as a separate word")))
     })
 }

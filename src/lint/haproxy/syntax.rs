@@ -316,7 +316,8 @@ impl Rules<'_> {
         {
             return Err(invalid(address, example));
         }
-        if !names.insert(&words[1].text) {
+        // A template adds numbers to its name.
+        if place == 2 && !names.insert(&words[1].text) {
             let help = localized!("дайте каждому серверу своё имя", "give each server its own name");
             return Err((
                 &words[1],
@@ -428,7 +429,10 @@ fn check_rule(words: &[Word]) -> Checked<'_> {
     one_of(words, 0, keywords::CHECK_RULES)?;
     match words[1].text.as_str() {
         "expect" => {
-            one_of(words, 1, keywords::MATCHES)?;
+            // The sign for a negation needs no space after it.
+            if !has(keywords::MATCHES, value(words, 1)?.text.trim_start_matches('!')) {
+                one_of(words, 1, keywords::MATCHES)?;
+            }
             let pattern = value(words, 2)?;
             let is_status =
                 pattern.text.chars().all(|c| c.is_ascii_digit() || ",-".contains(c)) || pattern.text.contains('$');

@@ -1,5 +1,6 @@
 //! Tests for the servers, variables and options in haproxy.cfg.
 
+use crate::nodes::certainty_tests::assert_doubted;
 use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, reports};
 
 const SWARM: Edit = (COMPOSE, "", "networks:\n  default: {driver: overlay}\n");
@@ -11,6 +12,9 @@ fn rejected_options_are_reported() {
         ("    tcp-request delay 5s\n", "    tcp-request inspect-delay 5s\n"),
         ("    tcp-check send GET /primary\n", "    tcp-check send GET\\ /primary\n"),
         ("    tcp-check expect string is up\n", "    tcp-check expect string up\n"),
+        ("    http-check expect !state 503\n", "    http-check expect !status 503\n"),
+        ("    tcp-check expect status 200\n", "    tcp-check expect string 200\n"),
+        ("    server first first:5432\n", "    server-template first 2 first:5432\n"),
         ("    tcp-check send-binary 000\n", "    tcp-check send-binary 0000\n"),
         ("    default-server init-addr dns\n", "    default-server init-addr libc,none\n"),
         ("    default-server weight 300\n", "    default-server weight 256\n"),
