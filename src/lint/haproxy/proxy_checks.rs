@@ -1,6 +1,7 @@
 //! Rules for HAProxy's health checks: on which nodes Patroni's answer lets them pass.
 
 use super::proxy_dialogues::{self, Dialogue};
+use super::proxy_usage::lines_of;
 use super::routing::member;
 use crate::Located;
 use crate::images::contents::Image;
@@ -220,9 +221,11 @@ pub(crate) fn wrong_check(submission: &Submission, haproxy: &Haproxy, pool: &Poo
             (span.clone(), format!("`{method} {path}` {who}"))
         }
     };
-    // All sessions go to the one server that is no backup, which is right as long as it is the leader.
+    let prefers_one = lines_of(haproxy, pool)
+        .any(|words| words[0].text == "use-server" || words.iter().map(|word| &word.text).eq(["balance", "first"]));
+    // All sessions go to one server, which is right as long as it is the leader.
     let has_favourite = passes(&pool.check) == Passes::Everyone
-        && pool.servers.iter().filter(|server| !server.backup).count() == 1
+        && (prefers_one || pool.servers.iter().filter(|server| !server.backup).count() == 1)
         && pool.servers.len() > 1;
     let message = match passes(&pool.check) {
         _ if has_favourite => localized!(

@@ -2,12 +2,13 @@
 
 use std::collections::HashSet;
 
+use super::keywords::has;
 use super::proxy_checks::leads_to_leader;
 use super::routing::{has_sql_port, is_named, member};
 use labrun_compose::base::name_and_tag;
 use labrun_compose::haproxy::{Haproxy, Pool, Server, Word};
 use labrun_compose::member::{Member, split};
-use labrun_compose::project::Service;
+use labrun_compose::project::{Service, is_open};
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::is_external;
 
@@ -35,9 +36,34 @@ pub(crate) fn in_use<'a>(submission: &Submission, haproxy: &Haproxy, pools: &[&'
     if open.is_empty() { pools.to_vec() } else { open }
 }
 
-/// Whether a server takes its state from another one, so that it needs no check of its own.
-pub(crate) fn tracks(haproxy: &Haproxy, server: &Server) -> bool {
-    haproxy.file.text.get(server.span.clone()).is_some_and(|line| line.split_whitespace().any(|word| word == "track"))
+/// Whether a server is disabled or takes its state from another one, so that it needs no check.
+pub(crate) fn needs_no_check(haproxy: &Haproxy, server: &Server) -> bool {
+    let line = haproxy.file.text.get(server.span.clone()).unwrap_or_default();
+    line.split_whitespace().any(|word| word == "track" || word == "disabled")
+}
+
+/// The lines that can apply to a pool: those of its section and of the sections `defaults`.
+pub(crate) fn lines_of<'a>(haproxy: &'a Haproxy, pool: &'a Pool) -> impl Iterator<Item = &'a Vec<Word>> {
+    let sections =
+        haproxy.sections.iter().filter(|section| section.kind() == "defaults" || section.name() == pool.name);
+    sections.flat_map(|section| &section.lines)
+}
+
+/// Whether the health check of a pool depends on an unknown variable, or has several requests. The rules know only the last.
+pub(crate) fn has_unclear_check(haproxy: &Haproxy, pool: &Pool) -> bool {
+    let has_variable = |words: &Vec<Word>| {
+        let first_option = match words[0].text.as_str() {
+            "server" => 3,
+            "server-template" => 4,
+            "default-server" | "option" | "http-check" | "tcp-check" => 1,
+            _ => return false,
+        };
+        let is_limit = |word: &Word| has("inter fastinter downinter rise fall maxconn weight", &word.text);
+        words.windows(2).skip(first_option - 1).any(|pair| is_open(&pair[1].text) && !is_limit(&pair[0]))
+    };
+    let requests =
+        lines_of(haproxy, pool).filter(|words| words.iter().take(2).map(|word| &word.text).eq(["http-check", "send"]));
+    requests.count() > 1 || lines_of(haproxy, pool).any(has_variable)
 }
 
 /// Whether a pool leads to machines on which any program can listen, and nothing shows that PostgreSQL is meant.

@@ -5,7 +5,9 @@ use std::collections::HashSet;
 
 use super::proxy_checks::{Passes, check_port, leads_to_leader, passes, wrong_check};
 use super::proxy_conditions::only_for_http;
-use super::proxy_usage::{has_own_pooler, in_use, is_for_other_program, likely_port, resolved_later, tracks};
+use super::proxy_usage::{
+    has_own_pooler, has_unclear_check, in_use, is_for_other_program, likely_port, needs_no_check, resolved_later,
+};
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, listed, nearest};
 use labrun_compose::haproxy::{Check, Haproxy, Pool, Server};
@@ -60,14 +62,18 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             let of_servers = pool
                 .servers
                 .iter()
-                .filter(|server| !tracks(haproxy, server))
+                .filter(|server| !needs_no_check(haproxy, server))
                 .flat_map(|server| server_findings(submission, haproxy, pool, server));
             // A port for one node has no other server to choose, so it needs no health check.
             let of_servers = of_servers.filter(|finding| {
                 !is_by_node || is_for_writes || finding.code != Code::NotChecked || pool.servers[0].checked
             });
             let is_guess = is_guess(pool, &pools);
-            findings.extend(of_servers.map(|finding| finding.warning_if(!is_for_writes || is_guess)));
+            let is_unclear = is_for_writes && has_unclear_check(haproxy, pool);
+            findings.extend(of_servers.map(|finding| {
+                let may_pass = is_unclear && finding.code == Code::NotChecked;
+                finding.warning_if(!is_for_writes || is_guess || may_pass)
+            }));
             findings.extend(
                 pool.servers
                     .iter()
@@ -76,7 +82,10 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             if is_for_writes {
                 // These decide by other means than Patroni's REST API.
                 if !haproxy.has_word(&["external-check", "agent-check", "track"]) {
-                    findings.extend(wrong_check(submission, haproxy, pool).map(|finding| finding.warning_if(is_guess)));
+                    findings.extend(
+                        wrong_check(submission, haproxy, pool)
+                            .map(|finding| finding.warning_if(is_guess || is_unclear)),
+                    );
                 }
                 if service.as_ref().is_none_or(|service| !service.startup.may_write_files()) {
                     let missing = left_out(submission, haproxy, pool);
@@ -142,7 +151,7 @@ fn has_port_for_each_node(submission: &Submission, pools: &[&Pool]) -> bool {
     nodes.len() > 1 && pools.iter().all(|pool| pool.servers.len() == 1)
 }
 
-/// Whether a node has a Raft without partners, and is therefore a cluster of its own.
+/// Whether a node has a Raft without partners, and is therefore a separate cluster.
 fn has_own_raft(member: &Member) -> bool {
     let has = |key: &str, variable: &str| {
         member.tree.find(&["raft", key]).is_some()

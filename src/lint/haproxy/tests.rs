@@ -105,3 +105,22 @@ fn each_shared_port_is_reported() {
     let more = (HAPROXY, "", "listen a\n    bind *:7000\nlisten b\n    bind *:5000\n");
     assert!(reports(&[more], "port 7000") && reports(&[more], "port 5000"));
 }
+
+#[test]
+fn a_check_that_is_not_fully_known_gets_a_warning() {
+    let port = (HAPROXY, "default-server", "default-server port \"${REST}\"");
+    assert_doubted("not the port of the REST API", &[(HAPROXY, " port 8008", "")], &[&[port]]);
+    assert_doubted("fails on every node", &[(HAPROXY, "/primary", "/none")], &[&[(HAPROXY, "/none", "\"/${ROLE}\"")]]);
+    let steps = "    http-check send uri /primary\n    http-check expect status 200\n    http-check connect\n    \
+                 http-check send uri /health\n    http-check expect";
+    assert_doubted(
+        "also passes on replicas",
+        &[(HAPROXY, "/primary", "/health"), (HAPROXY, "inter 1s", "inter \"${TIME}\"")],
+        &[
+            &[(HAPROXY, "roundrobin", "first")],
+            &[(HAPROXY, "", "    use-server first if TRUE\n")],
+            &[(HAPROXY, "    http-check expect", steps)],
+        ],
+    );
+    assert!(!reports(&[(HAPROXY, "", "    server spare second:5432 disabled\n")], "has no health check"));
+}
