@@ -38,7 +38,15 @@ pub(crate) fn judge_files(submission: &Submission) -> Vec<Diagnostic> {
         if findings.is_empty() && !is_part {
             findings.extend(proxy_global::unknown(haproxy));
         }
-        findings.extend(unreadable(haproxy, base.as_ref()));
+        // Such a repair names no word of the file.
+        let may_repair = |service: &Service| {
+            service.startup.may_replace_files()
+                || image(&submission.project, service).is_some_and(|built| built.stage.mentions("dos2unix"))
+        };
+        findings.extend(
+            unreadable(haproxy, base.as_ref())
+                .map(|finding| finding.warning_if(service.as_ref().is_some_and(may_repair))),
+        );
         findings.extend(base.and_then(|base| of_other_version(haproxy, &base)));
         findings
     };
@@ -195,7 +203,16 @@ fn without_file(submission: &Submission, service: &Service) -> Option<Diagnostic
                 "Docker создаст вместо него пустую папку, и HAProxy не запустится; добавьте файл",
                 "Docker creates an empty folder instead, and HAProxy does not start; add the file"
             );
-            return Some(Diagnostic::error(Code::NotReached, message).within(submission, &volume.at).advice(help));
+            let name = source.rsplit('/').next().unwrap_or_default();
+            // Programs in Python are not read.
+            let may_be_made = ["gen", "render"].iter().any(|word| submission.folder.explains(&[word, ".py"]))
+                || submission.playbooks().any(|text| text.contains(name));
+            return Some(
+                Diagnostic::error(Code::NotReached, message)
+                    .warning_if(may_be_made)
+                    .within(submission, &volume.at)
+                    .advice(help),
+            );
         }
         Origin::Nowhere => {}
         Origin::Unknown if service.dockerfile.is_none() && origin::mount(service, path).is_none() && !is_in_folder => {}

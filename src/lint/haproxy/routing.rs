@@ -8,6 +8,7 @@ use super::proxy_conditions::only_for_http;
 use super::proxy_usage::{
     has_own_pooler, has_unclear_check, in_use, is_for_other_program, likely_port, needs_no_check, resolved_later,
 };
+use super::syntax::is_mark;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, listed, nearest};
 use labrun_compose::haproxy::{Check, Haproxy, Pool, Server};
@@ -358,7 +359,8 @@ fn unknown_host(
         None => localized!("есть такие узлы: {}", "available nodes: {}", listed(members())),
     };
     let message = localized!("в проекте нет сервиса `{host}`", "`{host}` is not a service of this project");
-    let finding = Diagnostic::error(Code::WrongServer, message);
+    let may_exist = is_mark(host) || crate::nodes::other_hosts::is_in_other_file(submission, host);
+    let finding = Diagnostic::error(Code::WrongServer, message).warning_if(may_exist);
     let label = localized!("неизвестный узел", "unknown host");
     Some(finding.at(&haproxy.file, server.address_span.clone(), label).advice(help))
 }

@@ -23,6 +23,15 @@ pub(crate) fn rejected(reason: &str) -> Diagnostic {
     )
 }
 
+/// Whether a word has a mark such as `__HOST__`, which any tool can replace before the start.
+pub(crate) fn is_mark(word: &str) -> bool {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_');
+    ["__", "@", "%"].iter().any(|sign| {
+        word.split_once(sign).and_then(|(_, rest)| rest.split_once(sign)).is_some_and(|(name, _)| is_name(name))
+    })
+}
+
 /// Checks a file. Only a strict version, 2.2 or later, checks all words of a line.
 pub(crate) fn judge(haproxy: &Haproxy, is_strict: bool) -> Vec<Diagnostic> {
     // Which lines count then depends on conditions.
@@ -68,8 +77,9 @@ pub(crate) fn judge(haproxy: &Haproxy, is_strict: bool) -> Vec<Diagnostic> {
         );
         rejections.extend(first.map(|word| (word, reason, help)));
     }
-    let finding =
-        |(word, reason, help): Rejection<'_>| rejected(&reason).on(&haproxy.file, word.span.clone()).advice(help);
+    let finding = |(word, reason, help): Rejection<'_>| {
+        rejected(&reason).warning_if(is_mark(&word.text)).on(&haproxy.file, word.span.clone()).advice(help)
+    };
     rejections.into_iter().map(finding).collect()
 }
 

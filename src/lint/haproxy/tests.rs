@@ -1,7 +1,7 @@
 //! Tests for the servers, variables and options in haproxy.cfg.
 
 use crate::nodes::certainty_tests::assert_doubted;
-use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, reports};
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, PATRONI, reports};
 
 const SWARM: Edit = (COMPOSE, "", "networks:\n  default: {driver: overlay}\n");
 
@@ -123,4 +123,28 @@ fn a_check_that_is_not_fully_known_gets_a_warning() {
         ],
     );
     assert!(!reports(&[(HAPROXY, "", "    server spare second:5432 disabled\n")], "has no health check"));
+}
+
+#[test]
+fn another_file_or_tool_can_supply_a_name() {
+    let other = ("compose.more.yaml", "", "services:\n  third: {image: redis}\n");
+    let mark = (HAPROXY, "third:", "__THIRD__:");
+    assert_doubted("is not a service", &[(HAPROXY, "second:", "third:")], &[&[other], &[mark]]);
+    assert_doubted("is not a service", &[(PATRONI, "store:", "third:")], &[&[other]]);
+    assert_doubted("unknown option", &[(HAPROXY, "rise 1", "MORE")], &[&[(HAPROXY, "MORE", "@MORE@")]]);
+}
+
+#[test]
+fn the_file_can_be_made_or_repaired() {
+    let missing = (COMPOSE, "./haproxy.cfg:", "./made.cfg:");
+    let playbook = ("site.yml", "", "- hosts: all\n  tasks:\n    - template: {src: a.j2, dest: made.cfg}\n");
+    assert_doubted("has no such file", &[missing], &[&[playbook], &[("README.md", "", "python3 generate.py\n")]]);
+    let built = [
+        (COMPOSE, "image: haproxy:2.4", "build: {dockerfile: Dockerfile.proxy}"),
+        (COMPOSE, "    volumes:\n      - ./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro\n", ""),
+        ("Dockerfile.proxy", "", "FROM haproxy:2.4\nUSER root\nCOPY haproxy.cfg /usr/local/etc/haproxy/haproxy.cfg\n"),
+        (HAPROXY, "", "    retries 3"),
+    ];
+    let repair = ("Dockerfile.proxy", "", "RUN sed -i '$a\\' /usr/local/etc/haproxy/haproxy.cfg\n");
+    assert_doubted("no line break", &built, &[&[repair]]);
 }

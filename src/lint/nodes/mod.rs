@@ -15,7 +15,7 @@ pub(crate) mod keys;
 pub(crate) mod libraries;
 pub(crate) mod modes;
 pub(crate) mod node_users;
-mod other_hosts;
+pub(crate) mod other_hosts;
 pub(crate) mod parameters;
 pub(crate) mod plain;
 mod privileges;

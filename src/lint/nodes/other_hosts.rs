@@ -52,6 +52,16 @@ fn announces_container(member: &Member) -> bool {
     }
 }
 
+/// Whether another compose file has a service with this name. It can be merged, or started in the same network.
+pub(crate) fn is_in_other_file(submission: &Submission, host: &str) -> bool {
+    let names_it = |line: &str| match line.trim().split_once(':') {
+        Some(("container_name" | "hostname", name)) => name.trim_matches([' ', '"', '\'']) == host,
+        Some((key, _)) => key == host,
+        None => false,
+    };
+    submission.other_compose_files.iter().take(20).any(|file| file.text.lines().take(2000).any(names_it))
+}
+
 #[cfg(test)]
 mod tests {
     use crate::tests::cases::{COMPOSE, warnings, written};

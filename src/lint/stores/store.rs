@@ -4,6 +4,7 @@ use super::store_usage::{forwards, is_gateway, used_etcds};
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, listed, nearest};
 use crate::lab::localized;
+use crate::nodes::other_hosts::is_in_other_file;
 use crate::nodes::recovery::has_standby;
 use labrun_compose::client_port;
 use labrun_compose::etcd;
@@ -288,6 +289,7 @@ fn addresses(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
         return vec![Diagnostic::error(Code::WrongDcs, message).on(file, span).advice(help)];
     }
     let wrong = all.into_iter().filter(|address| is_replaced(address) != Some(true)).filter_map(|address| {
+        let may_exist = submission.service_at(&address.host).is_none() && is_in_other_file(submission, &address.host);
         let finding = |message: String, help: String| {
             let (file, span) = match address.span.clone() {
                 Some(span) => (&member.file, span),
@@ -295,7 +297,7 @@ fn addresses(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
             };
             Some(
                 Diagnostic::error(Code::WrongDcs, message)
-                    .warning_if(has_right && !address.has_scheme)
+                    .warning_if(!address.has_scheme && (has_right || may_exist))
                     .on(file, span)
                     .advice(help),
             )
