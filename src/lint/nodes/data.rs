@@ -1,4 +1,4 @@
-//! Rules for data directories: each node needs its own one, which it may write to and which outlives the container.
+//! Rules for data directories: each node needs a separate one, which it may write to and which outlives the container.
 
 use std::collections::HashMap;
 
@@ -13,7 +13,7 @@ use labrun_compose::base::{Product, name_and_tag};
 use labrun_compose::kind::Kind;
 use labrun_compose::member::Member;
 use labrun_compose::origin::{below, mount};
-use labrun_compose::project::{Service, Volume};
+use labrun_compose::project::{Service, Step, Volume};
 use labrun_compose::runs::image;
 use labrun_compose::submission::Submission;
 
@@ -38,7 +38,16 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             }
             findings.extend(likely_of_host(submission, service));
             findings.extend(made_by_script(submission, service));
-            let likely = likely_data(submission, member, service).filter(|data| !is_prepared(data));
+            let likely = likely_data(submission, member, service);
+            // A volume at the usual place is meant for the data, whatever writes the setting.
+            let usual = format!("{HOME}/data");
+            if likely.is_none()
+                && !is_prepared(&usual)
+                && mount(service, &usual).is_some_and(|(_, rest)| rest.is_empty())
+            {
+                findings.extend(likely_not_writable(submission, service, &usual));
+            }
+            let likely = likely.filter(|data| !is_prepared(data));
             findings.extend(likely.and_then(|data| {
                 let data = data.trim_end_matches('/');
                 likely_not_writable(submission, service, data)
@@ -241,7 +250,8 @@ fn no_volume(submission: &Submission, service: &Service, data: &str) -> Diagnost
 }
 
 pub(crate) fn has_data_folder(image: &Image<'_>) -> bool {
-    image.base.product == Product::Postgres && image.base.postgres().is_none_or(|major| major < 18)
+    let major = image.as_official().and_then(|official| official.base.postgres());
+    image.base.product == Product::Postgres && major.is_none_or(|major| major < 18)
 }
 
 /// Patroni creates a cluster or a replica only in an empty directory.
@@ -395,7 +405,9 @@ fn not_writable(submission: &Submission, service: &Service, image: &Image<'_>, d
     let is_prepared = |folder: &str| {
         let names = |text: &str| text.split([' ', '"', '\'']).any(|word| below(word, folder).is_some());
         let is_named = stage.steps.iter().any(|step| names(&step.text));
-        let is_expanded = stage.runs.iter().any(|(run, _)| run.contains("chown") && run.contains(['$', '{']));
+        let is_expanded = stage.runs.iter().flat_map(|(run, _)| commands(run)).any(|words| {
+            words.iter().any(|word| word.contains("chown")) && words.iter().any(|word| word.contains(['$', '{']))
+        });
         is_expanded
             || (has_own_name(folder) && image.may_hand_over_unnamed(folder))
             || (is_named && (image.may_hand_over(data) || image.may_hand_over(folder)))
@@ -412,7 +424,14 @@ fn not_writable(submission: &Submission, service: &Service, image: &Image<'_>, d
                 || image.may_hand_over_unnamed(data)
         }
     };
-    if is_writable || stage.has_other_sources() {
+    // Another stage or an archive brings the folder only if it is copied there.
+    let may_bring = |step: &Step| {
+        let path = step.text.split_whitespace().last().unwrap_or_default();
+        ["COPY", "ADD"].contains(&step.keyword.as_str())
+            && (!path.starts_with('/') || below(target, path).is_some() || below(path, target).is_some())
+    };
+    let is_followed = volume.is_some() && image.base.product == Product::Postgres && !stage.steps.iter().any(may_bring);
+    if is_writable || (stage.has_other_sources() && !is_followed) {
         return None;
     }
     let help = localized!(

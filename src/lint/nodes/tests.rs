@@ -150,3 +150,21 @@ fn a_wrong_flag_of_consul_is_shown_without_its_secret() {
         assert!(!reports(&[(PATRONI, "etcd3:", "consul:"), (COMPOSE, "  proxy:\n", service)], "hidden"), "{service}");
     }
 }
+
+#[test]
+fn a_volume_at_a_path_that_the_image_lacks_belongs_to_root() {
+    let with =
+        |base, edits: &[Edit]| reports(&[&[(DOCKERFILE, "postgres:15", base)], edits].concat(), "belongs to root");
+    let step = |text| [(DOCKERFILE, "USER", text)];
+    assert!(with("pgvector/pgvector:pg18", &[]) && !with("pgvector/pgvector:pg17", &[]));
+    assert!(with("postgres:18", &step("RUN echo $PG_MAJOR && chown postgres /opt\nUSER")));
+    assert!(!with("postgres:18", &step("RUN mkdir $DATA && chown postgres $DATA\nUSER")));
+    assert!(with("postgres:18", &step("COPY --from=tools /venv /venv\nUSER")));
+    assert!(!with("postgres:18", &step("COPY --from=tools /files /var\nUSER")));
+    let generated = [
+        SCRIPT[0],
+        SCRIPT[1],
+        script("#!/bin/sh\nyq .postgresql.data_dir=$D /etc/patroni.yml > /tmp/p.yml\nexec patroni /tmp/p.yml\n"),
+    ];
+    assert!(with("postgres:18", &generated) && !with("postgres:17", &generated));
+}
