@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::generated::may_be_created;
 use super::parts::has_all_nodes;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
@@ -111,13 +112,16 @@ fn not_reached(submission: &Submission, service: &Service) -> Option<Diagnostic>
         Origin::Nowhere => (&service.at, None),
     };
     let Some(file) = member.map(|member| &member.file.name).filter(|_| source.is_none()) else {
+        let is_created = source.as_ref().is_some_and(|path| may_be_created(submission, path));
         let source = source.unwrap_or(word);
         let message = localized!(
             "`{name}` использует {source}, но такого файла в проекте нет",
             "`{name}` uses {source}, but the project has no such file"
         );
         let help = localized!("добавьте файл или исправьте путь", "add the file, or correct the path");
-        return Some(Diagnostic::error(Code::NotReached, message).within(submission, at).advice(help));
+        return Some(
+            Diagnostic::error(Code::NotReached, message).warning_if(is_created).within(submission, at).advice(help),
+        );
     };
     let reached = submission.project.files.iter().find(|one| one.path == *file && one.services.contains(name));
     let message = match reached.and_then(|one| one.target.as_ref()) {

@@ -1,9 +1,12 @@
 //! Rules for the compose files: their form, what they refer to, and the steps before the start.
 
+#[cfg(test)]
+mod certainty_tests;
 pub(crate) mod companions;
 pub(crate) mod containers;
 pub(crate) mod envfiles;
 pub(crate) mod external;
+pub(crate) mod generated;
 pub(crate) mod mounts;
 pub(crate) mod networks;
 pub(crate) mod old_format;

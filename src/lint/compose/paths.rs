@@ -3,8 +3,10 @@
 use std::cell::RefCell;
 use std::collections::HashSet;
 
+use super::generated::may_be_created;
 use super::schema::rejected;
 use crate::Located;
+use crate::images::pulled_first::may_be_pulled;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use crate::lab::yaml::Node;
@@ -73,7 +75,7 @@ fn files(submission: &Submission, service: &Service, searched: &RefCell<HashSet<
         .filter(|path| folder.exists(path) == Some(false) && !is_optional(path))
     {
         let finding = match folder.lacks(path) && !folder.explains(&[path.rsplit('/').next().unwrap_or(path)]) {
-            true => rejected(&missing(path)),
+            true => rejected(&missing(path)).warning_if(may_be_created(submission, path)),
             false => Diagnostic::warning(
                 Code::InvalidCompose,
                 localized!("перед запуском нужно создать {path}", "{path} must be created before the start"),
@@ -164,7 +166,10 @@ fn files(submission: &Submission, service: &Service, searched: &RefCell<HashSet<
             "добавьте его или исправьте `build`; `dockerfile` отсчитывается от `context`",
             "add it, or correct `build`; `dockerfile` is relative to `context`"
         );
-        findings.push(Diagnostic::error(Code::CannotStart, message).within(submission, at).advice(help));
+        let may_start = may_be_created(submission, path) || may_be_pulled(submission, service);
+        findings.push(
+            Diagnostic::error(Code::CannotStart, message).warning_if(may_start).within(submission, at).advice(help),
+        );
     }
     findings
 }

@@ -1,0 +1,60 @@
+//! Tests that a finding is an error only if nothing in the project can prevent the failure.
+
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, PATRONI, warnings, written};
+
+const ERROR: &[bool] = &[false];
+const WARNING: &[bool] = &[true];
+const NOTHING: &[bool] = &[];
+
+/// Checks the severities of the findings with a text, for a project with the `common` edits and those of each case.
+#[track_caller]
+fn assert_severities(text: &str, common: &[Edit], cases: &[(&[Edit], &[bool])]) {
+    for (edits, expected) in cases {
+        let mut found = warnings(&written("etcd", &[common, edits].concat()), text);
+        found.dedup();
+        assert_eq!(found, *expected, "{edits:?}");
+    }
+}
+
+fn readme(text: &'static str) -> Edit {
+    ("README.md", "", text)
+}
+
+/// Adds services before the proxy, or keys to it. The text ends with, or starts with, the proxy's line.
+fn at_proxy(text: &'static str) -> Edit {
+    (COMPOSE, "  proxy:\n", text)
+}
+
+#[test]
+fn a_missing_file_is_a_warning_if_a_step_can_create_it() {
+    let mount = (COMPOSE, "      - first-data:", "      - ./conf/node1.yml:/etc/patroni.yml\n      - first-data:");
+    let playbook = ("site.yml", "", "- hosts: all\n  tasks:\n  - template: {src: a.j2, dest: conf/node1.yml}\n");
+    let init = at_proxy(
+        "  init: {image: alpine, volumes: ['./conf:/out']}\n  \
+         web: {image: nginx, depends_on: {init: {condition: service_completed_successfully}}}\n  proxy:\n",
+    );
+    assert_severities(
+        "uses conf/node1.yml",
+        &[mount],
+        &[
+            (&[readme("node1.yml has the settings.\n")], ERROR),
+            (&[("make.sh", "", "envsubst < a >\"conf/node$i.yml\"\n")], WARNING),
+            (&[("make.sh", "", "envsubst < a > conf/proxy$i.yml\nenvsubst < a > /etc/node$i.yml\n")], ERROR),
+            (&[readme("python3 generate.py\n")], WARNING),
+            (&[readme("Copy patroni.yml to conf/node1.yml, and change the name.\n")], WARNING),
+            (&[playbook], WARNING),
+            (&[init], WARNING),
+        ],
+    );
+    assert_severities(
+        "no file patroni/Dockerfile",
+        &[at_proxy("  web: {build: patroni}\n  proxy:\n")],
+        &[
+            (&[readme("git clone https://example.org/ann/patroni-lab.git\n")], ERROR),
+            (&[readme("git clone https://example.org/patroni/patroni.git\n")], WARNING),
+            (&[(COMPOSE, "{build: patroni}", "{build: patroni, image: 'ghcr.io/ann/web:1.2'}")], WARNING),
+        ],
+    );
+    let needs = at_proxy("  web: {image: nginx, env_file: web.env}\n  proxy:\n");
+    assert_severities("web.env", &[needs], &[(&[], ERROR), (&[readme("./setup.py\n")], WARNING)]);
+}

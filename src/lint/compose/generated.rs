@@ -1,0 +1,61 @@
+//! Decides whether a step before the start can create a file that the project lacks. Its absence is then only a warning.
+
+use labrun_compose::folder::is_guide;
+use labrun_compose::origin::below;
+use labrun_compose::submission::Submission;
+
+/// Parts of the words with which a README asks for a file.
+const VERBS: [&str; 7] = ["reate", "enerate", "opy ", "ownload", "озда", "копир", "генер"];
+/// The commands that create a folder.
+const FOR_FOLDERS: [&str; 6] = ["clone ", "mkdir ", "cp -", "ln -s", "tar ", "unzip "];
+/// Parts of the names of Python scripts that write files. Their texts are not read.
+const GENERATORS: [&str; 5] = ["gen", "render", "config", "setup", "prepare"];
+/// The most dependencies that are looked at.
+const MAX_NEEDS: usize = 200;
+
+pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
+    let (folder, name) = (&submission.folder, file_name(path));
+    let mut above = path.match_indices('/').map(|(end, _)| &path[..end]);
+    let missing = above.find(|above| folder.exists(above) == Some(false)).map(file_name);
+    let creates = |line: &str| {
+        let mut words = line.split([' ', '\t', '`', '>']).map(|word| word.trim_matches(['"', '\'', ';']));
+        words.any(|word| {
+            let own = file_name(word.trim_end_matches('/'));
+            let is_folder = missing.is_some_and(|missing| {
+                word.split('/').any(|part| part.trim_end_matches(".git") == missing)
+                    && FOR_FOLDERS.iter().any(|command| line.contains(command))
+            });
+            let is_generator = own.ends_with(".py") && GENERATORS.iter().any(|part| own.contains(part));
+            // An absolute path is one in a container.
+            !word.starts_with('/') && (is_folder || is_generator || may_expand_to(own, name))
+        })
+    };
+    // `explains` also limits the total work.
+    VERBS.iter().any(|verb| folder.explains(&[verb, name]))
+        || folder
+            .texts
+            .values()
+            .filter(|file| is_guide(&file.name) || file.name.ends_with(".sh"))
+            .any(|file| file.text.lines().any(creates))
+        || submission.playbooks().any(|text| text.contains(name))
+        || has_init_container(submission, path)
+}
+
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+/// Whether a name with a variable, such as `node$i.yml`, can become another name.
+fn may_expand_to(pattern: &str, name: &str) -> bool {
+    let parts = pattern.split_once('$').and_then(|(start, rest)| Some((start, rest.rsplit_once('.')?.1)));
+    parts.is_some_and(|(start, ending)| name.starts_with(start) && name.ends_with(&format!(".{ending}")))
+}
+
+/// Whether a service that must finish first can write to the folder of a file.
+fn has_init_container(submission: &Submission, path: &str) -> bool {
+    let needs = submission.project.services.iter().flat_map(|service| &service.depends_on).take(MAX_NEEDS);
+    let finished = needs.filter(|need| need.condition.as_deref() == Some("service_completed_successfully"));
+    let mounts = finished.filter_map(|need| submission.service_at(&need.service)).flat_map(|init| &init.volumes);
+    let mut sources = mounts.filter(|one| one.is_path && !one.is_read_only).filter_map(|one| one.source.as_deref());
+    sources.any(|source| source == "." || below(path, source).is_some_and(|rest| !rest.is_empty()))
+}
