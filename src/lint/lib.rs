@@ -2,7 +2,7 @@
 //! a function over the parsed project; each folder of this crate contains the rules for one part of a project.
 //!
 //! A severity is a prediction. An error means that the project does not start or that a check fails, and a warning that
-//! something hurts later. What a script or another host can change is neither, but a note.
+//! this is probable or that something hurts later. What a script or another host can change gets a warning or a note.
 
 mod clients;
 mod compose;
@@ -113,6 +113,7 @@ fn check(read: &Read, dir: &Path, holders: PortHolders<'_>) -> Result<(Lint, Sub
     findings.extend(compose::old_format::judge(read, &submission, &findings));
     findings.extend(compose::repaired::judge(read, &submission, &findings));
     compose::prepared::complete(read, &submission, &mut findings);
+    compose::instructed::soften(read, &submission, &mut findings);
     images::guessed::soften(read, &submission, &mut findings);
     let skipped = skipped
         .into_iter()

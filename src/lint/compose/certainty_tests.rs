@@ -58,3 +58,42 @@ fn a_missing_file_is_a_warning_if_a_step_can_create_it() {
     let needs = at_proxy("  web: {image: nginx, env_file: web.env}\n  proxy:\n");
     assert_severities("web.env", &[needs], &[(&[], ERROR), (&[readme("./setup.py\n")], WARNING)]);
 }
+
+#[test]
+fn a_service_that_the_instructions_never_start_gets_warnings() {
+    assert_severities(
+        "cannot be built",
+        &[at_proxy("  web: {build: gone}\n  proxy:\n")],
+        &[
+            (&[readme("docker compose up -d proxy\n")], WARNING),
+            (&[readme("docker compose up -d proxy\ndocker compose up -d\n")], ERROR),
+            (&[readme("docker compose up -d proxy web\n")], ERROR),
+            (&[readme("docker compose up -d store\n")], ERROR),
+        ],
+    );
+}
+
+#[test]
+fn the_instructions_can_replace_a_default() {
+    assert_severities(
+        "published by both",
+        &[at_proxy("  a: {image: nginx, ports: ['80:80']}\n  b: {image: nginx, ports: ['${B:-80}:80']}\n  proxy:\n")],
+        &[
+            (&[("up.sh", "", "export B=81\ndocker compose up\n")], WARNING),
+            (&[readme("B=$(free-port) docker compose up\n")], WARNING),
+            (&[readme("B=80 docker compose up\n")], ERROR),
+            (&[readme("docker compose up\n")], ERROR),
+        ],
+    );
+}
+
+#[test]
+fn a_file_that_never_starts_alone_is_checked_with_the_other_one() {
+    let mounts = "services:\n  first: &a {volumes: ['./patroni.yml:/etc/patroni.yml']}\n  second: *a\n";
+    let both = readme("docker compose -f compose.yaml -f dev.yaml up\n");
+    assert_severities(
+        "is not copied",
+        &[(DOCKERFILE, "COPY --chown=postgres patroni.yml /etc/patroni.yml\n", ""), ("dev.yaml", "", mounts)],
+        &[(&[both], NOTHING), (&[both, readme("docker compose up\n")], ERROR)],
+    );
+}

@@ -40,11 +40,13 @@ pub(crate) fn complete(read: &Read, submission: &Submission, alone: Lint, check:
         Some(found)
     };
     if !is_started_alone {
+        let own_commands = starts::own_commands(submission);
+        let is_never_alone = !own_commands.is_empty() && own_commands.iter().all(|command| command.files.len() > 1);
         let is_whole = |files: &&Vec<String>| {
             let is_override = files.first() != Some(&own.name) && is_selected;
             files.len() > 1
                 && files.contains(&own.name)
-                && (is_override || is_rejected)
+                && (is_override || is_rejected || is_never_alone)
                 && files.iter().all(|path| submission.source(path).is_some())
         };
         let documented = commands.iter().map(|command| &command.files).find(is_whole).cloned();

@@ -7,6 +7,7 @@ pub(crate) mod containers;
 pub(crate) mod envfiles;
 pub(crate) mod external;
 pub(crate) mod generated;
+pub(crate) mod instructed;
 pub(crate) mod mounts;
 pub(crate) mod networks;
 pub(crate) mod old_format;

@@ -66,7 +66,7 @@ fn copies(submission: &Submission) -> Vec<Copy> {
 }
 
 /// The Dockerfiles and mounted files that are missing, but exist in another case, as an example, or with an ending.
-fn stand_ins(submission: &Submission) -> Vec<Copy> {
+fn substitutes(submission: &Submission) -> Vec<Copy> {
     let (folder, mut seen) = (&submission.folder, HashSet::new());
     let services = submission.project.services.iter();
     let paths = services.flat_map(|service| {
@@ -98,7 +98,7 @@ fn is_to_fill_in(value: &str) -> bool {
 }
 
 /// The lines of a file with variables. Those that the user fills in have unknown values.
-fn filled_in(text: &str) -> String {
+pub(crate) fn filled_in(text: &str) -> String {
     let (mut known, inserted) = (HashMap::<String, String>::new(), Cell::new(0_usize));
     let line = |line: &str| {
         let Some((name, value)) = environment(line).into_iter().next() else { return "\n".to_owned() };
@@ -183,13 +183,13 @@ pub(crate) fn complete(read: &Read, submission: &Submission, findings: &mut Vec<
         }
         known = findings.iter().map(key).collect();
     }
-    let stand_ins = stand_ins(submission);
-    let read = stand_ins.iter().fold(read, |read, copy| with_file(read, &copy.to, copy.from.text.clone()));
+    let substitutes = substitutes(submission);
+    let read = substitutes.iter().fold(read, |read, copy| with_file(read, &copy.to, copy.from.text.clone()));
     let mut found = profiles::judge(&read, submission);
-    if !stand_ins.is_empty() {
+    if !substitutes.is_empty() {
         found.extend(crate::judge(&Submission::read(&read), &|_| Default::default()));
     }
-    let found = found.into_iter().map(|finding| in_original(in_original(finding, &copies), &stand_ins));
+    let found = found.into_iter().map(|finding| in_original(in_original(finding, &copies), &substitutes));
     let new = found.filter(|finding| !is_of_steps(finding) && !known.contains(&key(finding)));
     findings.extend(new.map(|finding| Diagnostic { warning: true, ..finding }));
 }

@@ -28,6 +28,8 @@ pub(crate) struct Command {
     pub env_file: Option<String>,
     /// The profiles that it selects.
     pub profiles: Vec<String>,
+    /// The words after `up`, among which are the services that it selects.
+    pub arguments: Vec<String>,
 }
 
 /// The commands that start the project with its compose file.
@@ -81,6 +83,8 @@ fn commands_in(folder: &Folder, guide: &Arc<File>) -> Vec<Command> {
         let profiles = values(&["--profile", "COMPOSE_PROFILES"]).flat_map(|list| list.split(','));
         let profiles = profiles.take(10).map(str::to_owned).collect();
         let starts = has_program && words.iter().any(|word| ["up", "deploy"].contains(word));
+        let arguments = words.iter().skip_while(|word| **word != "up").skip(1).take_while(|word| **word != "#");
+        let arguments = arguments.take(100).map(|word| (*word).to_owned()).collect();
         // A variable can have the program, or only the options.
         (starts || files.len() > 1).then(|| Command {
             guide: Arc::clone(guide),
@@ -89,6 +93,7 @@ fn commands_in(folder: &Folder, guide: &Arc<File>) -> Vec<Command> {
             starts,
             env_file,
             profiles,
+            arguments,
         })
     };
     text.split_inclusive(['\n', '&', ';', '|', '`']).filter_map(command).take(MAX_COMMANDS).collect()
