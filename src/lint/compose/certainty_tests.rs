@@ -97,3 +97,49 @@ fn a_file_that_never_starts_alone_is_checked_with_the_other_one() {
         &[(&[both], NOTHING), (&[both, readme("docker compose up\n")], ERROR)],
     );
 }
+
+#[test]
+fn what_compose_accepts_is_not_rejected() {
+    let networks = (COMPOSE, "", "networks: {edge: {external: true}, own: {}}\n");
+    let over = |text| ("compose.override.yaml", "", text);
+    let common = ("common.yml", "", "defaults: &a {image: nginx}\nservices: {base: {<<: *a}}\n");
+    let port = (COMPOSE, "127.0.0.1::", "<HOST_IP>:5000:");
+    let own = at_proxy("  web: {image: nginx, networks: [own]}\n  proxy:\n");
+    assert_severities(
+        "Compose rejects",
+        &[networks],
+        &[
+            (&[over("services:\n  first:\n  proxy:\n    ports:\n")], NOTHING),
+            (&[over("services:\n  proxy:\n    environment:\n")], ERROR),
+            (&[own, over("services:\n  web:\n    networks: !reset []\n    network_mode: host\n")], NOTHING),
+            (&[own, over("services:\n  web:\n    network_mode: host\n")], ERROR),
+            (&[common, at_proxy("  web: {extends: {file: common.yml, service: base}}\n  proxy:\n")], NOTHING),
+            (
+                &[at_proxy(
+                    "  web: {image: nginx, restart: '${A:-}', network_mode: '${B:-}', networks: [own]}\n  proxy:\n",
+                )],
+                NOTHING,
+            ),
+            (&[port, readme("Replace <HOST_IP>.\n")], NOTHING),
+            (&[port], ERROR),
+        ],
+    );
+    let fixed = at_proxy("  web: {image: nginx, networks: {edge: {ipv4_address: 10.9.0.5}}}\n  proxy:\n");
+    let variable = at_proxy("  web: {image: nginx, volumes: ['./a/${NODE:?}/b:/a']}\n  proxy:\n");
+    let inner = (COMPOSE, "{external: true}", "{}");
+    assert_severities(
+        "does not start",
+        &[networks],
+        &[(&[fixed], NOTHING), (&[variable], NOTHING), (&[fixed, inner], ERROR)],
+    );
+}
+
+#[test]
+fn a_stack_ignores_some_keys() {
+    let wrong = at_proxy(
+        "  a: {image: nginx, container_name: same, depends_on: [gone], restart: never}\n  \
+         b: {image: nginx, container_name: same}\n  proxy:\n",
+    );
+    let stack = readme("docker stack deploy -c compose.yaml db\n");
+    assert_severities("Compose rejects", &[wrong], &[(&[], ERROR), (&[stack], WARNING)]);
+}

@@ -8,6 +8,7 @@ pub(crate) mod envfiles;
 pub(crate) mod external;
 pub(crate) mod generated;
 pub(crate) mod instructed;
+pub(crate) mod merged;
 pub(crate) mod mounts;
 pub(crate) mod networks;
 pub(crate) mod old_format;

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 
+use super::merged::is_replaced;
 use super::schema::rejected;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, did_you_mean, nearest};
@@ -10,11 +11,16 @@ use crate::lab::localized;
 use crate::lab::yaml::Node;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::submission::Submission;
+use labrun_compose::surroundings::is_external_resource;
 
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let services = &submission.project.services;
-    let mut findings: Vec<_> = services.iter().filter_map(|service| options(submission, service)).collect();
-    findings.extend(container_names(submission));
+    let is_merged = ["networks", "network_mode"].iter().any(|key| is_replaced(submission, key));
+    let mut findings: Vec<_> = services.iter().filter_map(|service| options(submission, service, is_merged)).collect();
+    // `docker stack deploy` ignores `container_name`, `restart` and `depends_on`.
+    let is_deployed = submission.surroundings.is_deployed;
+    let ignored = container_names(submission).into_iter().chain(cycle(submission));
+    findings.extend(ignored.map(|finding| finding.warning_if(is_deployed)));
     findings.extend(addresses(submission));
     // The missing definitions can be in a file that was not read.
     let included = submission.compose_trees.iter().filter_map(|(_, tree)| tree.get("include")).flat_map(Node::items);
@@ -28,7 +34,6 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         findings.extend(undefined_items(submission));
     }
     findings.extend(missing_parts(submission));
-    findings.extend(cycle(submission));
     findings
 }
 
@@ -56,7 +61,8 @@ fn undefined(submission: &Submission) -> Vec<Diagnostic> {
                 },
                 did_you_mean,
             );
-            findings.push(rejected(&reason).within(submission, &need.at).advice(help));
+            let is_ignored = submission.surroundings.is_deployed && need.condition.is_none();
+            findings.push(rejected(&reason).warning_if(is_ignored).within(submission, &need.at).advice(help));
         }
         let named = service
             .volumes
@@ -161,17 +167,21 @@ fn is_container_name(name: &str) -> bool {
     name.len() > 1 && name.trim_start_matches('/').chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c))
 }
 
-/// Options that contradict each other, or that the engine refuses.
-fn options(submission: &Submission, service: &Service) -> Option<Diagnostic> {
-    const RESTARTS: [&str; 6] = ["no", "always", "unless-stopped", "on-failure", "any", "none"];
+/// Options that contradict each other, or that the engine refuses. With `is_merged`, a tag can remove the networks.
+fn options(submission: &Submission, service: &Service, is_merged: bool) -> Option<Diagnostic> {
+    const RESTARTS: [&str; 7] = ["", "no", "always", "unless-stopped", "on-failure", "any", "none"];
     let name = &service.name;
     let restart = service
         .restart
         .as_deref()
         .filter(|restart| !is_open(restart) && !RESTARTS.iter().any(|known| restart.split(':').next() == Some(known)));
-    let relative =
-        service.volumes.iter().find(|volume| !volume.target.starts_with(['/', '$']) && !volume.target.contains(':'));
-    let (reason, help) = if service.network_mode.is_some() && !service.networks.is_empty() {
+    // A brace is the end of a variable in the source, such as `./${NODE:?}/data`.
+    let relative = service
+        .volumes
+        .iter()
+        .find(|volume| !volume.target.starts_with(['/', '$']) && !volume.target.contains([':', '}']));
+    let has_mode = service.network_mode.as_deref().is_some_and(|mode| !mode.is_empty() && !is_open(mode));
+    let (reason, help) = if has_mode && !service.networks.is_empty() && !is_merged {
         (
             localized!(
                 "у `{name}` есть и `network_mode`, и `networks`",
@@ -197,7 +207,7 @@ fn options(submission: &Submission, service: &Service) -> Option<Diagnostic> {
         let help =
             localized!("используйте только буквы, цифры, `_`, `.` и `-`", "use only letters, digits, `_`, `.` and `-`");
         return Some(Diagnostic::error(Code::CannotStart, message).within(submission, &service.at).advice(help));
-    } else if let Some(restart) = restart {
+    } else if let Some(restart) = restart.filter(|_| !submission.surroundings.is_deployed) {
         (
             localized!(
                 "`{restart}` — недопустимое значение `restart`",
@@ -244,6 +254,7 @@ fn container_names(submission: &Submission) -> Vec<Diagnostic> {
 /// Reports fixed addresses that the engine cannot assign.
 fn addresses(submission: &Submission) -> Vec<Diagnostic> {
     let networks = submission.compose_trees.iter().filter_map(|(_, tree)| tree.get("networks")).flat_map(Node::entries);
+    let external: Vec<_> = networks.clone().filter(|network| is_external_resource(&network.value)).take(100).collect();
     let ranges = networks.filter_map(|network| network.value.find(&["ipam", "config"])).flat_map(Node::items);
     let subnets: Vec<&str> = ranges.filter_map(|range| range.get("subnet")?.text()).collect();
     let contains = |subnet: &&str, address: Ipv4Addr| {
@@ -259,6 +270,7 @@ fn addresses(submission: &Submission) -> Vec<Diagnostic> {
                 Some(first) => {
                     localized!("адрес {address} есть и у `{first}`", "`{first}` also has the address {address}")
                 }
+                None if external.iter().any(|network| service.is_in_network(&network.key)) => continue,
                 None if subnets.iter().any(|subnet| contains(subnet, address)) => continue,
                 None => localized!(
                     "адрес {address} не входит в подсеть проекта",

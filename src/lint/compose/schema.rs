@@ -5,10 +5,12 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::merged;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, File, did_you_mean, listed, nearest};
 use crate::lab::localized;
 use crate::lab::yaml::{Data, Entry, Node};
+use labrun_compose::folder::Folder;
 use labrun_compose::submission::Submission;
 
 /// The type of a value.
@@ -108,8 +110,9 @@ const CONDITIONS: [&str; 3] = ["service_started", "service_healthy", "service_co
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let of_file = |(file, tree): &(Arc<File>, Node)| {
         let can_reset = file.text.contains("!reset");
-        let mut rules = Rules { file, can_reset, findings: Vec::new() };
+        let mut rules = Rules { file, folder: &submission.folder, can_reset, findings: Vec::new() };
         rules.project(tree);
+        rules.findings.retain(|finding| !merged::is_ignored(submission, tree, finding));
         rules.findings
     };
     submission.compose_trees.iter().flat_map(of_file).collect()
@@ -137,6 +140,7 @@ fn names(keys: Keys) -> impl Iterator<Item = &'static str> {
 
 struct Rules<'a> {
     file: &'a Arc<File>,
+    folder: &'a Folder,
     /// Whether values can have the tag `!reset`, which allows any type.
     can_reset: bool,
     findings: Vec<Diagnostic>,
@@ -304,7 +308,10 @@ impl Rules<'_> {
                     .next()
                     .is_none_or(|ip| ip.is_empty() || ip.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok())
         };
-        if port.get("target").is_none() && !port.scalar().is_some_and(|text| text.contains('$') || is_valid(&text)) {
+        // The user or a script replaces `<HOST_IP>` or `__PORT__`.
+        let is_filled_in = |part: &str| part.contains(['<', '_']) && self.folder.explains(&[part]);
+        let may_be_valid = |text: String| text.contains('$') || is_valid(&text) || text.split(':').any(is_filled_in);
+        if port.get("target").is_none() && !port.scalar().is_some_and(may_be_valid) {
             let help = localized!(
                 "напишите `\"ПОРТ_ХОСТА:ПОРТ_КОНТЕЙНЕРА\"` без пробелов",
                 "write `\"HOST_PORT:CONTAINER_PORT\"`, without spaces"

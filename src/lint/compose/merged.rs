@@ -1,0 +1,43 @@
+//! Compose validates a project after it has merged its files, so a mistake in one file does not always remain.
+
+use crate::lab::diagnostic::Diagnostic;
+use crate::lab::yaml::{Data, Entry, Node};
+use labrun_compose::kind::last_part;
+use labrun_compose::submission::Submission;
+
+/// The most services of a file that are looked at.
+const MAX_SERVICES: usize = 200;
+
+fn services(tree: &Node) -> impl Iterator<Item = &Entry> {
+    tree.get("services").map(Node::entries).unwrap_or_default().iter().take(MAX_SERVICES)
+}
+
+/// Whether the merged project lacks the key at which a file with this tree has a finding.
+pub(crate) fn is_ignored(submission: &Submission, tree: &Node, finding: &Diagnostic) -> bool {
+    let Some((file, (span, _))) = finding.file.as_ref().zip(finding.labels.first()) else { return false };
+    if submission.project.compose.as_ref() == Some(&file.name) {
+        return false;
+    }
+    let trees = || submission.compose_trees.iter().map(|(_, tree)| tree);
+    // An empty key in an override keeps the value of the other file.
+    let is_kept = |entry: &Entry, path: &[&str]| {
+        entry.key_span == *span
+            && entry.value.data == Data::Null
+            && trees().any(|other| other.find(path).is_some_and(|value| value.data != Data::Null))
+    };
+    let has_kept = |service: &Entry| {
+        is_kept(service, &["services", &service.key])
+            || service.value.entries().iter().any(|entry| is_kept(entry, &["services", &service.key, &entry.key]))
+    };
+    // `extends` takes only services from a file. Its other keys can hold anchors.
+    let mut bases = trees().flat_map(services).filter_map(|service| service.value.find(&["extends", "file"])?.text());
+    services(tree).any(has_kept)
+        || tree.entries().iter().any(|entry| entry.key_span == *span)
+            && bases.any(|path| last_part(path) == last_part(&file.name))
+}
+
+/// Whether a file replaces or removes the values of a key with a tag. The services still have the earlier values.
+pub(crate) fn is_replaced(submission: &Submission, key: &str) -> bool {
+    let forms = ["!reset", "!override"].map(|tag| format!("{key}: {tag}"));
+    submission.compose_trees.iter().any(|(file, _)| forms.iter().any(|form| file.text.contains(form)))
+}
