@@ -143,3 +143,11 @@ fn a_stack_ignores_some_keys() {
     let stack = readme("docker stack deploy -c compose.yaml db\n");
     assert_severities("Compose rejects", &[wrong], &[(&[], ERROR), (&[stack], WARNING)]);
 }
+
+#[test]
+fn a_mapping_has_only_one_merge_key() {
+    let nested = "  a:\n    <<: *a\n    labels:\n      <<: *b\n  b:\n    <<: *a\n  proxy:\n";
+    let twice = "  a:\n    <<: *a\n    labels:\n      c: d\n\n    <<: *b\n  proxy:\n";
+    let anchors = (COMPOSE, "services:", "x-a: &a {image: nginx}\nx-b: &b {user: ann}\nservices:");
+    assert_severities("`<<` appears twice", &[anchors], &[(&[at_proxy(nested)], NOTHING), (&[at_proxy(twice)], ERROR)]);
+}

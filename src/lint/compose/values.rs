@@ -1,6 +1,7 @@
 //! Rules for values of a service that have the right place, but that Compose cannot convert or that contradict each other.
 
 use std::collections::HashSet;
+use std::ops::Range;
 
 use super::schema::{is_duration, rejected};
 use crate::Located;
@@ -34,6 +35,14 @@ const TWICE: [(&str, &str, &str); 3] =
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     for (file, tree) in &submission.compose_trees {
+        findings.extend(second_merge(&file.text).map(|span| {
+            let reason = localized!("ключ `<<` указан дважды", "the key `<<` appears twice");
+            let help = localized!(
+                "перечислите якоря в одном ключе: `<<: [*a, *b]`",
+                "list the anchors in one key: `<<: [*a, *b]`"
+            );
+            rejected(&reason).on(file, span).advice(help)
+        }));
         for service in tree.get("services").map(Node::entries).unwrap_or_default() {
             let rules = [not_a_word, open_quote, not_convertible, two_limits, wrong_item];
             let faults = rules.iter().filter_map(|rule| rule(&service.value));
@@ -42,6 +51,29 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         }
     }
     findings
+}
+
+/// The second `<<` of a mapping. The parsed tree has only the merged keys.
+fn second_merge(text: &str) -> Option<Range<usize>> {
+    // The indentations of the enclosing mappings that have one.
+    let (mut open, mut next) = (Vec::new(), 0);
+    for line in text.split_inclusive('\n') {
+        let content = line.trim_start();
+        let depth = line.len() - content.len();
+        let start = next + depth;
+        next += line.len();
+        if content.is_empty() || content.starts_with('#') {
+            continue;
+        }
+        open.truncate(open.partition_point(|own| *own <= depth));
+        if content.starts_with("<<: *") {
+            if open.last() == Some(&depth) {
+                return Some(start..start + 2);
+            }
+            open.push(depth);
+        }
+    }
+    None
 }
 
 fn not_a_word(service: &Node) -> Option<Fault<'_>> {
