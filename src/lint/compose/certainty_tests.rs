@@ -151,3 +151,27 @@ fn a_mapping_has_only_one_merge_key() {
     let anchors = (COMPOSE, "services:", "x-a: &a {image: nginx}\nx-b: &b {user: ann}\nservices:");
     assert_severities("`<<` appears twice", &[anchors], &[(&[at_proxy(nested)], NOTHING), (&[at_proxy(twice)], ERROR)]);
 }
+
+#[test]
+fn only_containers_on_one_host_compete_for_a_port() {
+    let two = at_proxy("  a: {image: nginx, ports: ['80:80']}\n  b: {image: caddy, ports: ['80:81']}\n  proxy:\n");
+    let with = |keys| (COMPOSE, "image: nginx", keys);
+    let in_swarm = (COMPOSE, "'80:81']", "{target: 80, published: 80, mode: host}], deploy: {placement: {}}");
+    let replaced = ("compose.override.yaml", "", "services:\n  b:\n    ports: !override ['81:81']\n");
+    assert_severities(
+        "published by both",
+        &[two],
+        &[
+            (&[], ERROR),
+            (&[with("image: nginx, deploy: {replicas: 0}")], WARNING),
+            (&[with("image: nginx, network_mode: host")], WARNING),
+            (&[in_swarm], WARNING),
+            (&[replaced], WARNING),
+            (&[readme("docker compose up proxy b\n")], WARNING),
+            (&[(COMPOSE, "'80:8", "'0:8")], NOTHING),
+            (&[(COMPOSE, "'80:81'", "'81:81', '81:81'")], NOTHING),
+        ],
+    );
+    let only = |port| (COMPOSE, "127.0.0.1::5000", port);
+    assert_severities("nothing listens", &[], &[(&[only("5432:5432")], ERROR), (&[only("8404:8404")], WARNING)]);
+}

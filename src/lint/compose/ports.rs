@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::{instructed, merged};
 use crate::Located;
 use crate::PortHolders;
 use crate::haproxy::routing;
@@ -88,8 +89,11 @@ fn silent_ports(submission: &Submission, service: &Service) -> Vec<Diagnostic> {
                 port.container,
                 service.name
             );
+            // Another port is for statistics or metrics, and the clients can be in the project's network.
+            let is_for_clients = |number: u16| (5000..7000).contains(&number) || number % 1000 == 432;
+            let is_entry = port.container.parse().ok().into_iter().chain(host_port(port)).any(is_for_clients);
             Diagnostic::error(Code::NothingListens, message)
-                .warning_if(!is_closed)
+                .warning_if(!is_closed || !is_entry || !may_publish(service))
                 .at(
                     submission.file(&port.at),
                     port.at.span.clone(),
@@ -100,9 +104,14 @@ fn silent_ports(submission: &Submission, service: &Service) -> Vec<Diagnostic> {
         .collect()
 }
 
-/// The port of the host, if specified.
+/// The port of the host, unless the engine chooses it.
 fn host_port(port: &Port) -> Option<u16> {
-    port.host.as_ref()?.parse().ok()
+    port.host.as_ref()?.parse().ok().filter(|number| *number != 0)
+}
+
+/// Whether `ports` has an effect. It has none without a container, or in the network of the host.
+fn may_publish(service: &Service) -> bool {
+    service.replicas > 0 && service.network_mode.as_deref() != Some("host")
 }
 
 /// Whether two entries publish the same port of the host on a common address.
@@ -115,16 +124,28 @@ fn collide(a: &Port, b: &Port) -> bool {
 fn host_ports(submission: &Submission, holders: PortHolders<'_>) -> Vec<Diagnostic> {
     let ports = submission.project.services.iter().flat_map(|service| &service.ports);
     let held = holders(&ports.filter_map(host_port).collect::<Vec<_>>());
-    let mut taken: HashMap<u16, Vec<(&Port, &str)>> = HashMap::new();
+    let mut taken: HashMap<u16, Vec<(&Port, &Service)>> = HashMap::new();
+    let unstarted = instructed::unstarted(submission);
+    let publishes = |service: &Service| may_publish(service) && !unstarted.contains(service.name.as_str());
+    // With `mode: host`, a swarm publishes a port only on the host of the container.
+    let may_differ = merged::is_replaced(submission, "ports")
+        || submission.surroundings.is_deployed
+            && submission.compose_trees.iter().any(|(file, _)| file.text.contains("mode: host"));
     let mut findings = Vec::new();
     for service in &submission.project.services {
         for port in &service.ports {
             let Some(host) = host_port(port) else { continue };
             let span = port.at.span.clone();
             let others = taken.entry(host).or_default();
-            let other = others.iter().find(|(other, _)| collide(other, port)).map(|(_, name)| *name);
-            others.push((port, &service.name));
-            if let Some(other) = other {
+            let first = others.iter().find(|(other, _)| collide(other, port)).copied();
+            // Compose removes a repeated entry.
+            let is_same = |(other, of): (&Port, &Service)| of.name == service.name && other.container == port.container;
+            if first.is_some_and(is_same) {
+                continue;
+            }
+            others.push((port, service));
+            if let Some((_, first)) = first {
+                let other = &first.name;
                 let message = localized!(
                     "порт {host} хоста публикуют и `{other}`, и `{}`",
                     "port {host} of the host is published by both `{other}` and `{}`",
@@ -137,7 +158,7 @@ fn host_ports(submission: &Submission, holders: PortHolders<'_>) -> Vec<Diagnost
                     && !submission.folder.explains(&[" up ", other, &service.name]);
                 findings.push(
                     Diagnostic::error(Code::HostPort, message)
-                        .warning_if(is_apart)
+                        .warning_if(is_apart || may_differ || !publishes(first) || !publishes(service))
                         .at(submission.file(&port.at), span, localized!("второй раз", "second use"))
                         .advice(localized!(
                             "укажите слева от двоеточия другой порт",
