@@ -175,3 +175,32 @@ fn only_containers_on_one_host_compete_for_a_port() {
     let only = |port| (COMPOSE, "127.0.0.1::5000", port);
     assert_severities("nothing listens", &[], &[(&[only("5432:5432")], ERROR), (&[only("8404:8404")], WARNING)]);
 }
+
+#[test]
+fn separate_networks_can_be_intended() {
+    let apart = at_proxy("  proxy:\n    networks: [far]\n");
+    let third = at_proxy(
+        "  third:\n    build: .\n    command: patroni /etc/patroni.yml\n    networks: [far]\n    \
+         environment: {PATRONI_NAME: third, PATRONI_POSTGRESQL_CONNECT_ADDRESS: 'third:5432'}\n  proxy:\n",
+    );
+    let shared = (COMPOSE, "  store:\n    image", "  store:\n    networks: [default, far]\n    image");
+    let other = (COMPOSE, "services:\n", "services:\n  other: {image: nginx, networks: {far: {aliases: [dcs]}}}\n");
+    let alias = (COMPOSE, "  store:\n    image", "  store:\n    networks: {default: {aliases: [dcs]}}\n    image");
+    assert_severities(
+        "no common network",
+        &[(COMPOSE, "", "networks: {far: {}}\n")],
+        &[
+            (&[apart], ERROR),
+            (&[apart, readme("docker network connect lab_default proxy\n")], WARNING),
+            (
+                &[apart, at_proxy("  router: {image: alpine, command: ip route add 10.0.0.0/8 dev eth0}\n  proxy:\n")],
+                WARNING,
+            ),
+            (&[third, shared], ERROR),
+            (&[third, shared, (COMPOSE, "{PATRONI_NAME", "{PATRONI_SCOPE: other, PATRONI_NAME")], NOTHING),
+            (&[other, (PATRONI, "store:2379", "other:2379")], ERROR),
+            (&[other, (PATRONI, "store:2379", "store:2379,other:2379")], WARNING),
+            (&[other, alias, (PATRONI, "store:2379", "dcs:2379")], NOTHING),
+        ],
+    );
+}

@@ -13,6 +13,9 @@ use labrun_compose::project::{Service, is_open};
 use labrun_compose::runs::configurations;
 use labrun_compose::submission::Submission;
 
+/// The most services that are compared with each other.
+const MAX_SERVICES: usize = 200;
+
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     if submission.compose.is_none() {
         return Vec::new();
@@ -30,27 +33,44 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
 
 /// Reports services that must reach each other, but have no common network.
 fn apart(submission: &Submission) -> Vec<Diagnostic> {
+    // Services in different networks can have the same alias, and `extra_hosts` can lead to a published port.
+    let unreached = |from: &Service, host: &str| {
+        let to = submission.service_at(host).filter(|to| !from.shares_network(to))?;
+        let mut services = submission.project.services.iter().take(MAX_SERVICES);
+        let has_other = services.any(|other| other.names().any(|name| name == host) && from.shares_network(other));
+        (!has_other && from.other_hosts.iter().all(|own| own != host)).then_some(to)
+    };
     let from_proxies = submission.proxies.iter().flat_map(|(haproxy, proxy)| {
         let servers = haproxy.pools.iter().flat_map(|pool| &pool.servers);
-        servers.filter_map(move |server| Some((proxy.as_ref()?, submission.service_at(&server.host)?)))
+        servers.filter_map(move |server| Some((proxy.as_ref()?, unreached(proxy.as_ref()?, &server.host)?, true)))
     });
-    let from_nodes = submission.members.iter().flat_map(|member| {
-        let addresses = member.addresses().into_iter().flatten();
-        addresses.filter_map(move |address| Some((member.service.as_ref()?, submission.service_at(&address.host)?)))
+    // One server of the DCS is enough.
+    let from_nodes = submission.members.iter().filter_map(|member| {
+        let (from, addresses) = (member.service.as_ref()?, member.addresses()?);
+        let all: Vec<_> = addresses.iter().filter_map(|address| unreached(from, &address.host)).collect();
+        Some((from, *all.first()?, all.len() == addresses.len()))
     });
     // Nodes can also reach each other through published ports.
-    let named: Vec<&Service> = submission
+    let named: Vec<_> = submission
         .members
         .iter()
         .filter(|member| member.connect("postgresql").is_some_and(|(host, _)| submission.service_at(&host).is_some()))
-        .filter_map(|member| member.service.as_ref())
+        .filter_map(|member| Some((member.service.as_ref()?, member.text(&["scope"]))))
         .collect();
-    let between = named.iter().skip(1).map(|node| (*node, named[0]));
+    let between = named.iter().filter_map(|(node, scope)| {
+        let (first, _) = named.iter().take(MAX_SERVICES).find(|(_, other)| other == scope)?;
+        (!node.shares_network(first)).then_some((*node, *first, true))
+    });
     let mut reported = HashSet::new();
-    let pairs = from_proxies.chain(from_nodes).chain(between);
-    let apart = pairs.filter(|(from, to)| !from.shares_network(to)).filter(|(from, _)| reported.insert(&from.name));
+    let mut pairs: Vec<_> = from_proxies.chain(from_nodes).chain(between).collect();
+    pairs.sort_by_key(|(.., is_certain)| !is_certain);
+    // A test of a partition connects a container again after `network disconnect`.
+    let may_connect = !pairs.is_empty()
+        && (submission.folder.explains(&["network connect"]) && !submission.folder.explains(&["network disconnect"])
+            || submission.project.services.iter().any(|service| service.startup.mentions("route add")));
+    let apart = pairs.into_iter().filter(|(from, ..)| reported.insert(&from.name));
     apart
-        .map(|(from, to)| {
+        .map(|(from, to, is_certain)| {
             let message = localized!(
                 "`{}` не может подключиться к `{}`: у них нет общей сети",
                 "`{}` cannot reach `{}`: they have no common network",
@@ -58,6 +78,7 @@ fn apart(submission: &Submission) -> Vec<Diagnostic> {
                 to.name
             );
             Diagnostic::error(Code::WrongAddress, message)
+                .warning_if(!is_certain || may_connect)
                 .at(submission.file(&from.at), from.at.span.clone(), localized!("этот сервис", "this service"))
                 .advice(localized!(
                     "укажите обоим сервисам одну и ту же сеть в `networks`",
