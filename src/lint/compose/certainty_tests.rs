@@ -204,3 +204,20 @@ fn separate_networks_can_be_intended() {
         ],
     );
 }
+
+#[test]
+fn the_order_of_the_start_is_not_always_known() {
+    let slow = at_proxy(
+        "  slow: {image: alpine}\n  proxy:\n    depends_on: {slow: {condition: service_completed_successfully}}\n",
+    );
+    assert_severities(
+        "cannot resolve that name",
+        &[(COMPOSE, "    depends_on:\n      - first\n      - second\n", "")],
+        &[
+            (&[], ERROR),
+            (&[slow], WARNING),
+            (&[readme("docker compose restart proxy\n")], WARNING),
+            (&[(COMPOSE, "haproxy:2.4", "ann/haproxy:1")], WARNING),
+        ],
+    );
+}

@@ -4,6 +4,7 @@
 use std::collections::HashSet;
 
 use crate::Located;
+use crate::haproxy::proxy::official;
 use crate::haproxy::proxy_usage::resolved_later;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
@@ -72,10 +73,15 @@ fn before_servers(submission: &Submission, haproxy: &Haproxy, proxy: &Service) -
         .take(MAX_SERVERS)
         .filter(|server| is_late(server) || may_lose(server))
         .min_by_key(|server| !is_late(server))?;
-    // The instructions can start the proxy in a step of its own.
+    // If the proxy waits for something else than its server does, either can be first.
+    let own: HashSet<_> = all_needs(submission, server).into_iter().map(|need| need.service.as_str()).collect();
+    // The instructions can start the proxy in a separate step.
+    let is_started_later = |verb: &&str| submission.folder.explains(&["compose", verb, &format!(" {}", proxy.name)]);
     let is_certain = is_late(server)
+        && awaited.is_subset(&own)
         && proxy.startup.scripts.is_empty()
-        && !submission.folder.explains(&["compose", " up ", &format!(" {}", proxy.name)]);
+        && official(submission, proxy).is_some()
+        && ![" up ", "start "].iter().any(is_started_later);
     let message = match is_certain {
         true => localized!(
             "`{}` запускается раньше `{}`, не находит это имя и завершается",
