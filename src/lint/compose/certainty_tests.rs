@@ -221,3 +221,33 @@ fn the_order_of_the_start_is_not_always_known() {
         ],
     );
 }
+
+#[test]
+fn a_health_check_can_pass_in_another_way() {
+    let common = [
+        (COMPOSE, "    build: .\n", "    build: .\n    healthcheck: {test: 'TEST'}\n"),
+        (COMPOSE, "- first\n      - second\n", "first: &a {condition: service_healthy}\n      second: *a\n"),
+    ];
+    let test = |command| (COMPOSE, "TEST", command);
+    let curl = (DOCKERFILE, "python3-venv", "python3-venv curl");
+    let socket = (PATRONI, "  bin_dir", "  parameters: {unix_socket_directories: /tmp}\n  bin_dir");
+    let api = (COMPOSE, "- ETCD_NAME", "- ETCDCTL_API=2\n      - ETCD_NAME");
+    assert_severities(
+        "never becomes healthy",
+        &common,
+        &[
+            (&[test("curl -f localhost:8008/health;")], ERROR),
+            (&[test("curl -f localhost:8008/health || exit 1; pg_isready")], ERROR),
+            (&[test("curl -f localhost:8008/health && exit 0; pg_isready")], WARNING),
+            (&[curl, test("curl -f localhost:8008/primary || exit 1")], ERROR),
+            (&[curl, test("curl -f localhost:8008/primary && exit 0; curl -f localhost:8008/replica")], WARNING),
+            (&[curl, test("curl -fi localhost:8008/ | grep HTTP")], WARNING),
+            (&[socket, test("pg_isready")], ERROR),
+            (&[socket, test("pg_isready"), (COMPOSE, "build: .", "build: .\n    env_file: own.env")], WARNING),
+            (&[socket, test("PGHOST=/tmp pg_isready")], NOTHING),
+            (&[socket, test("pg_isready -qh localhost")], NOTHING),
+            (&[test("pg_isready"), api], ERROR),
+            (&[test("pg_isready"), api, (COMPOSE, "v3.5.21", "v3.6.1")], NOTHING),
+        ],
+    );
+}

@@ -69,7 +69,11 @@ pub(crate) fn judge<'a>(submission: &'a Submission) -> Vec<Diagnostic> {
                             .or_else(|| without_names(submission, service, command))
                             .filter(|_| !is_lenient)
                     });
-                (at, failure?)
+                // Without a shell in the image, no command runs.
+                let has_shell = !(etcd::is_official(service) && etcd::has_no_shell(service));
+                let is_script = test[0] == "CMD-SHELL" || without_shell(&command) != command;
+                let may_pass = has_shell && is_script && goes_on(&command);
+                (at, failure?.certain_if(!may_pass))
             }
         };
         let (name, Failure { reason, help, is_certain }) = (&service.name, failure);
@@ -140,6 +144,13 @@ fn is_lenient(command: &str) -> bool {
         || first.ends_with("exit 0") && first.contains(';')
         || first.ends_with("; true")
         || hides_status
+}
+
+/// Whether another command follows the first one, and decides the result.
+fn goes_on(script: &str) -> bool {
+    let script = script.replace("\\\n", " ");
+    let first = script.trim().trim_end_matches(';').split_once([';', '\n']).map(|(first, _)| first);
+    first.is_some_and(|first| !first.contains("exit 1") && !first.trim_end().ends_with(['&', '|']))
 }
 
 /// With `CMD`, no shell reads the list, so curl takes an operator for an address, and `pg_isready` refuses it.
@@ -347,8 +358,11 @@ fn wrong_question(
     let is_for_leader = needs_success && ["", "leader", "master", "primary", "read-write"].contains(&path);
     (is_for_leader && !leaders.insert(member.text(&["scope"]))).then(|| {
         let reason = localized!("`/{path}` отвечает 200 только на лидере", "`/{path}` returns 200 only on the leader");
-        Failure::new(reason, help)
-            .certain_if(member.known(&["scope"]).is_some() && member.text(&["citus", "group"]).is_none())
+        // A filter can accept the status 503.
+        let is_filtered = command.replace("||", "").contains('|');
+        Failure::new(reason, help).certain_if(
+            member.known(&["scope"]).is_some() && member.text(&["citus", "group"]).is_none() && !is_filtered,
+        )
     })
 }
 

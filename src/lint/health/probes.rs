@@ -60,6 +60,7 @@ pub(crate) fn failure(submission: &Submission, service: &Service, command: &str)
     }
     let words = commands(command).next()?;
     match words.first()?.rsplit('/').next()? {
+        "pg_isready" if command.contains("PGHOST=") || command.contains("PGPORT=") => None,
         "pg_isready" => of_postgres(submission, submission.member_of(&service.name)?, service, &words),
         program @ "nc" => {
             let [.., host, port] = words[..] else { return None };
@@ -179,7 +180,7 @@ fn of_postgres(submission: &Submission, member: &Member, service: &Service, word
     if let Some(right) = member.known_port("postgresql").filter(|right| *right != port) {
         return Some(silent_port(port, right));
     }
-    if let Some(host) = option(words, &["-h", "--host"]) {
+    if let Some(host) = option(words, &["-h", "-qh", "--host"]) {
         return (is_loopback(host) && listens_on_name(member, service, "postgresql")).then(only_own_address);
     }
     let folders = member.known(&parameter(member, "unix_socket_directories"))?;
@@ -188,8 +189,8 @@ fn of_postgres(submission: &Submission, member: &Member, service: &Service, word
         "`pg_isready` looks for the socket in /var/run/postgresql, but it is in `{folders}`"
     );
     let help = localized!("добавьте `-h 127.0.0.1`", "add `-h 127.0.0.1`");
-    (!folders.contains("/run/postgresql"))
-        .then(|| Failure::new(reason, help).certain_if(Image::of(submission, service).is_some() && member.is_whole))
+    let is_known = Image::of(submission, service).is_some() && member.is_whole && service.unread_env_files.is_empty();
+    (!folders.contains("/run/postgresql")).then(|| Failure::new(reason, help).certain_if(is_known))
 }
 
 fn of_etcd(service: &Service, command: &str, words: &[&str]) -> Option<Failure> {
@@ -198,7 +199,8 @@ fn of_etcd(service: &Service, command: &str, words: &[&str]) -> Option<Failure> 
     if command.contains("ETCDCTL_") || !service.unread_env_files.is_empty() {
         return None;
     }
-    let is_v3 = variable("ETCDCTL_API").map_or(version >= (3, 4), |api| api != "2");
+    // The etcdctl of 3.6 has no API v2.
+    let is_v3 = version >= (3, 6) || variable("ETCDCTL_API").map_or(version >= (3, 4), |api| api != "2");
     let right = localized!(
         "напишите `etcdctl endpoint health` и задайте `ETCDCTL_API=3`",
         "write `etcdctl endpoint health`, and set `ETCDCTL_API=3`"
