@@ -251,3 +251,19 @@ fn a_health_check_can_pass_in_another_way() {
         ],
     );
 }
+
+#[test]
+fn patroni_can_come_from_a_script_or_an_unknown_image() {
+    let script = "entrypoint: [sh, /start.sh], volumes: ['./start.sh:/start.sh']";
+    for (keys, expected) in [
+        ("image: 'postgres:15'".to_owned(), ERROR),
+        ("image: 'ann/postgres-ha:15'".to_owned(), WARNING),
+        (format!("image: 'postgres:15', {script}"), WARNING),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let text = format!("services:\n  store: {{image: 'zookeeper:3.9'}}\n  node: {{{keys}}}\n");
+        std::fs::write(dir.path().join(COMPOSE), text).unwrap();
+        std::fs::write(dir.path().join("start.sh"), "apt-get install -y patroni\n").unwrap();
+        assert_eq!(warnings(&dir, "PostgreSQL without Patroni"), expected, "{keys}");
+    }
+}

@@ -9,10 +9,12 @@ use crate::lab::diagnostic::{Code, Diagnostic, File, listed};
 use crate::lab::localized;
 use crate::nodes::plain;
 use crate::stores::store;
+use labrun_compose::base::Base;
 use labrun_compose::files::Unread;
 use labrun_compose::kind::{Kind, last_part};
 use labrun_compose::member::Member;
 use labrun_compose::project::{COMPOSE_NAMES, Service};
+use labrun_compose::runs::{base_name, image};
 use labrun_compose::store::Store;
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::is_loopback;
@@ -196,6 +198,21 @@ const MANAGERS: [(&str, &str); 4] = [
     ("auto_failover", "pg_auto_failover"),
 ];
 
+/// Whether a script, a list of packages or an unknown image can bring Patroni into a project with a DCS.
+fn may_have_patroni(submission: &Submission) -> bool {
+    let project = &submission.project;
+    let servers = submission.proxies.iter().flat_map(|(haproxy, _)| &haproxy.pools).flat_map(|pool| &pool.servers);
+    let routed = servers.filter_map(|server| submission.service_at(&server.host));
+    let mut nodes = project.services.iter().filter(|service| service.kind == Kind::OtherPostgres).chain(routed);
+    let is_plain = |name: &str| Base::of(name).is_some() || name.contains("bitnami");
+    project.services.iter().any(|service| [Kind::Etcd, Kind::Zookeeper, Kind::Consul].contains(&service.kind))
+        && nodes.any(|node| {
+            node.startup.mentions("patroni")
+                || image(project, node).is_some_and(|built| built.stage.mentions("requirements"))
+                || !base_name(project, node).is_some_and(is_plain)
+        })
+}
+
 /// Reports a project whose PostgreSQL servers run without Patroni. Nothing else about it can be judged.
 fn without_patroni(submission: &Submission) -> Option<Diagnostic> {
     if submission.project.services.iter().any(|service| service.kind == Kind::Patroni) || !submission.members.is_empty()
@@ -219,6 +236,7 @@ fn without_patroni(submission: &Submission) -> Option<Diagnostic> {
         Diagnostic::error(Code::PartMissing, message)
             // Another compose file can have the cluster.
             .warning_if(!submission.other_compose_files.is_empty())
+            .warning_if(manager(first).is_none() && may_have_patroni(submission))
             .at(submission.file(&first.at), first.at.span.clone(), localized!("этот сервис", "this service"))
             .advice(localized!(
                 "labrun проверяет только кластеры с Patroni; остальное в этом проекте не проверено",
