@@ -267,3 +267,13 @@ fn patroni_can_come_from_a_script_or_an_unknown_image() {
         assert_eq!(warnings(&dir, "PostgreSQL without Patroni"), expected, "{keys}");
     }
 }
+
+#[test]
+fn the_build_command_matters_only_if_compose_does_not_build_the_image() {
+    let builder = at_proxy("  builder: {build: ., image: 'ann/db:1'}\n  proxy:\n");
+    assert_severities(
+        "the build command fails",
+        &[(COMPOSE, "build: .", "image: ann/db:1"), readme("docker build -f db.Dockerfile -t ann/db:1 .\n")],
+        &[(&[], WARNING), (&[builder], NOTHING)],
+    );
+}

@@ -146,7 +146,9 @@ fn not_executable(submission: &Submission, commands: &[Command]) -> Option<Diagn
 /// Reports a README that builds the image of a service from a Dockerfile that the project does not have.
 fn no_dockerfile(submission: &Submission) -> Option<Diagnostic> {
     let readme = submission.folder.readme()?;
-    let unbuilt = submission.project.services.iter().filter(|service| service.build.is_none());
+    // Compose builds an image for all services that use it. A guessed Dockerfile still needs the README's command.
+    let unbuilt =
+        submission.project.services.iter().filter(|service| service.dockerfile.is_none() || service.is_image_assumed);
     let images: HashSet<_> = unbuilt.filter_map(|service| service.image.as_deref()).collect();
     let mut builds = readme.text.lines().filter(|line| line.contains("docker build ")).take(20);
     let (line, path) = builds.find_map(|line| {
