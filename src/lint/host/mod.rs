@@ -132,13 +132,17 @@ impl<'a> Rules<'a> {
     fn path(&mut self, node: Option<&Node>) {
         let Some((node, path)) = node.and_then(|node| Some((node, node.text()?))) else { return };
         if !self.paths.contains(path) {
-            let what = localized!("`{path}` находится вне папки проекта", "`{path}` is outside the project's folder");
-            let advice = localized!(
-                "положите нужные файлы в папку проекта и укажите путь от неё: `./…`",
-                "put the files into the project's folder, and use a path relative to it: `./…`"
-            );
-            self.add(node, what, advice);
+            self.outside(node, path);
         }
+    }
+
+    fn outside(&mut self, node: &Node, path: &str) {
+        let what = localized!("`{path}` находится вне папки проекта", "`{path}` is outside the project's folder");
+        let advice = localized!(
+            "положите нужные файлы в папку проекта и укажите путь от неё: `./…`",
+            "put the files into the project's folder, and use a path relative to it: `./…`"
+        );
+        self.add(node, what, advice);
     }
 
     fn unknown(&mut self, entry: &Entry) {
@@ -186,6 +190,7 @@ mod tests {
         let more = concat!(
             "version: '3.8'\nx-common: &common\n  restart: always\nservices:\n  a:\n    <<: *common\n    image: x\n",
             "    volumes: [data:/d, './a:/a:ro', '${HERE}/b:/b', '${PWD}/c:/c', {type: tmpfs, target: /t}]\n",
+            "    build: {context: a, dockerfile: ../Dockerfile}\n",
             "    env_file: .env\n    security_opt: [no-new-privileges:true]\n    cap_drop: [ALL]\n",
             "    deploy: {replicas: 1, resources: {limits: {memory: 1g}}}\n    networks: {n: {aliases: [b]}}\n",
             "volumes:\n  data:\nnetworks:\n  n: {driver: bridge}\n"
@@ -215,6 +220,8 @@ mod tests {
             "env_file: /etc/environment",
             "extends: {file: ../../x.yml, service: a}",
             "build: ..",
+            "build: {dockerfile: /etc/passwd}",
+            "build: {context: a, dockerfile: ../../other/Dockerfile}",
             "build: {context: ., network: host}",
             "build: {context: ., additional_contexts: {x: /etc}}",
             "build: {context: ., ssh: [default]}",

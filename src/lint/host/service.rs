@@ -66,7 +66,6 @@ const BUILD: &[&str] = &[
     "args",
     "cache_from",
     "cache_to",
-    "dockerfile",
     "dockerfile_inline",
     "isolation",
     "labels",
@@ -193,6 +192,7 @@ impl Rules<'_> {
             match entry.key.as_str() {
                 key if BUILD.contains(&key) => {}
                 "context" => self.path(Some(value)),
+                "dockerfile" => self.dockerfile(value, build.get("context").and_then(Node::text).unwrap_or(".")),
                 "additional_contexts" => {
                     let contexts = value.entries().iter().map(|entry| &entry.value).chain(value.items());
                     contexts.for_each(|context| {
@@ -208,6 +208,15 @@ impl Rules<'_> {
                 "privileged" if is_off(value) => {}
                 _ => self.unknown(entry),
             }
+        }
+    }
+
+    /// Its path starts at the context, and the builder's errors quote its lines.
+    fn dockerfile(&mut self, dockerfile: &Node, context: &str) {
+        let Some(path) = dockerfile.text().filter(|_| self.paths.contains(context)) else { return };
+        let joined = if path.starts_with(['/', '~']) { path.to_owned() } else { format!("{context}/{path}") };
+        if !self.paths.contains(&joined) {
+            self.outside(dockerfile, path);
         }
     }
 
