@@ -39,6 +39,8 @@ pub struct Read {
     pub folder: Folder,
     /// The compose files that the user selected; empty for those that Compose finds itself.
     pub compose_files: Vec<String>,
+    /// Whether the variables that come from the shell get an unknown value. Otherwise they are not set.
+    pub assumes_shell: bool,
 }
 
 /// A file or folder that was not read.
@@ -138,7 +140,7 @@ pub fn read_selected(dir: &Path, compose_files: &[String]) -> Result<Read, Diagn
     let Search { mut paths, unread, mut folder, .. } = search;
     folder.location = root.display().to_string();
     paths.sort();
-    let mut read = Read { files: Vec::new(), unread, folder, compose_files: compose_files.to_vec() };
+    let mut read = Read { unread, folder, compose_files: compose_files.to_vec(), ..Read::default() };
     for path in paths {
         let name = name(&root, &path);
         // Follow symbolic links only inside the folder.

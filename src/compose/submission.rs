@@ -81,7 +81,7 @@ impl Submission {
         Submission::of_files(&read)
     }
 
-    fn of_files(Read { files, unread, folder, compose_files }: &Read) -> Submission {
+    fn of_files(Read { files, unread, folder, compose_files, assumes_shell }: &Read) -> Submission {
         let mut folder = folder.clone();
         folder.home = home(compose_files).to_owned();
         let folder = &folder;
@@ -101,6 +101,9 @@ impl Submission {
         others.sort_by_key(|file| &file.name);
         let texts: Vec<_> = files.iter().chain(others).map(plain).collect();
         let mut project = Project::read_selected(&texts, compose_files, builds::read(folder, &texts), &folder.location);
+        if *assumes_shell {
+            project.services.iter_mut().for_each(Service::assume_shell);
+        }
         startup::complete(&mut project, folder);
         let (mut compose_trees, mut replaced) = (Vec::new(), Vec::new());
         let (mut broken, mut unread) = (Vec::new(), unread.clone());

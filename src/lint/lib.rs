@@ -63,7 +63,11 @@ pub fn lint(dir: &Path, holders: PortHolders<'_>) -> Result<Lint, Diagnostic> {
 /// Checks the files of a project for a lab, and returns the project, too. A cluster can run without a proxy or a second
 /// node, but the checks of a lab need both, so their absence is an error here.
 pub fn lint_files(read: &Read, dir: &Path, holders: PortHolders<'_>) -> Result<(Lint, Submission), Diagnostic> {
-    let (mut found, submission) = check(read, dir, holders)?;
+    let (mut found, mut submission) = check(read, dir, holders)?;
+    // A lab has no shell that could set variables.
+    if submission.project.services.iter().any(|service| !service.from_shell.is_empty()) {
+        submission = Submission::read(read);
+    }
     found
         .findings
         .iter_mut()
@@ -90,6 +94,7 @@ pub fn lint_project(dir: &Path, compose_files: &[String], holders: PortHolders<'
 }
 
 fn check(read: &Read, dir: &Path, holders: PortHolders<'_>) -> Result<(Lint, Submission), Diagnostic> {
+    let read = &Read { assumes_shell: true, ..read.clone() };
     let submission = Submission::read(read);
     let unread = submission.unread.iter().filter(|one| !one.is_reported);
     let (unread, skipped): (Vec<_>, Vec<_>) = unread.partition(|one| one.finding().is_some());

@@ -53,7 +53,7 @@ fn may_be_of_project(image: &str) -> bool {
 }
 
 fn unused(services: &[Service], files: &[ConfigFile]) -> Vec<Dockerfile> {
-    // A service that gives its image no name, and has no settings, only stands for the build.
+    // A service that gives its image no name, and has no settings, exists only for the build.
     let is_used = |path: &String| {
         let mut users = services.iter().filter(|service| service.dockerfile.as_ref() == Some(path));
         users.any(|service| service.image.is_some() || !service.environment.is_empty() || !service.volumes.is_empty())

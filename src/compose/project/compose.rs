@@ -7,8 +7,9 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 
 use super::FilePosition;
+use super::merge::{Tags, Written};
 use super::service::{Extended, Need, Port, PortDirective, Service, Volume};
-use super::variables::words;
+use super::variables::{is_name, words};
 use crate::kind::Kind;
 use crate::lab::diagnostic::File;
 use crate::lab::yaml::{Data, Entry, Node};
@@ -17,10 +18,17 @@ use crate::startup::Startup;
 /// Reads the services of a compose file. `known` contains the variables of `.env`.
 pub fn services(file: &Arc<File>, tree: &Node, known: &HashMap<String, String>) -> Vec<Service> {
     let services = tree.get("services").map(Node::entries).unwrap_or_default();
-    services.iter().map(|entry| service(file, tree, entry, known)).collect()
+    let tags = Tags::of(file);
+    services.iter().map(|entry| service(file, tree, entry, known, Written::of(entry, &tags)).without_reset()).collect()
 }
 
-fn service(file: &Arc<File>, tree: &Node, entry: &Entry, known: &HashMap<String, String>) -> Service {
+fn service(
+    file: &Arc<File>,
+    tree: &Node,
+    entry: &Entry,
+    known: &HashMap<String, String>,
+    mut written: Written,
+) -> Service {
     let node = &entry.value;
     let text = |key: &str| node.get(key).and_then(Node::scalar);
     let items = |key: &str| node.get(key).map(Node::items).unwrap_or_default().iter();
@@ -30,7 +38,14 @@ fn service(file: &Arc<File>, tree: &Node, entry: &Entry, known: &HashMap<String,
         Some(Port { directive: PortDirective::Expose, container, host: None, host_ip: None, is_udp: false, at })
     });
     let volumes = items("volumes").filter_map(|item| volume(item, FilePosition::of(file, &item.span)));
-    let given = ["configs", "secrets"].into_iter().flat_map(|kind| given_files(file, tree, node, kind));
+    let mut given = Vec::new();
+    for kind in ["configs", "secrets"] {
+        let files = given_files(file, tree, node, kind);
+        written.given.extend(files.iter().map(|volume| (volume.target.clone(), kind)));
+        given.extend(files);
+    }
+    let with_known = |set: &Node| passed_on(set, known).chain(environment(set)).collect();
+    let from_shell = node.get("environment").into_iter().flat_map(without_value);
     let replicas = node.find(&["deploy", "replicas"]).and_then(Node::scalar).or(text("scale"));
     Service {
         name: entry.key.clone(),
@@ -38,19 +53,17 @@ fn service(file: &Arc<File>, tree: &Node, entry: &Entry, known: &HashMap<String,
         build: node.entry("build").map(|build| FilePosition::of(file, &build.key_span)),
         dockerfile: node.get("build").map(dockerfile),
         context: node.get("build").map(context),
-        build_args: node.get("build").and_then(|build| build.get("args")).map(environment).unwrap_or_default(),
+        build_args: node.get("build").and_then(|build| build.get("args")).map(with_known).unwrap_or_default(),
         image: text("image"),
         pull_policy: text("pull_policy"),
         container_name: text("container_name"),
         hostname: text("hostname"),
         command: node.get("command").map(arguments).unwrap_or_default(),
-        entrypoint: node.get("entrypoint").map(arguments),
+        entrypoint: node.get("entrypoint").filter(|words| words.data != Data::Null).map(arguments),
         ports: published.chain(exposed).collect(),
         volumes: volumes.chain(given).collect(),
-        environment: node
-            .get("environment")
-            .map(|set| passed_on(set, known).chain(environment(set)).collect())
-            .unwrap_or_default(),
+        environment: node.get("environment").map(with_known).unwrap_or_default(),
+        from_shell: from_shell.filter(|name| !known.contains_key(*name)).map(str::to_owned).collect(),
         variables: node.get("environment").map(|set| variables(file, set)).unwrap_or_default(),
         env_files: node.get("env_file").map(paths).unwrap_or_default(),
         depends_on: node.get("depends_on").map(|needs| depends_on(file, needs)).unwrap_or_default(),
@@ -76,6 +89,7 @@ fn service(file: &Arc<File>, tree: &Node, entry: &Entry, known: &HashMap<String,
         is_image_assumed: false,
         location: String::new(),
         startup: Startup::default(),
+        written,
     }
 }
 
@@ -103,10 +117,14 @@ fn extended(node: &Node) -> Option<Extended> {
 fn aliases(networks: &Node) -> Vec<String> {
     let of = |network: &Entry| {
         let aliases = network.value.get("aliases").map(names).unwrap_or_default();
-        let address = |key: &str| network.value.get(key).and_then(Node::scalar);
-        aliases.into_iter().chain(address("ipv4_address")).chain(address("ipv6_address")).collect::<Vec<_>>()
+        aliases.into_iter().chain(addresses(&network.value).map(|(_, address)| address)).collect::<Vec<_>>()
     };
     networks.entries().iter().flat_map(of).collect()
+}
+
+/// The fixed addresses of a service in a network, with their keys.
+pub(super) fn addresses(network: &Node) -> impl Iterator<Item = (&'static str, String)> {
+    ["ipv4_address", "ipv6_address"].into_iter().filter_map(|key| Some((key, network.get(key)?.scalar()?)))
 }
 
 /// Reads the names in `extra_hosts` (`HOST:ADDRESS`, `HOST=ADDRESS` or a mapping) and the aliases in `links`.
@@ -140,8 +158,13 @@ fn given_files(file: &Arc<File>, tree: &Node, service: &Node, kind: &str) -> Vec
 
 /// Reads `build: DIR` or `build: {context, dockerfile}`, and returns the Dockerfile's path in the project.
 fn dockerfile(build: &Node) -> String {
-    let file = build.get("dockerfile").and_then(Node::text).unwrap_or("Dockerfile");
-    if file.starts_with('/') { file.to_owned() } else { within_project(&format!("{}/{file}", context(build))) }
+    dockerfile_in(&context(build), build.get("dockerfile").and_then(Node::text))
+}
+
+/// The path in the project of `build.dockerfile`.
+pub(super) fn dockerfile_in(context: &str, file: Option<&str>) -> String {
+    let file = file.unwrap_or("Dockerfile");
+    if file.starts_with('/') { file.to_owned() } else { within_project(&format!("{context}/{file}")) }
 }
 
 fn context(build: &Node) -> String {
@@ -203,9 +226,14 @@ fn passed_on<'a>(
     node: &'a Node,
     known: &'a HashMap<String, String>,
 ) -> impl Iterator<Item = (String, String)> + use<'a> {
+    without_value(node).filter_map(|name| Some((name.to_owned(), known.get(name)?.clone())))
+}
+
+/// The names of the variables that are written without a value.
+fn without_value(node: &Node) -> impl Iterator<Item = &str> {
     let listed = node.items().iter().filter_map(Node::text);
     let mapped = node.entries().iter().filter(|entry| entry.value.data == Data::Null).map(|entry| entry.key.as_str());
-    listed.chain(mapped).filter_map(|name| Some((name.to_owned(), known.get(name)?.clone())))
+    listed.chain(mapped).filter(|text| is_name(text))
 }
 
 /// Reads `NAME: VALUE`, or a list of `NAME=VALUE`. Names without a value, which come from the caller's environment, are

@@ -8,6 +8,7 @@ mod by_hand;
 mod compose;
 mod dockerfile;
 pub(crate) mod inline;
+mod merge;
 mod patroni;
 mod profiles;
 mod service;

@@ -1,9 +1,10 @@
 //! A service of a compose project, with what is relevant for a PostgreSQL cluster and the control questions.
 
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 
 use super::compose::within_project;
+use super::merge::Written;
 use super::{FilePosition, Stage};
 use crate::kind::Kind;
 use crate::origin::below;
@@ -50,6 +51,9 @@ pub struct Service {
     pub volumes: Vec<Volume>,
     /// The variables that have a value, from `environment` and `env_file`.
     pub environment: IndexMap<String, String>,
+    /// The variables that have a value neither in `environment` nor in `.env`. The shell can set them.
+    #[serde(skip)]
+    pub from_shell: IndexSet<String>,
     /// The locations of the variables.
     #[serde(skip)]
     pub variables: IndexMap<String, FilePosition>,
@@ -111,6 +115,9 @@ pub struct Service {
     /// What happens before its server starts.
     #[serde(skip)]
     pub startup: Startup,
+    /// How it is merged with the service that it overrides or extends.
+    #[serde(skip)]
+    pub written: Written,
 }
 
 /// The service that another one extends.
@@ -287,54 +294,8 @@ impl Service {
         sources.for_each(moved);
     }
 
-    /// The service that extends this one, with its own settings (Compose specification, "extends").
-    pub(super) fn extended_by(mut self, own: Service) -> Service {
-        (self.name, self.at, self.extends) = (own.name.clone(), own.at.clone(), None);
-        self.apply(Service { extends: None, ..own });
-        self
-    }
-
-    /// Applies the same service of an override file (Compose specification, "Merge").
-    pub(super) fn apply(&mut self, over: Service) {
-        fn replace<T>(ours: &mut Option<T>, theirs: Option<T>) {
-            if theirs.is_some() {
-                *ours = theirs;
-            }
-        }
-        replace(&mut self.build, over.build);
-        replace(&mut self.dockerfile, over.dockerfile);
-        replace(&mut self.context, over.context);
-        replace(&mut self.image, over.image);
-        replace(&mut self.pull_policy, over.pull_policy);
-        replace(&mut self.container_name, over.container_name);
-        replace(&mut self.hostname, over.hostname);
-        replace(&mut self.network_mode, over.network_mode);
-        replace(&mut self.extends, over.extends);
-        replace(&mut self.user, over.user);
-        replace(&mut self.working_dir, over.working_dir);
-        replace(&mut self.restart, over.restart);
-        replace(&mut self.build_target, over.build_target);
-        replace(&mut self.healthcheck, over.healthcheck);
-        self.replicas = self.replicas.max(over.replicas);
-        replace(&mut self.entrypoint, over.entrypoint);
-        if !over.command.is_empty() {
-            self.command = over.command;
-        }
-        self.build_args.extend(over.build_args);
-        self.environment.extend(over.environment);
-        self.variables.extend(over.variables);
-        self.env_files.extend(over.env_files);
-        self.depends_on.extend(over.depends_on);
-        self.networks.extend(over.networks);
-        self.aliases.extend(over.aliases);
-        self.other_hosts.extend(over.other_hosts);
-        self.profiles.extend(over.profiles);
-        // An entry that both files have is published once.
-        let is_same = |a: &Port, b: &Port| (&a.host, &a.container, a.is_udp) == (&b.host, &b.container, b.is_udp);
-        self.ports.retain(|port| !over.ports.iter().any(|other| is_same(port, other)));
-        self.ports.extend(over.ports);
-        // A volume with the same target replaces the first one.
-        self.volumes.retain(|volume| over.volumes.iter().all(|other| other.target != volume.target));
-        self.volumes.extend(over.volumes);
+    /// Gives the variables that come from the shell an unknown value.
+    pub(crate) fn assume_shell(&mut self) {
+        self.environment.extend(self.from_shell.iter().map(|name| (name.clone(), format!("${{{name}}}"))));
     }
 }

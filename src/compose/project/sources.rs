@@ -14,6 +14,9 @@ use crate::lab::diagnostic::File;
 use crate::lab::yaml::{self, Node};
 use crate::topology::ConfigFile;
 
+/// The possible names of the override file. The first existing one is used, whatever the name of the compose file is.
+const OVERRIDE_NAMES: [&str; 4] =
+    ["compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"];
 /// The longest chain of services that extend each other. A longer one is a circle, which Compose rejects.
 const MAX_EXTENDED: usize = 10;
 /// The bytes that variables can add to a project. Without a limit, 40 lines such as `B=$A$A` would fill the memory.
@@ -78,7 +81,7 @@ impl<'a> Sources<'a> {
     }
 
     /// The compose files that Compose uses in this folder: those in `COMPOSE_FILE`, or else the first one with a usual
-    /// name, with its override files.
+    /// name, with its override file.
     pub fn compose_files(&self) -> Vec<String> {
         let separator = self.variables.get("COMPOSE_PATH_SEPARATOR").map_or(":", String::as_str);
         let named = self.variables.get("COMPOSE_FILE").map(|list| list.split(separator)).into_iter().flatten();
@@ -87,13 +90,9 @@ impl<'a> Sources<'a> {
         if !named.is_empty() {
             return named;
         }
-        let Some(first) = COMPOSE_NAMES.iter().find(|name| self.texts.contains_key(**name)) else { return Vec::new() };
-        let name = first.rsplit_once('.').map_or(*first, |(name, _)| name);
-        let overrides = ["yml", "yaml"].map(|end| format!("{name}.override.{end}"));
-        std::iter::once((*first).to_owned())
-            .chain(overrides)
-            .filter(|path| self.texts.contains_key(path.as_str()))
-            .collect()
+        let find = |names: [&'static str; 4]| names.into_iter().find(|name| self.texts.contains_key(name));
+        let Some(first) = find(COMPOSE_NAMES) else { return Vec::new() };
+        std::iter::once(first).chain(find(OVERRIDE_NAMES)).map(str::to_owned).collect()
     }
 
     /// The services of the compose files and of the files that they include.
@@ -203,6 +202,13 @@ impl<'a> Sources<'a> {
                     service.environment.insert(name, value);
                 }
             }
+            for name in text.lines().map(str::trim).filter(|line| variables::is_name(line)) {
+                match self.within_limit(self.variables.get(name)) {
+                    _ if service.environment.contains_key(name) => {}
+                    Some(value) => _ = service.environment.insert(name.to_owned(), value),
+                    None => _ = service.from_shell.insert(name.to_owned()),
+                }
+            }
         }
     }
 
@@ -258,6 +264,7 @@ pub(super) fn beside(path: &str, relative: &str) -> String {
 /// Applies a service of an override file: single values replace the first ones, lists are joined.
 fn merge(services: &mut IndexMap<String, Service>, over: Service) {
     match services.get_mut(&over.name) {
+        _ if over.written.is_removed() => _ = services.shift_remove(&over.name),
         Some(service) => service.apply(over),
         None => _ = services.insert(over.name.clone(), over),
     }

@@ -71,6 +71,11 @@ fn braced(text: &str, value: &impl Fn(&str) -> Option<String>) -> Option<String>
     }
 }
 
+/// Whether a text is only the name of a variable.
+pub fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
 /// Whether a text contains a variable or an expression whose value is not known.
 pub fn is_open(text: &str) -> bool {
     let after_dollar =

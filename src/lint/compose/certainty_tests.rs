@@ -166,7 +166,7 @@ fn only_containers_on_one_host_compete_for_a_port() {
             (&[with("image: nginx, deploy: {replicas: 0}")], WARNING),
             (&[with("image: nginx, network_mode: host")], WARNING),
             (&[in_swarm], WARNING),
-            (&[replaced], WARNING),
+            (&[replaced], NOTHING),
             (&[readme("docker compose up proxy b\n")], WARNING),
             (&[(COMPOSE, "'80:8", "'0:8")], NOTHING),
             (&[(COMPOSE, "'80:81'", "'81:81', '81:81'")], NOTHING),

@@ -35,9 +35,3 @@ pub(crate) fn is_ignored(submission: &Submission, tree: &Node, finding: &Diagnos
         || tree.entries().iter().any(|entry| entry.key_span == *span)
             && bases.any(|path| last_part(path) == last_part(&file.name))
 }
-
-/// Whether a file replaces or removes the values of a key with a tag. The services still have the earlier values.
-pub(crate) fn is_replaced(submission: &Submission, key: &str) -> bool {
-    let forms = ["!reset", "!override"].map(|tag| format!("{key}: {tag}"));
-    submission.compose_trees.iter().any(|(file, _)| forms.iter().any(|form| file.text.contains(form)))
-}

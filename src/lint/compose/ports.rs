@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{instructed, merged};
+use super::instructed;
 use crate::Located;
 use crate::PortHolders;
 use crate::haproxy::routing;
@@ -128,9 +128,8 @@ fn host_ports(submission: &Submission, holders: PortHolders<'_>) -> Vec<Diagnost
     let unstarted = instructed::unstarted(submission);
     let publishes = |service: &Service| may_publish(service) && !unstarted.contains(service.name.as_str());
     // With `mode: host`, a swarm publishes a port only on the host of the container.
-    let may_differ = merged::is_replaced(submission, "ports")
-        || submission.surroundings.is_deployed
-            && submission.compose_trees.iter().any(|(file, _)| file.text.contains("mode: host"));
+    let may_differ = submission.surroundings.is_deployed
+        && submission.compose_trees.iter().any(|(file, _)| file.text.contains("mode: host"));
     let mut findings = Vec::new();
     for service in &submission.project.services {
         for port in &service.ports {

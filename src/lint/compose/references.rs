@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 
-use super::merged::is_replaced;
 use super::schema::rejected;
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, did_you_mean, nearest};
@@ -15,8 +14,7 @@ use labrun_compose::surroundings::is_external_resource;
 
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let services = &submission.project.services;
-    let is_merged = ["networks", "network_mode"].iter().any(|key| is_replaced(submission, key));
-    let mut findings: Vec<_> = services.iter().filter_map(|service| options(submission, service, is_merged)).collect();
+    let mut findings: Vec<_> = services.iter().filter_map(|service| options(submission, service)).collect();
     // `docker stack deploy` ignores `container_name`, `restart` and `depends_on`.
     let is_deployed = submission.surroundings.is_deployed;
     let ignored = container_names(submission).into_iter().chain(cycle(submission));
@@ -168,7 +166,7 @@ fn is_container_name(name: &str) -> bool {
 }
 
 /// Options that contradict each other, or that the engine refuses. With `is_merged`, a tag can remove the networks.
-fn options(submission: &Submission, service: &Service, is_merged: bool) -> Option<Diagnostic> {
+fn options(submission: &Submission, service: &Service) -> Option<Diagnostic> {
     const RESTARTS: [&str; 7] = ["", "no", "always", "unless-stopped", "on-failure", "any", "none"];
     let name = &service.name;
     let restart = service
@@ -181,7 +179,7 @@ fn options(submission: &Submission, service: &Service, is_merged: bool) -> Optio
         .iter()
         .find(|volume| !volume.target.starts_with(['/', '$']) && !volume.target.contains([':', '}']));
     let has_mode = service.network_mode.as_deref().is_some_and(|mode| !mode.is_empty() && !is_open(mode));
-    let (reason, help) = if has_mode && !service.networks.is_empty() && !is_merged {
+    let (reason, help) = if has_mode && !service.networks.is_empty() {
         (
             localized!(
                 "у `{name}` есть и `network_mode`, и `networks`",

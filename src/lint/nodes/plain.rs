@@ -67,10 +67,7 @@ fn refuses(submission: &Submission, service: &Service) -> Option<Diagnostic> {
     // A data directory that another container has filled needs no password.
     let has_password =
         ["POSTGRES_PASSWORD", "POSTGRES_PASSWORD_FILE", "POSTGRES_HOST_AUTH_METHOD"].into_iter().any(has);
-    (!has_password
-        && matches!(service.kind, Kind::OtherPostgres | Kind::Patroni)
-        && !submission.file(&service.at).text.contains("- POSTGRES_PASSWORD\n"))
-    .then(|| {
+    (!has_password && matches!(service.kind, Kind::OtherPostgres | Kind::Patroni)).then(|| {
         let message = localized!(
             "`{}` не сможет создать базу без `POSTGRES_PASSWORD`",
             "`{}` cannot create its database without `POSTGRES_PASSWORD`",

@@ -14,6 +14,7 @@ pub(crate) mod indirect_files;
 pub(crate) mod inferred_purposes;
 pub(crate) mod manual_steps;
 pub(crate) mod mistakes;
+pub(crate) mod model;
 pub(crate) mod packages;
 pub(crate) mod paths_to_leader;
 pub(crate) mod pgbouncer;
