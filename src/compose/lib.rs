@@ -10,6 +10,7 @@ pub mod etcd;
 pub mod files;
 pub mod folder;
 pub mod haproxy;
+mod helpers;
 pub mod kind;
 pub mod member;
 pub mod origin;

@@ -7,6 +7,7 @@ use super::base::Base;
 use super::files::Unread;
 use super::folder::Folder;
 use super::haproxy;
+use super::helpers;
 use super::kind::{self, Kind};
 use super::member::Member;
 use super::origin::{self, Origin};
@@ -142,7 +143,7 @@ pub(super) fn members(
     };
     let has_nodes = project.services.iter().any(|service| service.kind == Kind::Patroni && !is_other_job(service));
     for service in &project.services {
-        if kind::is_tool(&service.command) || (has_nodes && is_other_job(service)) {
+        if kind::is_tool(&service.command) || (has_nodes && (is_other_job(service) || helpers::is_client(service))) {
             continue;
         }
         if let Some(config) =

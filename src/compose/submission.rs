@@ -13,7 +13,7 @@ use super::project::{ENV_TEMPLATES, FilePosition, Project, Service, builds, inli
 use super::runs::Members;
 use super::store::Store;
 use super::surroundings::Surroundings;
-use super::{restore, runs, startup, template};
+use super::{helpers, restore, runs, startup, template};
 use crate::lab::diagnostic::{Code, Diagnostic, File};
 use crate::lab::localized;
 use crate::lab::yaml::{self, Entry, Node};
@@ -105,6 +105,7 @@ impl Submission {
             project.services.iter_mut().for_each(Service::assume_shell);
         }
         startup::complete(&mut project, folder);
+        helpers::set_apart(&mut project);
         let (mut compose_trees, mut replaced) = (Vec::new(), Vec::new());
         let (mut broken, mut unread) = (Vec::new(), unread.clone());
         let is_part = |file: &File, project: &Project| is_yaml(file) && project.parts.contains(&file.name);

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::cases::{COMPOSE, Edit, assert_cases, written};
-use labrun_compose::files;
+use labrun_compose::{Kind, files};
 
 fn service(text: &str) -> Edit {
     (COMPOSE, "  proxy:\n", format!("  other: {text}\n  proxy:\n").leak())
@@ -11,6 +11,55 @@ fn service(text: &str) -> Edit {
 
 fn over(services: &str) -> Edit {
     ("compose.override.yaml", "", format!("services:\n  {services}\n").leak())
+}
+
+/// The numbers of the nodes and of the servers of etcd.
+fn servers(edits: &[Edit]) -> (usize, usize) {
+    let submission = labrun_compose::read(written("etcd", edits).path()).unwrap();
+    (submission.members.len(), submission.etcds.len())
+}
+
+#[test]
+fn a_helper_can_have_the_variables_of_the_servers() {
+    let shared =
+        ("db.env", "", "PATRONI_SCOPE=shop\nETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\nPOSTGRES_PASSWORD=a\n");
+    for helper in [
+        "{image: 'postgres:15', env_file: db.env}",
+        "{image: 'postgres:15', env_file: db.env, command: 'sh -c \"pg_isready -h first; psql -h first\"'}",
+        "{image: ann/shop, env_file: db.env}",
+        "{image: ann/shop, env_file: db.env, environment: {PATRONI_NAME: first}}",
+    ] {
+        assert_eq!(servers(&[shared, service(helper)]), (2, 1), "{helper}");
+    }
+    assert_eq!(
+        servers(&[shared, service("{image: ann/db, env_file: db.env, environment: {PATRONI_NAME: c}}")]),
+        (3, 1)
+    );
+    assert_eq!(servers(&[shared, service("{image: ann/dcs, env_file: db.env, environment: {ETCD_NAME: c}}")]), (2, 2));
+    let plain = written("etcd", &[shared, service("{image: 'postgres:15', environment: [PATRONI_SCOPE=shop]}")]);
+    assert_eq!(labrun_compose::read(plain.path()).unwrap().service_at("other").unwrap().kind, Kind::OtherPostgres);
+}
+
+#[test]
+fn a_helper_can_have_patroni_in_its_image() {
+    let tool = ("Dockerfile.tool", "", "FROM python:3.12\nRUN pip install patroni[etcd3]\nCMD [\"bash\"]\n");
+    let script = ("init.sh", "", "echo waiting for patroni\npatronictl -c /etc/patroni.yml list\n");
+    for helper in [
+        "{build: {dockerfile: Dockerfile.tool}, volumes: ['./patroni.yml:/etc/patroni.yml']}",
+        "{build: ., command: watch patronictl -c /etc/patroni.yml list}",
+        "{build: ., command: sh /init.sh, volumes: ['./init.sh:/init.sh']}",
+    ] {
+        assert_eq!(servers(&[tool, script, service(helper)]).0, 2, "{helper}");
+    }
+    for node in [
+        "{build: .}",
+        "{build: ., command: supervisord -n}",
+        "{build: ., command: /unknown.sh}",
+        "{build: ., command: patrony /etc/patroni.yml}",
+        "{build: ., command: bash, environment: {PATRONI_NAME: c}}",
+    ] {
+        assert_eq!(servers(&[service(node)]).0, 3, "{node}");
+    }
 }
 
 #[test]
