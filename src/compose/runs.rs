@@ -333,6 +333,17 @@ pub fn gets_into(project: &Project, service: &Service, path: &str) -> bool {
     service.mount_of(path).is_some() || service.in_context(path).is_some_and(copied)
 }
 
+/// Whether a service lacks a file of the project, and mounts something unknown where it would need that file.
+pub(super) fn mounts_other(project: &Project, folder: &Folder, service: &Service, path: &str) -> bool {
+    let is_unknown = |target: &str| {
+        origin::mount(service, target).is_some() && origin::of(project, folder, service, target) == Origin::Unknown
+    };
+    let same_name = service.volumes.iter().filter(|volume| volume.source.iter().any(|source| names(source, path)));
+    let of_proxy = (service.kind == Kind::Haproxy).then(|| haproxy::OFFICIAL_PATH.to_owned());
+    let mut targets = same_name.map(|volume| volume.target.clone()).chain(configurations(service)).chain(of_proxy);
+    !gets_into(project, service, path) && targets.any(|target| is_unknown(&target))
+}
+
 /// Whether the services that have a file run scripts that may write the real configuration.
 pub(super) fn is_template(project: &Project, path: &str) -> bool {
     let mut users = project.services.iter().filter(|service| gets_into(project, service, path)).peekable();

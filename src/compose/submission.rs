@@ -1,6 +1,6 @@
 //! The analyzed project: the kind of each service is determined by what it runs, not by its name.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -328,6 +328,19 @@ impl Submission {
     /// The file that a service needs and that could not be read. The kind of the service is then unknown.
     pub fn unread_by(&self, service: &Service) -> Option<&Unread> {
         runs::unread_by(&self.project, &self.unread, service)
+    }
+
+    /// The configuration files that were assigned to a service only by their names, while it mounts an unknown file. They
+    /// can be templates for that one.
+    pub fn guessed_files(&self) -> HashSet<&str> {
+        let members =
+            self.members.iter().filter(|member| member.has_file).map(|member| (&member.file, &member.service));
+        let all = members.chain(self.proxies.iter().map(|(haproxy, service)| (&haproxy.file, service)));
+        let (guessed, certain): (Vec<_>, Vec<_>) = all.partition(|(file, service)| {
+            service.as_ref().is_some_and(|service| runs::mounts_other(&self.project, &self.folder, service, &file.name))
+        });
+        let certain: HashSet<_> = certain.iter().map(|(file, _)| file.name.as_str()).collect();
+        guessed.iter().map(|(file, _)| file.name.as_str()).filter(|name| !certain.contains(name)).collect()
     }
 
     /// Whether there are serious mistakes, so that other findings could be mere consequences.

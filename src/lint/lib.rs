@@ -170,6 +170,10 @@ pub fn judge(submission: &Submission, holders: PortHolders<'_>) -> Vec<Diagnosti
         findings.extend(nodes::written::ignored_by_spilo(submission));
         findings.extend(nodes::written::without_file(submission));
     }
+    let guessed = submission.guessed_files();
+    for finding in &mut findings {
+        finding.warning |= finding.file.as_ref().is_some_and(|file| guessed.contains(file.name.as_str()));
+    }
     compose::paths::remove_repeated(&mut findings);
     findings
 }
