@@ -1,7 +1,7 @@
 //! Parses the parts of a Dockerfile that are relevant for a cluster and for the control questions: what the last stage
 //! is based on, copies, installs and starts.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
 use indexmap::IndexMap;
@@ -59,6 +59,8 @@ const KEYWORDS: &str = "ADD ARG CMD COPY ENTRYPOINT ENV EXPOSE FROM HEALTHCHECK 
 /// The longest value of a variable that is inserted, because values that contain each other grow exponentially.
 const LONGEST_VALUE: usize = 300;
 
+/// The most here-documents of one instruction.
+const MAX_DOCUMENTS: usize = 20;
 /// The most stages that get a copy of an earlier one. For later ones, it counts as an unknown image.
 const MAX_STAGES: usize = 50;
 
@@ -181,8 +183,10 @@ pub fn read(file: &File, given: &IndexMap<String, String>, target: Option<&str>)
                     .extend(whole.filter(|_| count <= MAX_STAGES).into_iter().flat_map(|stage| stage.copies.clone()));
             }
             "RUN" => current.stage.runs.push((text.to_owned(), step.at.clone())),
-            "USER" => current.stage.user = Some((text.to_owned(), step.at.clone())),
-            "WORKDIR" => current.stage.folder = within(&current.stage.folder, text).trim_end_matches('/').to_owned(),
+            "USER" => current.stage.user = Some((unquoted(text).to_owned(), step.at.clone())),
+            "WORKDIR" => {
+                current.stage.folder = within(&current.stage.folder, unquoted(text)).trim_end_matches('/').to_owned()
+            }
             // The variables in these get their values in the container.
             "CMD" => current.stage.command = list(rest),
             "ENTRYPOINT" => current.stage.entrypoint = list(rest),
@@ -201,9 +205,15 @@ pub fn read(file: &File, given: &IndexMap<String, String>, target: Option<&str>)
 fn assignments(text: &str) -> Vec<(String, String)> {
     let pair = |(name, value): (&str, &str)| (name.to_owned(), value.trim().to_owned());
     match text.split_once(char::is_whitespace) {
-        Some(older) if !older.0.contains('=') => vec![pair(older)],
+        Some(older) if !older.0.contains('=') => vec![pair((older.0, unquoted(older.1.trim())))],
         _ => words(text).iter().filter_map(|word| word.split_once('=').map(pair)).collect(),
     }
+}
+
+/// A word without the quotes around it.
+fn unquoted(word: &str) -> &str {
+    let inside = |quote| word.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote));
+    ['"', '\''].into_iter().find_map(inside).unwrap_or(word)
 }
 
 /// A list in JSON, or the words of a shell command.
@@ -223,20 +233,24 @@ fn instructions(content: &str) -> Vec<(Range<usize>, String)> {
     let mut all: Vec<(Range<usize>, String)> = Vec::new();
     let mut open: Option<(Range<usize>, String)> = None;
     let mut next = 0;
-    // The word that ends the current here-document.
-    let mut end: Option<String> = None;
-    for line in content.split_inclusive('\n') {
-        let begin = next + (line.len() - line.trim_start().len());
-        next += line.len();
-        let line = line.trim();
-        if let Some(word) = &end {
-            match (line == word, all.last_mut()) {
+    // The words that end the here-documents of the last instruction.
+    let mut ends = VecDeque::<String>::new();
+    let last_lines: HashMap<_, _> = content.lines().map(|line| line.trim_start_matches('\t')).zip(0..).collect();
+    for (number, written) in content.split_inclusive('\n').enumerate() {
+        let begin = next + (written.len() - written.trim_start().len());
+        next += written.len();
+        let line = written.trim();
+        let later = |word: &str| last_lines.get(word).is_some_and(|last| *last > number);
+        if let Some(word) = ends.front() {
+            // An indented word belongs to the text, unless no other line can end the document.
+            let is_end = line == word && !(written.starts_with(' ') && later(word));
+            match (is_end, all.last_mut()) {
                 (false, Some((_, text))) if text.starts_with("RUN <<") && text.ends_with('\\') => {
                     text.pop();
                     *text += &format!(" {line}");
                 }
                 (false, Some((_, text))) => *text += &format!("\n{line}"),
-                _ => end = None,
+                _ => _ = ends.pop_front(),
             }
             continue;
         }
@@ -250,7 +264,7 @@ fn instructions(content: &str) -> Vec<(Range<usize>, String)> {
         }
         joined.push_str(text);
         if !goes_on {
-            end = here_document(joined);
+            ends = here_documents(joined, later);
             all.extend(open.take());
         }
     }
@@ -258,12 +272,23 @@ fn instructions(content: &str) -> Vec<(Range<usize>, String)> {
     all
 }
 
-/// The word that ends a here-document which an instruction starts.
-fn here_document(instruction: &str) -> Option<String> {
-    let word = instruction.split_once("<<")?.1.trim_start_matches(['-', ' ', '"', '\'']);
-    let word: String = word.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
-    // In `echo 'cat <<EOF\n…'`, the document ends within the instruction.
-    (!word.is_empty() && instruction.matches(&word).count() == 1).then_some(word)
+/// The words that end the here-documents which an instruction starts. `is_later` tells whether a later line has this text.
+fn here_documents(instruction: &str, is_later: impl Fn(&str) -> bool) -> VecDeque<String> {
+    let (mut ends, mut quote) = (VecDeque::new(), None);
+    let parts: Vec<_> = instruction.split("<<").take(MAX_DOCUMENTS + 1).collect();
+    for (before, after) in parts.iter().zip(&parts[1..]) {
+        for c in before.chars().filter(|c| ['"', '\''].contains(c)) {
+            quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
+        }
+        let word = after.trim_start_matches(['-', ' ', '"', '\'', '\\']);
+        let word = word.split(|c: char| !c.is_alphanumeric() && !"_-.".contains(c)).next().unwrap_or_default();
+        // In `echo 'cat <<EOF\n…'`, the document ends within the instruction.
+        let is_open = word.starts_with(|c: char| !c.is_ascii_digit()) && instruction.matches(word).count() == 1;
+        if !word.is_empty() && (is_open || (quote.is_none() && is_later(word))) {
+            ends.push_back(word.to_owned());
+        }
+    }
+    ends
 }
 
 fn copies(arguments: &str, folder: &str, at: &FilePosition) -> Vec<Copy> {
@@ -281,7 +306,10 @@ fn copies(arguments: &str, folder: &str, at: &FilePosition) -> Vec<Copy> {
     }
     match serde_json::from_str::<Vec<String>>(rest) {
         Ok(list) => words.extend(list),
-        Err(_) => words.extend(rest.split_whitespace().map(str::to_owned)),
+        Err(_) => words.extend(rest.split_whitespace().map(|word| match rest.starts_with('[') {
+            true => word.to_owned(),
+            false => word.replace(['"', '\''], ""),
+        })),
     }
     let Some(destination) = words.pop() else { return Vec::new() };
     let target = within(folder, &destination);

@@ -210,9 +210,7 @@ fn invalid(built: &Dockerfile) -> Option<(&Step, Failure)> {
             localized!("начните файл с `FROM`", "start the file with `FROM`"),
         ),
     };
-    // The line can belong to a here-document whose end was not recognised.
-    let has_document = built.sources.iter().chain([built]).any(|one| one.stage.mentions("<<"));
-    Some((step, Failure::new(reason, help).certain_if(!has_document)))
+    Some((step, Failure::new(reason, help)))
 }
 
 fn missing_sources<'a>(submission: &Submission, service: &Service, built: &'a Dockerfile) -> Vec<(&'a Step, Failure)> {

@@ -38,7 +38,6 @@ fn is_inexact(submission: &Submission, service: &Service, built: &Dockerfile) ->
         own.stage.steps.iter().map(|step| &step.text).ne(built.stage.steps.iter().map(|step| &step.text))
     };
     (is_replaced && service.entrypoint.is_none() && built.stage.entrypoint.is_empty())
-        || built.copies.iter().any(|copy| copy.source.contains(['"', '\'']))
         || built.stage.steps.first().is_some_and(|step| differs(submission.file(&step.at)))
 }
 

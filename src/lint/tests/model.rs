@@ -13,6 +13,10 @@ fn over(services: &str) -> Edit {
     ("compose.override.yaml", "", format!("services:\n  {services}\n").leak())
 }
 
+fn line(text: &str) -> Edit {
+    (DOCKERFILE, "ENV PATH", format!("{text}\nENV PATH").leak())
+}
+
 /// The numbers of the nodes and of the servers of etcd.
 fn servers(edits: &[Edit]) -> (usize, usize) {
     let submission = labrun_compose::read(written("etcd", edits).path()).unwrap();
@@ -133,4 +137,22 @@ fn a_file_with_the_name_of_an_unknown_mount_can_be_its_template() {
     ];
     let found = warnings(&written("etcd", &[wrong, mounts[0], mounts[1]]), "loopback");
     assert!(found.contains(&true) && !found.contains(&false), "{found:?}");
+}
+
+#[test]
+fn quotes_and_here_documents_are_read_as_docker_reads_them() {
+    let quoted = (DOCKERFILE, "patroni.yml /etc/patroni.yml", "\"patroni.yml\" '/etc/patroni.yml'");
+    assert_cases(
+        "etcd",
+        &[
+            (&[quoted, (DOCKERFILE, "USER postgres", "USER \"postgres\"")], &[]),
+            (&[quoted, (DOCKERFILE, "USER postgres", "")], &["error … runs as root"]),
+            (&[line("RUN PYTHONUTF8=1 python3 - <<PY\nprint(1)\nPY")], &[]),
+            (&[line("COPY <<A <<END-B /etc/\na\nA\nb\n  END-B\nc\nEND-B")], &[]),
+            (
+                &[line("RUN echo $((1<<2)) 'cat <<EOF\\nEOF'\nRUN <<EOF\ntrue\nEOF\nwrong")],
+                &["error … not an instruction"],
+            ),
+        ],
+    );
 }
