@@ -415,7 +415,7 @@ fn left_out(submission: &Submission, haproxy: &Haproxy, pool: &Pool) -> Vec<Diag
     let cluster = |member: &Member| {
         let namespace =
             member.text(&["namespace"]).map_or_else(|| "service".to_owned(), |text| text.trim_matches('/').to_owned());
-        (namespace, member.text(&["scope"]), member.text(&["citus", "group"]))
+        (namespace, member.text(&["scope"]), crate::nodes::addresses::citus_group(member))
     };
     let served = pool.servers.iter().find_map(|server| member(submission, server)).map(cluster);
     // Without a known scope, a node with a server in another pool for a leader belongs to another cluster.

@@ -361,7 +361,9 @@ fn wrong_question(
         // A filter can accept the status 503.
         let is_filtered = command.replace("||", "").contains('|');
         Failure::new(reason, help).certain_if(
-            member.known(&["scope"]).is_some() && member.text(&["citus", "group"]).is_none() && !is_filtered,
+            member.known(&["scope"]).is_some()
+                && crate::nodes::addresses::citus_group(member).is_none()
+                && !is_filtered,
         )
     })
 }

@@ -13,6 +13,12 @@ use labrun_compose::project::is_open;
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::{is_external, is_loopback, is_unassigned};
 
+/// The group of Citus of a node. Each group elects a leader.
+pub(crate) fn citus_group(member: &Member) -> Option<String> {
+    let of_variable = member.service.as_ref().and_then(|service| service.environment.get("PATRONI_CITUS_GROUP"));
+    of_variable.cloned().or_else(|| member.text(&["citus", "group"]))
+}
+
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     findings.extend(scopes(submission));
@@ -103,7 +109,7 @@ fn names(submission: &Submission) -> Vec<Diagnostic> {
         if member.known(member.name_path()).is_none() {
             continue;
         }
-        let key = (member.text(&["scope"]), member.text(&["citus", "group"]), name.clone());
+        let key = (member.text(&["scope"]), citus_group(member), name.clone());
         let Some(twin) = seen.get(&key) else {
             seen.insert(key, member);
             continue;

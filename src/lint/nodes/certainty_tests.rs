@@ -81,3 +81,14 @@ fn several_clusters_can_be_meant() {
     let consul = (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CONSUL_HOST: a.example");
     assert_doubted("keeps its state", &[consul], &[&[standby]]);
 }
+
+#[test]
+fn a_variable_can_put_a_node_into_another_group_of_citus() {
+    let errors = |groups: &[Edit]| {
+        let left_out = (HAPROXY, "server second", "# server second");
+        warnings(&written("etcd", &[groups, &[left_out]].concat()), "has no server for")
+    };
+    let first = (COMPOSE, "NAME: first", "NAME: first\n      PATRONI_CITUS_GROUP: 0");
+    assert_eq!(errors(&[first, (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CITUS_GROUP: 0")]), [false]);
+    assert!(errors(&[first, (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CITUS_GROUP: 1")]).is_empty());
+}
