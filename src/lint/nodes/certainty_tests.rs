@@ -92,3 +92,11 @@ fn a_variable_can_put_a_node_into_another_group_of_citus() {
     assert_eq!(errors(&[first, (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CITUS_GROUP: 0")]), [false]);
     assert!(errors(&[first, (COMPOSE, "NAME: second", "NAME: second\n      PATRONI_CITUS_GROUP: 1")]).is_empty());
 }
+
+#[test]
+fn the_readme_can_leave_a_variable_to_the_user() {
+    let (mark, readme) = ((PATRONI, "store:2379", "$STORE_IP:2379"), ("README.md", "", "Replace $STORE_IP.\n"));
+    assert_doubted("does not replace variables", &[mark], &[&[readme]]);
+    let set = (COMPOSE, "      PATRONI_NAME:", "      STORE_IP: store\n      PATRONI_NAME:");
+    assert_doubted("does not replace variables", &[mark, readme, set], &[]);
+}

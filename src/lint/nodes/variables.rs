@@ -38,7 +38,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         } else if image(&submission.project, service).is_some() && !service.startup.is_unknown {
             findings.extend(unknown(submission, member, service, true));
             if member.has_file || service.startup.document.is_some() {
-                not_replaced(member, service, &member.tree, &mut Vec::new(), &mut findings);
+                not_replaced(submission, member, service, &member.tree, &mut Vec::new(), &mut findings);
                 of_users(submission, member, service, &mut findings);
             }
         } else {
@@ -46,7 +46,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             if member.has_file && kind::starts_patroni(&service.command) && !service.startup.is_unknown {
                 // The entry point of a foreign image can fill in the file.
                 let mut found = Vec::new();
-                not_replaced(member, service, &member.tree, &mut Vec::new(), &mut found);
+                not_replaced(submission, member, service, &member.tree, &mut Vec::new(), &mut found);
                 let errors = found.into_iter().filter(|one| !one.warning);
                 findings.extend(errors.map(|one| one.warning_if(!member.is_whole)));
             }
@@ -144,13 +144,21 @@ fn of_users(submission: &Submission, member: &Member, service: &Service, finding
         let is_replaced = own.iter().flatten().any(|name| *name == user.key)
             || service.environment.contains_key(&format!("PATRONI_{}_PASSWORD", user.key));
         if !is_replaced {
-            not_replaced(member, service, &user.value, &mut vec!["bootstrap", "users", &user.key], findings);
+            not_replaced(
+                submission,
+                member,
+                service,
+                &user.value,
+                &mut vec!["bootstrap", "users", &user.key],
+                findings,
+            );
         }
     }
 }
 
 /// Reports `${NAME}` in a file that no script fills in. Patroni takes it literally.
 fn not_replaced<'a>(
+    submission: &Submission,
     member: &Member,
     service: &Service,
     node: &'a Node,
@@ -167,10 +175,10 @@ fn not_replaced<'a>(
     };
     for entry in node.entries().iter().filter(|entry| !is_ignored(&entry.key)) {
         path.push(&entry.key);
-        not_replaced(member, service, &entry.value, path, findings);
+        not_replaced(submission, member, service, &entry.value, path, findings);
         path.pop();
     }
-    node.items().iter().for_each(|item| not_replaced(member, service, item, path, findings));
+    node.items().iter().for_each(|item| not_replaced(submission, member, service, item, path, findings));
     // envsubst knows no defaults, and a backslash keeps a variable from the shell.
     let (startup, text) = (&service.startup, node.text().unwrap_or_default());
     let survives = match member.has_file {
@@ -230,12 +238,24 @@ fn not_replaced<'a>(
     let is_published = path[..] == ["restapi", "connect_address"];
     // A folder can have any name.
     let is_folder = path.last() == Some(&"data_dir") && text.starts_with('/');
+    let is_doubtful = is_doubtful || is_left_to_user(submission, service, member.file.text.get(node.span.clone()));
     findings.push(
         Diagnostic::error(Code::InvalidSetting, message)
             .warning_if(!is_essential || survives || is_doubtful || is_published || is_folder)
             .on(&member.file, node.span.clone())
             .advice(help),
     );
+}
+
+/// Whether a value has a mark such as `$NODE_IP` that the README mentions and that nothing sets, so that the user
+/// probably replaces it.
+fn is_left_to_user(submission: &Submission, service: &Service, value: Option<&str>) -> bool {
+    let Some((_, rest)) = value.and_then(|value| value.split_once('$')) else { return false };
+    let name = rest.trim_start_matches('{').split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next();
+    name.filter(|name| !name.is_empty() && !service.environment.contains_key(*name)).is_some_and(|name| {
+        let documents = |text: String| submission.folder.documents(&text);
+        (documents(format!("${name}")) || documents(format!("${{{name}}}"))) && !documents(format!("{name}="))
+    })
 }
 
 /// Spilo removes the `PATRONI_*` variables before it starts Patroni.
