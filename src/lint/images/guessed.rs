@@ -48,6 +48,13 @@ fn pinned(built: &Dockerfile) -> Option<(&String, &str)> {
     RELEASES.iter().all(|release| !tag.contains(release.name)).then_some((&built.path, image))
 }
 
+/// Whether the Dockerfile beside the compose file has Patroni, although no service is checked with it.
+fn has_unused_recipe(submission: &Submission) -> bool {
+    let path = submission.folder.at_home("Dockerfile");
+    submission.source(&path).is_some_and(|file| file.text.contains("patroni"))
+        && submission.project.services.iter().all(|service| service.dockerfile.as_ref() != Some(&path))
+}
+
 /// Makes warnings of the errors that the project does not have without the guessed parts of its Dockerfiles.
 pub(crate) fn soften(read: &Read, submission: &Submission, findings: &mut [Diagnostic]) {
     // No registry has an image without an owner.
@@ -55,8 +62,10 @@ pub(crate) fn soften(read: &Read, submission: &Submission, findings: &mut [Diagn
         !image.contains(['/', '$'])
             || (builds::is_own_image(image) && builds::of(&submission.project.builds, image).is_some())
     };
-    let services = submission.project.services.iter();
-    let services = services.filter(|one| one.is_image_assumed && !one.image.as_deref().is_some_and(is_certain));
+    let services = submission.project.services.iter().filter(|one| one.is_image_assumed);
+    let has_rival = has_unused_recipe(submission);
+    let is_open = |image: &str| has_rival && builds::of(&submission.project.builds, image).is_none();
+    let services = services.filter(|one| one.image.as_deref().is_none_or(|image| !is_certain(image) || is_open(image)));
     let guessed: HashSet<_> = services.filter_map(|service| service.dockerfile.as_ref()).collect();
     let project = &submission.project;
     let building = project.services.iter().filter_map(|service| Some((service, image(project, service)?)));
@@ -93,7 +102,7 @@ pub(crate) fn soften(read: &Read, submission: &Submission, findings: &mut [Diagn
 
 #[cfg(test)]
 mod tests {
-    use crate::tests::cases::{COMPOSE, DOCKERFILE, assert_cases};
+    use crate::tests::cases::{COMPOSE, DOCKERFILE, assert_cases, warnings, written};
 
     #[test]
     fn the_mistakes_of_a_guessed_dockerfile_are_warnings() {
@@ -107,5 +116,12 @@ mod tests {
                 (&[named("image: own-patroni"), root], &["error LR0722 … runs as root", "warning LR0731", guess]),
             ],
         );
+    }
+
+    #[test]
+    fn the_dockerfile_beside_the_compose_file_can_be_meant() {
+        let other = ("Dockerfile.other", "", "FROM postgres:15\nRUN apt-get update && apt-get install -y patroni\n");
+        let edits = [(COMPOSE, "build: .", "image: own-patroni"), (DOCKERFILE, "USER postgres", "FROM scratch"), other];
+        assert_eq!(warnings(&written("etcd", &edits), "runs as root"), [true]);
     }
 }
