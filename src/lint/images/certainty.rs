@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use crate::lab::diagnostic::Code;
 use crate::lint_project;
-use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, SCRIPT, SYSTEM_PIP, reports, written};
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, SCRIPT, SYSTEM_PIP, reports, warnings, written};
 
 const ROOT: Edit = (DOCKERFILE, "USER postgres\n", "");
 const NO_COMMAND: Edit = (COMPOSE, "    command: patroni /etc/patroni.yml\n", "");
@@ -139,4 +139,16 @@ fn a_failing_line_must_be_reached_and_must_end_the_container() {
     );
     let short = ("start.sh", "", "#!/bin/bash\r\nexec patroni /etc/patroni.yml");
     assert!(fails(&[copy, command, short]) && !fails(&[copy, run("bash /start.sh"), short]));
+}
+
+#[test]
+fn the_nodes_can_be_in_another_compose_file() {
+    let plain = "services:\n  db: {image: 'postgres:15', environment: [PATRONI_SCOPE=shop, POSTGRES_PASSWORD=a]}\n";
+    let fails = |others: &[Edit]| {
+        let dir = written("etcd", others);
+        std::fs::write(dir.path().join(COMPOSE), plain).unwrap();
+        warnings(&dir, "`db` has no Patroni").contains(&false)
+    };
+    let cluster = ("cluster-compose.yml", "", "services:\n  a: {image: patroni, environment: [PATRONI_NAME=a]}\n");
+    assert!(fails(&[]) && !fails(&[cluster]));
 }

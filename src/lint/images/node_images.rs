@@ -18,7 +18,9 @@ fn cannot_start(message: String, help: String) -> Diagnostic {
 
 /// Reports nodes whose image has no Patroni.
 pub(crate) fn without_patroni(submission: &Submission) -> Vec<Diagnostic> {
-    let has_nodes = submission.project.services.iter().any(runs_patroni);
+    let is_elsewhere = submission.members.len() < 2
+        && submission.other_compose_files.iter().any(|file| file.text.contains("PATRONI_"));
+    let has_nodes = is_elsewhere || submission.project.services.iter().any(runs_patroni);
     let finding = |service: &Service| {
         let image = Image::of(submission, service);
         // Beside the nodes, a plain PostgreSQL can share their variables.
