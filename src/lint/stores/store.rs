@@ -204,7 +204,10 @@ fn old_api(submission: &Submission, member: &Member) -> Option<Diagnostic> {
     // A variable without a value, or an image from elsewhere, can enable the API.
     let is_doubtful = |server: &Service| {
         etcd::setting(server, "enable-v2").is_some_and(|setting| is_open(&setting.text))
-            || !(etcd::is_official(server) || etcd::is_bitnami(server) || server.dockerfile.is_some())
+            || !(etcd::is_official(server)
+                || etcd::is_bitnami(server)
+                || etcd::is_direct(server)
+                || server.dockerfile.is_some())
     };
     finding.warning = !is_error
         || (version < Some((3, 6)) && server.is_some_and(is_doubtful))

@@ -40,6 +40,8 @@ fn a_node_can_work_with_a_local_advertised_address() {
 fn the_old_api_can_be_enabled_out_of_sight() {
     let variable = (COMPOSE, "- ETCD_NAME", "- ETCD_ENABLE_V2=${OLD}\n      - ETCD_NAME");
     assert_doubted("API v2", &[(PATRONI, "etcd3:", "etcd:")], &[&[variable], &[(COMPOSE, "quay.io/coreos", "acme")]]);
+    let direct = (COMPOSE, "quay.io/coreos/etcd:v3.5.21", "acme/etcd:v3.5.21\n    command: etcd --data-dir /data");
+    assert_doubted("API v2", &[(PATRONI, "etcd3:", "etcd:"), direct], &[]);
 }
 
 #[test]
