@@ -41,6 +41,9 @@ fn a_missing_file_is_a_warning_if_a_step_can_create_it() {
             (&[("make.sh", "", "envsubst < a >\"conf/node$i.yml\"\n")], WARNING),
             (&[("make.sh", "", "envsubst < a > conf/proxy$i.yml\nenvsubst < a > /etc/node$i.yml\n")], ERROR),
             (&[readme("python3 generate.py\n")], WARNING),
+            (&[readme("app/config.py has the settings.\npython3 setup.py sdist\n")], ERROR),
+            (&[readme("Создаём node1.yml.\nI created node1.yml.\n")], ERROR),
+            (&[readme("Создайте node1.yml.\n")], WARNING),
             (&[readme("Copy patroni.yml to conf/node1.yml, and change the name.\n")], WARNING),
             (&[playbook], WARNING),
             (&[init], WARNING),
@@ -51,6 +54,8 @@ fn a_missing_file_is_a_warning_if_a_step_can_create_it() {
         &[at_proxy("  web: {build: patroni}\n  proxy:\n")],
         &[
             (&[readme("git clone https://example.org/ann/patroni-lab.git\n")], ERROR),
+            (&[readme("1. Create a Dockerfile.\n2. python3 setup.py\n")], ERROR),
+            (&[readme("Download the Dockerfile of Patroni.\n")], WARNING),
             (&[readme("git clone https://example.org/patroni/patroni.git\n")], WARNING),
             (&[(COMPOSE, "{build: patroni}", "{build: patroni, image: 'ghcr.io/ann/web:1.2'}")], WARNING),
         ],

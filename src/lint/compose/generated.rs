@@ -6,10 +6,16 @@ use labrun_compose::submission::Submission;
 
 /// Parts of the words with which a README asks for a file.
 const VERBS: [&str; 7] = ["reate", "enerate", "opy ", "ownload", "озда", "копир", "генер"];
+/// The same without the Russian forms with which a report tells what its author did.
+const REQUESTS: [&str; 8] = ["reate ", "enerate", "opy ", "ownload", "оздай", "оздать", "ируй", "ировать"];
+/// The same for a Dockerfile. A text that creates one describes the author's work.
+const DOWNLOADS: [&str; 2] = ["ownload", "качай"];
 /// The commands that create a folder.
 const FOR_FOLDERS: [&str; 6] = ["clone ", "mkdir ", "cp -", "ln -s", "tar ", "unzip "];
 /// Parts of the names of Python scripts that write files. Their texts are not read.
 const GENERATORS: [&str; 5] = ["gen", "render", "config", "setup", "prepare"];
+/// The commands of setuptools.
+const PACKAGING: [&str; 8] = ["install", "develop", "build", "sdist", "bdist", "clean", "test", "flake8"];
 /// The most dependencies that are looked at.
 const MAX_NEEDS: usize = 200;
 
@@ -17,6 +23,12 @@ pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
     let (folder, name) = (&submission.folder, file_name(path));
     let mut above = path.match_indices('/').map(|(end, _)| &path[..end]);
     let missing = above.find(|above| folder.exists(above) == Some(false)).map(file_name);
+    let is_recipe = name.to_lowercase().contains("dockerfile");
+    let verbs: &[&str] = match name {
+        _ if is_recipe => &DOWNLOADS,
+        _ if name.contains("env") => &VERBS,
+        _ => &REQUESTS,
+    };
     let creates = |line: &str| {
         let mut words = line.split([' ', '\t', '`', '>']).map(|word| word.trim_matches(['"', '\'', ';']));
         words.any(|word| {
@@ -25,13 +37,13 @@ pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
                 word.split('/').any(|part| part.trim_end_matches(".git") == missing)
                     && FOR_FOLDERS.iter().any(|command| line.contains(command))
             });
-            let is_generator = own.ends_with(".py") && GENERATORS.iter().any(|part| own.contains(part));
+            let is_generator = !is_recipe && runs_generator(line, word);
             // An absolute path is one in a container.
             !word.starts_with('/') && (is_folder || is_generator || may_expand_to(own, name))
         })
     };
     // `explains` also limits the total work.
-    VERBS.iter().any(|verb| folder.explains(&[verb, name]))
+    verbs.iter().any(|verb| folder.explains(&[verb, name]))
         || folder
             .texts
             .values()
@@ -39,6 +51,17 @@ pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
             .any(|file| file.text.lines().any(creates))
         || submission.playbooks().any(|text| text.contains(name))
         || has_init_container(submission, path)
+}
+
+/// Whether a word of a line is a Python script that is run, and that can write files.
+fn runs_generator(line: &str, word: &str) -> bool {
+    let name = file_name(word);
+    if !name.ends_with(".py") || !GENERATORS.iter().any(|part| name.contains(part)) {
+        return false;
+    }
+    let is_run = word.starts_with("./") || ["python", "PYTHON", "py -", "un "].iter().any(|text| line.contains(text));
+    let is_packaging = |command: &str| line.contains(&format!("setup.py {command}"));
+    is_run && !PACKAGING.into_iter().any(is_packaging)
 }
 
 fn file_name(path: &str) -> &str {
