@@ -196,6 +196,7 @@ fn of_accepted(submission: &Submission) -> Vec<Diagnostic> {
         stores::etcd::judge,
         stores::ensemble::judge,
         stores::consul::judge,
+        stores::owners::judge,
         nodes::settings::judge,
         nodes::variables::judge,
         nodes::addresses::judge,

@@ -5,6 +5,7 @@ pub(crate) mod ensemble;
 pub(crate) mod etcd;
 pub(crate) mod etcd_files;
 pub(crate) mod etcd_values;
+pub(crate) mod owners;
 pub(crate) mod store;
 pub(crate) mod store_usage;
 
