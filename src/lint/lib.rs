@@ -207,6 +207,7 @@ fn of_accepted(submission: &Submission) -> Vec<Diagnostic> {
         nodes::node_users::judge,
         compose::parts::judge,
         compose::containers::judge,
+        compose::capabilities::judge,
         haproxy::proxy::judge,
         compose::order::judge,
         health::awaited::judge,
