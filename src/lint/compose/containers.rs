@@ -12,6 +12,7 @@ use labrun_compose::origin::{self, Origin};
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::runs::configurations;
 use labrun_compose::submission::Submission;
+use labrun_compose::surroundings::is_loopback;
 
 /// The most services that are compared with each other.
 const MAX_SERVICES: usize = 200;
@@ -50,6 +51,16 @@ fn apart(submission: &Submission) -> Vec<Diagnostic> {
         let all: Vec<_> = addresses.iter().filter_map(|address| unreached(from, &address.host)).collect();
         Some((from, *all.first()?, all.len() == addresses.len()))
     });
+    // A build often removes the local address from a sample file, so that the variables apply.
+    let from_variables = submission.members.iter().filter_map(|member| {
+        let from = member.service.as_ref()?;
+        member.addresses()?.iter().all(|address| is_loopback(&address.host)).then_some(())?;
+        let lists: Vec<_> = member.stores().filter_map(|store| member.text(&[store.section(), "hosts"])).collect();
+        let hosts = lists.iter().flat_map(|list| list.split(',')).map(|item| item.trim_matches(['\'', '"', ' ', '[']));
+        let hosts = hosts.filter_map(|item| item.split(':').next()).filter(|host| !is_loopback(host));
+        let all: Option<Vec<_>> = hosts.map(|host| unreached(from, host)).collect();
+        Some((from, *all?.first()?, false))
+    });
     // Nodes can also reach each other through published ports.
     let named: Vec<_> = submission
         .members
@@ -62,7 +73,7 @@ fn apart(submission: &Submission) -> Vec<Diagnostic> {
         (!node.shares_network(first)).then_some((*node, *first, true))
     });
     let mut reported = HashSet::new();
-    let mut pairs: Vec<_> = from_proxies.chain(from_nodes).chain(between).collect();
+    let mut pairs: Vec<_> = from_proxies.chain(from_nodes).chain(from_variables).chain(between).collect();
     pairs.sort_by_key(|(.., is_certain)| !is_certain);
     // A test of a partition connects a container again after `network disconnect`.
     let may_connect = !pairs.is_empty()

@@ -157,6 +157,8 @@ fn old_api(submission: &Submission, member: &Member) -> Option<Diagnostic> {
         submission.etcds.iter().find(|server| used.contains(server.name.as_str())).or(submission.etcds.first());
     // Without a separate service, etcd can run beside Patroni.
     let host = server.or(member.service.as_ref().filter(|node| node.startup.mentions("etcd ")));
+    // A service that only a script makes an etcd is known by the node's address for it.
+    let host = host.or_else(|| submission.service_at(&member.addresses()?.first()?.host));
     // A Dockerfile can enable the API in many ways, so only a version that has it by default counts.
     let built =
         host.and_then(|host| crate::images::versions::built_etcd(submission, host)).filter(|version| *version < (3, 4));

@@ -49,3 +49,27 @@ fn the_port_of_etcd_can_be_a_separate_setting() {
     let with = |text| reports(&[(COMPOSE, ":2379", ":12379"), (PATRONI, "hosts: store:2379", text)], "does not listen");
     assert!(with("host: store") && !with("host: store\n  port: 12379"));
 }
+
+#[test]
+fn an_etcd_that_a_script_starts_has_the_version_of_its_package() {
+    let edits = [
+        (COMPOSE, "image: quay.io/coreos/etcd:v3.5.21", "build: {dockerfile: e.Dockerfile}"),
+        (COMPOSE, "- ETCD_", "- OWN_"),
+        (PATRONI, "etcd3:", "etcd:"),
+        ("e.Dockerfile", "", "FROM ubuntu:22.04\nRUN apt update && apt install -y etcd\nCOPY run.sh /\nCMD /run.sh\n"),
+        ("run.sh", "", "#!/bin/sh\netcd -name store\n"),
+    ];
+    assert!(reports(&edits, "is obsolete") && !reports(&edits, "is disabled"));
+}
+
+#[test]
+fn a_node_needs_the_network_of_the_store_in_its_variables() {
+    let edits = [
+        (PATRONI, "etcd3:", "etcd:"),
+        (PATRONI, "hosts: store:2379", "host: 127.0.0.1:2379"),
+        (COMPOSE, "PATRONI_NAME:", "PATRONI_ETCD3_HOSTS: \"'store:2379'\"\n      PATRONI_NAME:"),
+        (COMPOSE, "", "networks:\n  own:\n"),
+        (COMPOSE, "v3.5.21", "v3.5.21\n    networks: [own]"),
+    ];
+    assert!(reports(&edits, "cannot reach `store`") && !reports(&edits[..4], "cannot reach"));
+}
