@@ -28,6 +28,44 @@ const REMOVED: [(&str, u32, &str); 20] = [
     ("postgresql-dev", 0, "libpq-dev"),
     ("build-base", 0, "build-essential"),
 ];
+/// Packages of Debian, and names that apt does not install although they mean the same: its commands, and the packages of
+/// other distributions and of pip. `awk` and `ping` are virtual packages with several providers.
+const MISTAKEN: [(&str, &str); 34] = [
+    ("vim", "vi vim-minimal vim-enhanced"),
+    ("gawk", "awk"),
+    ("netcat-openbsd", "nc nmap-ncat"),
+    ("iputils-ping", "ping iputils"),
+    ("iproute2", "ip ss"),
+    ("net-tools", "ifconfig netstat net-tool"),
+    ("dnsutils", "dig nslookup bind-tools bind-utils"),
+    ("procps", "ps top pgrep pkill procps-ng"),
+    ("psmisc", "killall pstree"),
+    ("passwd", "useradd shadow shadow-utils"),
+    ("cron", "crond crontab"),
+    ("openssh-client", "scp"),
+    ("openssh-server", "sshd openssh"),
+    ("xz-utils", "xz"),
+    ("supervisor", "supervisord supervisorctl"),
+    ("locales", "locale locale-gen musl-locales glibc-langpack-en"),
+    ("lsb-release", "lsb_release"),
+    ("ca-certificates", "ca-certificate update-ca-certificates"),
+    ("gettext-base", "gettext-envsubst"),
+    ("build-essential", "build-essentials alpine-sdk"),
+    ("libssl-dev", "openssl-dev openssl-devel"),
+    ("libyaml-dev", "yaml-dev"),
+    ("zlib1g-dev", "zlib-dev"),
+    ("python3-dev", "python3-devel"),
+    ("python3-venv", "venv"),
+    ("python3-etcd", "py3-etcd python3-python-etcd"),
+    ("python3-yaml", "pyyaml python3-pyyaml py3-yaml"),
+    ("python3-psycopg2", "py3-psycopg2 psycopg2-binary"),
+    ("patroni", "patronictl python3-patroni"),
+    ("postgresql", "postgres postgresql-server initdb pg_ctl pgbench"),
+    ("postgresql-client", "psql pg_isready pg_dump pg_basebackup"),
+    ("libpq-dev", "pg_config libpq-devel postgresql-devel"),
+    ("libpq5", "libpq postgresql-libs"),
+    ("prometheus-postgres-exporter", "postgres-exporter postgres_exporter"),
+];
 /// Packages of Debian, and their names in Alpine.
 const IN_ALPINE: [(&str, &str); 5] = [
     ("python3-pip", "py3-pip"),
@@ -100,17 +138,16 @@ pub(crate) fn not_in_release(release: Release, word: &str) -> Option<Failure> {
         ("jammy", "python" | "python-dev", _) => word.replace("python", "python3"),
         (_, "mysql-client", _) if release.product == Product::Debian => "default-mysql-client".to_owned(),
         (_, "libgl1-mesa-glx", _) if release.python >= 12 => "libgl1".to_owned(),
-        (_, "py3-etcd" | "python3-python-etcd", _) => "python3-etcd".to_owned(),
-        (_, "gettext-envsubst", _) => "gettext-base".to_owned(),
-        (_, "nc", _) => "netcat-openbsd".to_owned(),
-        (_, "ping", _) => "iputils-ping".to_owned(),
-        (_, "python3-patroni", _) => "patroni".to_owned(),
-        (_, "python3-pyyaml" | "py3-yaml", _) => "python3-yaml".to_owned(),
-        (_, "py3-psycopg2" | "psycopg2-binary", _) => "python3-psycopg2".to_owned(),
-        (_, "psql" | "pg_isready", _) => "postgresql-client".to_owned(),
-        (_, "postgres-exporter" | "postgres_exporter", _) => "prometheus-postgres-exporter".to_owned(),
-        _ => extension_package(word)?,
+        _ => return in_no_release(word),
     };
+    Some(no_package(word, &instead).certain_if(false))
+}
+
+/// Reports a word of `apt-get install` that is no package, whatever the release is.
+pub(crate) fn in_no_release(word: &str) -> Option<Failure> {
+    let never = REMOVED.iter().find(|(name, since, _)| *since == 0 && *name == word).map(|(_, _, instead)| *instead);
+    let meant = || MISTAKEN.iter().find(|(_, names)| names.split(' ').any(|name| name == word)).map(|(own, _)| *own);
+    let instead = never.or_else(meant).map(str::to_owned).or_else(|| extension_package(word))?;
     Some(no_package(word, &instead).certain_if(false))
 }
 
@@ -216,4 +253,20 @@ pub(crate) fn stale_version(base: &Base, word: &str) -> Option<Failure> {
         "choose a version from `apt-cache madison {name}`, or name none"
     );
     Some(Failure::new(reason, help).certain_if(false))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::tests::cases::{DOCKERFILE, reports};
+
+    #[test]
+    fn commands_and_foreign_packages_are_reported_on_any_base() {
+        for base in ["postgres:15", "citusdata/citus:12.1"] {
+            let finds = |names| {
+                reports(&[(DOCKERFILE, "postgres:15", base), (DOCKERFILE, "python3-venv", names)], "has no package")
+            };
+            let lists = ["python3-venv vi", "python3-venv bind-utils", "python3-venv pip3", "python3-venv vim ssh pip"];
+            assert_eq!(lists.map(finds), [true, true, true, false], "{base}");
+        }
+    }
 }

@@ -6,7 +6,8 @@ use super::contents::{packages_of, runs_script};
 use super::dockerfiles::Failure;
 use super::instructions::is_fatal;
 use super::package_names::{
-    has_python_2, no_package, not_in_alpine, not_in_release, not_in_repositories, not_removable, stale_version,
+    has_python_2, in_no_release, no_package, not_in_alpine, not_in_release, not_in_repositories, not_removable,
+    stale_version,
 };
 use super::python::{Python, uninstallable};
 use crate::lab::localized;
@@ -419,7 +420,7 @@ impl Progress<'_> {
     }
 
     fn missing(&self, base: &Base, words: &[&str]) -> Option<Failure> {
-        let release = base.release()?;
+        let Some(release) = base.release() else { return words.iter().find_map(|word| in_no_release(word)) };
         if let Some(failure) = words.iter().find_map(|word| not_in_release(release, word)) {
             return Some(failure.certain_if(!self.has_repository));
         }
