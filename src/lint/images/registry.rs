@@ -39,6 +39,10 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
                 .or_else(|| too_old(name))
                 .or_else(|| other_tag(submission, name))
                 .or_else(|| local(submission, service, name))
+                .or_else(|| {
+                    let is_own = || is_named_by_project(submission, name) || is_built(submission, name_and_tag(name).0);
+                    super::tags::not_on_hub(name).filter(|_| !is_own() && !is_renamed() && !may_exist())
+                })
                 .or_else(|| by_hand(submission, service, name, at));
             findings.extend(finding.map(|finding| finding.within(submission, at)));
         }

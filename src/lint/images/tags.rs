@@ -87,6 +87,21 @@ pub(crate) fn unpublished(image: &str) -> Option<Diagnostic> {
     Some(Diagnostic::warning(Code::CannotStart, message).advice(help))
 }
 
+/// Reports an owner with a hyphen, which GitHub allows, but the accounts of Docker Hub do not.
+pub(crate) fn not_on_hub(image: &str) -> Option<Diagnostic> {
+    let (owner, _) = name_and_tag(image).0.split_once('/').filter(|_| !is_open(image))?;
+    let message = localized!(
+        "образ `{image}`, вероятно, нельзя скачать: на Docker Hub нет владельца `{owner}`",
+        "the image `{image}` probably cannot be pulled: Docker Hub has no owner `{owner}`"
+    );
+    let help = localized!(
+        "укажите реестр, например `ghcr.io/…`, или соберите образ через `build`",
+        "name its registry, such as `ghcr.io/…`, or make the image with `build`"
+    );
+    (owner.contains('-') && !owner.contains(['.', ':']))
+        .then(|| Diagnostic::warning(Code::CannotStart, message).advice(help))
+}
+
 /// Whether a tag of `edoburu/pgbouncer` lacks a part. All have three numbers, those of 1.20 and later end with a revision
 /// (`-p0`), and those of 1.24 and later start with `v`.
 fn is_incomplete(tag: &str) -> bool {
@@ -142,6 +157,18 @@ pub(crate) fn too_old(image: &str) -> Option<Diagnostic> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_owner_of_github_is_not_one_of_docker_hub() {
+        let finds = |service| {
+            let edit = (crate::tests::cases::COMPOSE, "  proxy:\n", service);
+            crate::tests::cases::reports(&[edit], "has no owner")
+        };
+        assert!(finds("  tool: {image: wal-g/wal-g}\n  proxy:\n"));
+        assert!(!finds("  tool: {image: ghcr.io/wal-g/wal-g}\n  proxy:\n"));
+        assert!(!finds("  tool: {image: my-host:5000/wal-g}\n  proxy:\n"));
+        assert!(!finds("  tool: {image: my-lab/tool, build: .}\n  proxy:\n"));
+    }
 
     #[test]
     fn invented_and_old_tags_are_told_from_published_ones() {
