@@ -8,7 +8,6 @@ use crate::lab::localized;
 use labrun_compose::kind::Kind;
 use labrun_compose::member::split;
 use labrun_compose::project::Service;
-use labrun_compose::spilo;
 use labrun_compose::submission::Submission;
 
 /// The most variables of one service that are looked at.
@@ -18,10 +17,11 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let clients = submission.project.services.iter().filter(|service| service.kind == Kind::Other);
     let finding = |client: &Service| {
         let mut names = client.environment.keys().take(MAX_VARIABLES);
-        names.find_map(|name| wrong_address(submission, client, name).or_else(|| without_tls(submission, client, name)))
+        names.find_map(|name| wrong_address(submission, client, name))
     };
     let mut findings: Vec<_> = clients.take(100).filter_map(finding).collect();
     let logins = connections::all(submission);
+    findings.extend(super::without_tls::judge(submission, &logins));
     findings.extend(super::logins::judge(submission, &logins).unwrap_or_default());
     findings.extend(super::logins::only_in_variable(submission, &logins));
     findings.extend(logins.iter().find_map(|login| fixed_node(submission, &logins, login)));
@@ -111,25 +111,5 @@ fn wrong_address(submission: &Submission, client: &Service, name: &str) -> Optio
         "`{}` cannot reach `{host}`: {reason}",
         client.name
     );
-    Some(Diagnostic::warning(Code::WrongAddress, message).within(submission, at).advice(help))
-}
-
-/// Spilo's pg_hba rejects clients without TLS, unless it gets `ALLOW_NOSSL` or other lines.
-fn without_tls(submission: &Submission, client: &Service, name: &str) -> Option<Diagnostic> {
-    let (host, _) = address(client, name).filter(|_| client.environment[name].contains("sslmode=disable"))?;
-    submission.service_at(&host).filter(|server| matches!(server.kind, Kind::Haproxy | Kind::Patroni))?;
-    let member = submission.members.first()?;
-    let node = member.service.as_ref().filter(|node| spilo::launches(node))?;
-    // Spilo's lines are in `postgresql.pg_hba`, which overrides those under `bootstrap`.
-    let may_accept = !node.unread_env_files.is_empty()
-        || node.environment.contains_key("ALLOW_NOSSL")
-        || member.tree.find(&["postgresql", "pg_hba"]).is_some();
-    let message = localized!(
-        "`{}` подключается без TLS, а Spilo таких клиентов отвергает",
-        "`{}` connects without TLS, but Spilo rejects such clients",
-        client.name
-    );
-    let help = localized!("напишите `sslmode=require`", "write `sslmode=require`");
-    let at = client.variables.get(name).filter(|_| !may_accept)?;
     Some(Diagnostic::warning(Code::WrongAddress, message).within(submission, at).advice(help))
 }

@@ -9,6 +9,7 @@ pub(crate) mod pgbouncer_databases;
 pub(crate) mod pgbouncer_syntax;
 pub(crate) mod pgbouncer_users;
 pub(crate) mod poolers;
+mod without_tls;
 
 #[cfg(test)]
 mod tests;
