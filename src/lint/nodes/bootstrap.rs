@@ -32,7 +32,8 @@ pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic>
     let of_sql = member.service.as_ref().and_then(|service| {
         Some(super::bootstrap_sql::judge(submission, member, service, &source(submission, member)?))
     });
-    initdb(member).into_iter().chain(script).chain(of_sql.into_iter().flatten()).collect()
+    let unset = super::spilo_users::unset_variable(submission, member);
+    initdb(member).into_iter().chain(script).chain(unset).chain(of_sql.into_iter().flatten()).collect()
 }
 
 /// The script that Patroni runs after initdb. If its way into the image is unknown, the project's only one with its name.
