@@ -221,7 +221,10 @@ fn prepares(service: &Service) -> bool {
     let is_setup = |text: &str| ["init", "setup", "bootstrap", "provision"].iter().any(|part| text.contains(part));
     let is_program = |word: &str| [".py", ".js", ".ts"].iter().any(|end| word.ends_with(end));
     let mut words = service.command.iter().flat_map(|word| word.split([' ', ';']));
-    let is_compiled = service.dockerfile.is_some() && service.startup.scripts.is_empty() && is_setup(&service.name);
+    // A command with these programs shows what it creates.
+    let is_visible = ["createdb ", "createuser "].iter().any(|program| service.startup.mentions(program));
+    let is_compiled =
+        service.dockerfile.is_some() && service.startup.scripts.is_empty() && is_setup(&service.name) && !is_visible;
     service.kind == Kind::Other
         && (is_compiled || words.any(|word| is_program(word) && (is_setup(word) || is_setup(&service.name))))
 }

@@ -187,3 +187,17 @@ fn long_repetitions_in_scripts_and_templates_are_checked() {
     let (web, readme) = (services!("  web: {image: 'nginx:${K}'}"), ("README.md", "", "$K\ncp .env.example .env\n"));
     assert!(reports(&[APP, web, readme, script, template, sql], NO_DATABASE));
 }
+
+#[test]
+fn a_built_job_creates_only_what_its_command_shows() {
+    use crate::tests::cases::{COMPOSE, reports};
+    let app = (
+        COMPOSE,
+        "  proxy:\n",
+        "  app: {image: app, environment: {URL: 'postgres://ann@proxy:5000/shop'}}\n  proxy:\n",
+    );
+    let finds = |job| reports(&[app, (COMPOSE, "  proxy:\n", job)], "as the user `ann`");
+    assert!(finds("  db-init: {build: ., command: createdb -h proxy -O ann shop}\n  proxy:\n"));
+    assert!(!finds("  db-init: {build: ., command: createuser -h proxy ann}\n  proxy:\n"));
+    assert!(!finds("  db-init: {build: ., command: /prepare}\n  proxy:\n"));
+}

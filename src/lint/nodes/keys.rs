@@ -12,7 +12,8 @@ use crate::lab::patroni_keys::{SECTIONS, advice, is_of_another_cluster};
 use crate::lab::yaml::{Data, Entry, Node};
 use labrun_compose::kind::installs_old_patroni;
 use labrun_compose::member::Member;
-use labrun_compose::runs::image;
+use labrun_compose::runs::{base_name, image};
+use labrun_compose::spilo;
 use labrun_compose::submission::Submission;
 
 pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
@@ -66,9 +67,11 @@ pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic>
                     localized!("`{key}` не может стоять {shown}", "`{key}` does not belong {shown}"),
                     localized!("здесь", "here"),
                 ),
+                false if is_former => (not_created(&entry.value).unwrap_or(message), localized!("здесь", "here")),
                 false => (message, localized!("здесь ни на что не влияет", "has no effect here")),
             };
             let help = destination(member, &path, node, entry)
+                .or_else(|| is_former.then(|| how_to_create(member)))
                 .or_else(|| buried(entry, place.keys, &shown))
                 .unwrap_or_else(|| advice(place.path, key));
             findings.push(
@@ -90,6 +93,29 @@ pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic>
         findings.push(Diagnostic::warning(Code::UnreadKey, message).on(file, entry.key_span.clone()).advice(help));
     }
     findings
+}
+
+fn how_to_create(member: &Member) -> String {
+    match member.service.as_ref().is_some_and(spilo::launches) {
+        // Spilo needs `post_init` for its own script.
+        true => localized!(
+            "если роль нужна, выполните `CREATE ROLE ИМЯ LOGIN PASSWORD '…'` в сервисе с psql",
+            "if you need the role, run `CREATE ROLE NAME LOGIN PASSWORD '…'` in a service with psql"
+        ),
+        false => localized!(
+            "если роль нужна, выполните `psql \"$1\" -c \"CREATE ROLE ИМЯ LOGIN PASSWORD '…'\"` в скрипте `post_bootstrap`",
+            "if you need the role, run `psql \"$1\" -c \"CREATE ROLE NAME LOGIN PASSWORD '…'\"` in a `post_bootstrap` script"
+        ),
+    }
+}
+
+/// The message for `bootstrap.users`, with the first role there.
+fn not_created(users: &Node) -> Option<String> {
+    let role = &users.entries().first()?.key;
+    Some(localized!(
+        "роль `{role}` не создаётся: Patroni 4 не читает `users` в `bootstrap`",
+        "the role `{role}` is not created: Patroni 4 does not read `users` under `bootstrap`"
+    ))
 }
 
 /// The help text for an unknown key that only wraps keys of its own section.
@@ -204,7 +230,9 @@ fn percent_sign(member: &Member, node: &Node) -> Option<Diagnostic> {
 /// Whether the image of a node has a version of Patroni before 4.0.
 fn has_old_patroni(submission: &Submission, member: &Member) -> bool {
     let image = member.service.as_ref().and_then(|service| image(&submission.project, service));
-    image.is_some_and(|image| image.stage.runs.iter().any(|(command, _)| installs_old_patroni(command)))
+    let base = member.service.as_ref().and_then(|service| base_name(&submission.project, service));
+    base.is_some_and(spilo::has_old_patroni)
+        || image.is_some_and(|image| image.stage.runs.iter().any(|(command, _)| installs_old_patroni(command)))
 }
 
 /// Rules for PostgreSQL's parameters, which can have any name.
