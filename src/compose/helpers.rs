@@ -109,6 +109,7 @@ impl Server {
         let has_identity =
             |service: &Service| self.identity(service).any(|value| !taken.contains(value) || is_open(value));
         let identified = others.iter().map(|(_, service, _)| *service).filter(|service| has_identity(service));
+        let commands: HashSet<_> = identified.clone().map(|service| &service.command).collect();
         let images: HashSet<_> = evident.iter().copied().chain(identified).map(image).collect();
         let is_helper = |service: &Service, bare: Kind| {
             let has_other_image = !images.contains(&image(service));
@@ -119,7 +120,15 @@ impl Server {
                 && !evident.is_empty()
                 && is_start_visible(service)
                 && (has_other_image || !service.command.is_empty());
-            (shares_variables || runs_other)
+            // The nodes can have a start script that was not read. Their names then tell them from the rest.
+            let is_unlike_nodes = self.kind == Kind::Patroni
+                && !commands.is_empty()
+                && is_start_visible(service)
+                && !service.command.is_empty()
+                && !commands.contains(&service.command)
+                && service.unread_env_files.is_empty()
+                && !service.environment.keys().any(|name| self.prefixes.iter().any(|start| name.starts_with(start)));
+            (shares_variables || runs_other || is_unlike_nodes)
                 && !has_identity(service)
                 && (configurations(service).next().is_none() || service.startup.mentions("patronictl"))
         };
