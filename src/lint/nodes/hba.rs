@@ -28,6 +28,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             .or_else(|| not_local(member))
             .or_else(|| other_network(member, networks.as_ref()?))
             .or_else(|| super::hba_logins::judge(submission, member))
+            .or_else(|| without_timeline(member))
     };
     // Another rule reports items that are no lines.
     let has_lines = |member: &&Member| {
@@ -316,6 +317,36 @@ fn network(text: &str) -> Option<Network> {
 
 fn overlap(a: Network, b: Network) -> bool {
     (a.0.to_bits() ^ b.0.to_bits()).leading_zeros() >= a.1.min(b.1)
+}
+
+/// Patroni reads the timeline of a replica through a replication connection to its own server. With `check_timeline`, a
+/// replica whose timeline is unknown does not try to become leader.
+fn without_timeline(member: &Member) -> Option<Diagnostic> {
+    let is_spilo = member.service.as_ref().is_some_and(spilo::launches);
+    let is_own = if is_spilo { member.tree.find(PATHS[0]).is_some() } else { !has_other_lines(member) };
+    let is_checked = member.flag(&["bootstrap", "dcs", "check_timeline"]) == Some(true)
+        && member.tree.find(&["bootstrap", "dcs", "standby_cluster"]).is_none();
+    let (lines, span) = pg_hba(member).filter(|_| is_checked && is_own && is_replaced(member))?;
+    let uses_socket = member.flag(&["postgresql", "use_unix_socket_repl"]).unwrap_or(is_spilo);
+    let listens = member.text(&["postgresql", "listen"]).unwrap_or_default();
+    let accepts = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_, database, ..] if !database.contains("replication") && !is_open(database) => false,
+        ["local", ..] => uses_socket,
+        [_, _, _, address, ..] if is_open(address) => !uses_socket && !address.ends_with("/32"),
+        [_, _, _, address, ..] => {
+            !uses_socket && network(address).is_none_or(|network| overlap(network, (Ipv4Addr::LOCALHOST, 32)))
+        }
+        _ => true,
+    };
+    let is_local = uses_socket || ["0.0.0.0", "*"].iter().any(|host| listens.starts_with(host));
+    let message = localized!(
+        "реплика не станет лидером: для `check_timeline` Patroni нужно локальное подключение репликации, а pg_hba его не пускает",
+        "no replica becomes leader: for `check_timeline`, Patroni needs a local replication connection, which pg_hba does not accept"
+    );
+    let line = if uses_socket { "local replication all trust" } else { "host replication all 127.0.0.1/32 md5" };
+    let help = localized!("добавьте строку `{line}`", "add the line `{line}`");
+    (is_local && !lines.iter().any(|(line, _)| accepts(line)))
+        .then(|| Diagnostic::warning(Code::KeptOut, message).on(&member.file, span).advice(help))
 }
 
 /// Reports lines that keep Patroni out of its server, to which it connects through `localhost`.

@@ -168,3 +168,25 @@ fn a_volume_at_a_path_that_the_image_lacks_belongs_to_root() {
     ];
     assert!(with("postgres:18", &generated) && !with("postgres:17", &generated));
 }
+
+#[test]
+fn check_timeline_needs_a_local_line_for_replication() {
+    use crate::tests::cases::{PATRONI, reports};
+    let lines = "  pg_hba: [host all all all md5, host replication replicator 172.16.0.0/12 md5]\n  bin_dir:";
+    let (check, own) = ((PATRONI, "ttl: 20", "check_timeline: true"), (PATRONI, "  bin_dir:", lines));
+    let finds = |edits: &[_]| reports(edits, "for `check_timeline`");
+    assert!(finds(&[check, own]));
+    assert!(!finds(&[own]));
+    assert!(!finds(&[check, own, (PATRONI, "172.16.0.0/12", "0.0.0.0/0")]));
+    // The lines under `bootstrap` follow those of initdb.
+    assert!(!finds(&[check, (PATRONI, "replicator 0.0.0.0/0", "replicator 172.16.0.0/12")]));
+}
+
+#[test]
+fn a_job_with_the_image_of_the_nodes_is_no_node_if_their_start_is_unknown() {
+    use crate::tests::cases::{COMPOSE, reports};
+    let start = (COMPOSE, "command: patroni /etc/patroni.yml", "command: /usr/local/bin/start-node");
+    let finds = |job| reports(&[start, (COMPOSE, "  proxy:\n", job)], "no server for `job`");
+    assert!(!finds("  job: {build: ., command: /usr/local/bin/make-keys}\n  proxy:\n"));
+    assert!(finds("  job: {build: ., command: /usr/local/bin/start-node}\n  proxy:\n"));
+}
