@@ -16,7 +16,7 @@ const FOR_FOLDERS: [&str; 6] = ["clone ", "mkdir ", "cp -", "ln -s", "tar ", "un
 const GENERATORS: [&str; 5] = ["gen", "render", "config", "setup", "prepare"];
 /// The commands of setuptools.
 const PACKAGING: [&str; 8] = ["install", "develop", "build", "sdist", "bdist", "clean", "test", "flake8"];
-/// The most dependencies that are looked at.
+/// The most dependencies and mounts that are looked at.
 const MAX_NEEDS: usize = 200;
 
 pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
@@ -51,6 +51,29 @@ pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
             .any(|file| file.text.lines().any(creates))
         || submission.playbooks().any(|text| text.contains(name))
         || has_init_container(submission, path)
+        || (!is_recipe && (is_explained_in_template(submission, name, missing) || is_deployed(submission, path)))
+}
+
+/// Whether a comment in the template for `.env` says what creates a file, or another one in the same missing folder.
+fn is_explained_in_template(submission: &Submission, name: &str, missing: Option<&str>) -> bool {
+    let folder = missing.map(|missing| format!("{missing}/"));
+    let names = |line: &str| line.contains(name) || folder.as_ref().is_some_and(|folder| line.contains(folder));
+    let mut lines = submission.folder.env_template().into_iter().flat_map(|file| file.text.lines());
+    lines.any(|line| line.starts_with('#') && VERBS.iter().any(|verb| line.contains(verb)) && names(line))
+}
+
+/// Whether the source of a mount is only the default of a variable, which the instructions or Ansible can set.
+fn is_deployed(submission: &Submission, path: &str) -> bool {
+    let mut mounts = submission.project.services.iter().flat_map(|service| &service.volumes).take(MAX_NEEDS);
+    let mount = mounts.find(|one| one.is_path && one.source.as_ref().is_some_and(|own| below(path, own).is_some()));
+    let variable = mount.and_then(|mount| {
+        // The source can be in any line of the long form.
+        let lines = submission.file(&mount.at).text.get(mount.at.span.start..)?.lines().take(4);
+        let source = file_name(mount.source.as_deref()?);
+        let mut variables = lines.flat_map(|line| line.split("${").skip(1));
+        variables.find_map(|rest| rest.split('}').next()?.split_once(":-").filter(|(_, own)| own.ends_with(source)))
+    });
+    variable.is_some_and(|(name, _)| submission.folder.explains(&[name]) || submission.folder.documents("nsible"))
 }
 
 /// Whether a word of a line is a Python script that is run, and that can write files.
@@ -81,4 +104,29 @@ fn has_init_container(submission: &Submission, path: &str) -> bool {
     let mounts = finished.filter_map(|need| submission.service_at(&need.service)).flat_map(|init| &init.volumes);
     let mut sources = mounts.filter(|one| one.is_path && !one.is_read_only).filter_map(|one| one.source.as_deref());
     sources.any(|source| source == "." || below(path, source).is_some_and(|rest| !rest.is_empty()))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::tests::cases::{COMPOSE, warnings, written};
+
+    #[test]
+    fn the_template_of_the_variables_can_say_what_creates_a_file() {
+        let needs = (COMPOSE, "  proxy:\n", "  proxy:\n    env_file: keys/proxy.env\n");
+        let with = |text| warnings(&written("etcd", &[needs, (".env.example", "", text)]), "keys/proxy.env");
+        assert_eq!(with("# keys/shop.env is created by make_keys.py\n"), [true]);
+        assert_eq!(with("# See keys/shop.env\n"), [false]);
+    }
+
+    #[test]
+    fn a_deployment_can_replace_the_default_of_a_mount() {
+        let with = |mount, text| {
+            let mount = (COMPOSE, "- first-data:/var/lib/postgresql/data", mount);
+            let edits = [mount, (COMPOSE, "/etc/patroni.yml", "/conf/node.yml"), ("README.md", "", text)];
+            warnings(&written("etcd", &edits), "uses made/node.yml")
+        };
+        assert_eq!(with("- ${CONF:-./made}:/conf", "Deploy it with Ansible.\n"), [true]);
+        assert_eq!(with("- ${CONF:-./made}:/conf", "Start it.\n"), [false]);
+        assert_eq!(with("- ./made:/conf", "Deploy it with Ansible.\n"), [false]);
+    }
 }
