@@ -109,7 +109,8 @@ impl Server {
         let has_identity =
             |service: &Service| self.identity(service).any(|value| !taken.contains(value) || is_open(value));
         let identified = others.iter().map(|(_, service, _)| *service).filter(|service| has_identity(service));
-        let commands: HashSet<_> = identified.clone().map(|service| &service.command).collect();
+        // A Dockerfile is read only once, so the command of another stage is not known.
+        let commands: HashSet<_> = identified.clone().map(|own| (&own.command, &own.build_target)).collect();
         let images: HashSet<_> = evident.iter().copied().chain(identified).map(image).collect();
         let is_helper = |service: &Service, bare: Kind| {
             let has_other_image = !images.contains(&image(service));
@@ -125,7 +126,7 @@ impl Server {
                 && !commands.is_empty()
                 && is_start_visible(service)
                 && !service.command.is_empty()
-                && !commands.contains(&service.command)
+                && !commands.contains(&(&service.command, &service.build_target))
                 && service.unread_env_files.is_empty()
                 && !service.environment.keys().any(|name| self.prefixes.iter().any(|start| name.starts_with(start)));
             (shares_variables || runs_other || is_unlike_nodes)

@@ -188,5 +188,6 @@ fn a_job_with_the_image_of_the_nodes_is_no_node_if_their_start_is_unknown() {
     let start = (COMPOSE, "command: patroni /etc/patroni.yml", "command: /usr/local/bin/start-node");
     let finds = |job| reports(&[start, (COMPOSE, "  proxy:\n", job)], "no server for `job`");
     assert!(!finds("  job: {build: ., command: /usr/local/bin/make-keys}\n  proxy:\n"));
+    assert!(!finds("  job: {build: {context: ., target: tools}, command: /usr/local/bin/start-node}\n  proxy:\n"));
     assert!(finds("  job: {build: ., command: /usr/local/bin/start-node}\n  proxy:\n"));
 }
