@@ -196,10 +196,14 @@ impl Folder {
         self.exists(path) == Some(false) && !self.is_created_locally(path)
     }
 
-    /// The lines of the READMEs, Makefiles and scripts: what a user may do before the start.
+    /// The READMEs, Makefiles and scripts: what a user may do before the start.
+    pub fn instruction_texts(&self) -> impl Iterator<Item = &str> {
+        let files = self.texts.values().filter(|file| is_guide(&file.name) || file.name.ends_with(".sh"));
+        files.map(|file| file.text.as_str())
+    }
+
     fn instructions(&self) -> impl Iterator<Item = &str> {
-        let texts = self.texts.values().filter(|file| is_guide(&file.name) || file.name.ends_with(".sh"));
-        texts.flat_map(|file| file.text.lines())
+        self.instruction_texts().flat_map(str::lines)
     }
 
     /// Counts a search. After too many, the instructions are taken to explain everything, because a project can ask
@@ -211,7 +215,9 @@ impl Folder {
 
     /// Whether a line of the instructions contains all these texts.
     pub fn explains(&self, texts: &[&str]) -> bool {
-        self.is_exhausted() || self.instructions().any(|line| texts.iter().all(|text| line.contains(text)))
+        let has_all = |whole: &str| texts.iter().all(|text| whole.contains(text));
+        // Searching a whole file is much faster than searching its lines.
+        self.is_exhausted() || self.instruction_texts().any(|whole| has_all(whole) && whole.lines().any(has_all))
     }
 
     /// Whether a README or a Makefile contains a text.

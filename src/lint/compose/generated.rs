@@ -1,6 +1,5 @@
 //! Decides whether a step before the start can create a file that the project lacks. Its absence is then only a warning.
 
-use labrun_compose::folder::is_guide;
 use labrun_compose::origin::below;
 use labrun_compose::submission::Submission;
 
@@ -42,13 +41,16 @@ pub(crate) fn may_be_created(submission: &Submission, path: &str) -> bool {
             !word.starts_with('/') && (is_folder || is_generator || may_expand_to(own, name))
         })
     };
+    // Splitting all lines into words takes seconds in a large project.
+    let ending = name.rfind('.').map(|dot| &name[dot..]);
+    let may_create = |text: &&str| {
+        (!is_recipe && text.contains(".py"))
+            || missing.is_some_and(|missing| text.contains(missing))
+            || ending.is_some_and(|ending| text.contains(ending) && text.contains('$'))
+    };
     // `explains` also limits the total work.
-    verbs.iter().any(|verb| folder.explains(&[verb, name]))
-        || folder
-            .texts
-            .values()
-            .filter(|file| is_guide(&file.name) || file.name.ends_with(".sh"))
-            .any(|file| file.text.lines().any(creates))
+    (folder.explains(&[name]) && verbs.iter().any(|verb| folder.explains(&[verb, name])))
+        || folder.instruction_texts().filter(may_create).flat_map(str::lines).filter(may_create).any(creates)
         || submission.playbooks().any(|text| text.contains(name))
         || has_init_container(submission, path)
         || (!is_recipe && (is_explained_in_template(submission, name, missing) || is_deployed(submission, path)))
