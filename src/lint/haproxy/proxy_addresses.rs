@@ -18,6 +18,7 @@ pub(crate) fn judge(submission: &Submission, haproxy: &Haproxy, service: &Servic
         return Vec::new();
     }
     let mut findings: Vec<_> = shared_ports(haproxy).into_iter().chain(foreign_bind(haproxy, service)).collect();
+    findings.extend(taken_by_node(submission, haproxy, service));
     if let Some(pool) = routing::entry(haproxy, submission) {
         findings.extend(never_resolved(haproxy, pool));
         findings.extend(other_dns(submission, haproxy, pool));
@@ -65,6 +66,36 @@ fn foreign_bind(haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
         service.name
     );
     let help = localized!("напишите `bind *:{}`", "write `bind *:{}`", port?);
+    Some(Diagnostic::warning(Code::CannotStart, message).on(&haproxy.file, word.span.clone()).advice(help))
+}
+
+/// Reports one address of the host at a port that a node has on all of them. The rules for networks compare `*:PORT`.
+fn taken_by_node(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
+    let is_on_host = |service: &Service| service.network_mode.as_deref() == Some("host");
+    // Profiles can stand for different hosts.
+    let is_together = |node: &Service| match (node.profiles.first(), service.profiles.first()) {
+        (Some(ours), Some(theirs)) if ours != theirs => {
+            let (ours, theirs) = (format!("--profile {ours}"), format!("--profile {theirs}"));
+            submission.folder.explains(&[&ours, &theirs])
+                || submission.file(&service.at).text.lines().any(|line| line.contains(&ours) && line.contains(&theirs))
+        }
+        _ => true,
+    };
+    let mut taken = HashMap::new();
+    for member in submission.members.iter().take(20).filter(|_| is_on_host(service)) {
+        let Some(node) = member.service.as_ref().filter(|node| is_on_host(node) && is_together(node)) else { continue };
+        let addresses = ["postgresql", "restapi"].into_iter().filter_map(|section| member.text(&[section, "listen"]));
+        let everywhere = addresses.map(|address| split(&address)).filter(|(host, _)| host == "0.0.0.0" || host == "*");
+        taken.extend(everywhere.filter_map(|(_, port)| Some((port?, &node.name))));
+    }
+    let mut binds = lines(haproxy, &["bind"]).filter_map(<[Word]>::first).filter(|word| !word.text.starts_with('*'));
+    let (word, (port, node)) = binds.find_map(|word| Some((word, taken.get_key_value(&split(&word.text).1?)?)))?;
+    let message = localized!(
+        "`{}` или `{node}`, вероятно, не запустится: оба слушают порт {port} в сети хоста",
+        "`{}` or `{node}` probably does not start: both listen on port {port} in the host's network",
+        service.name
+    );
+    let help = localized!("укажите в `bind` другой порт", "use another port in `bind`");
     Some(Diagnostic::warning(Code::CannotStart, message).on(&haproxy.file, word.span.clone()).advice(help))
 }
 
