@@ -76,6 +76,49 @@ pub const SERVER_VALUES: &str = "\
     resolve-net resolve-opts resolve-prefer resolvers rise set-proxy-v2-tlv-fmt shard sigalgs slowstart sni socks4 source \
     ssl-max-ver ssl-min-ver tcp-ut track usesrc verify verifyhost weight ws";
 
+/// The options of `bind` that have no value, besides those that start with `no-` and `force-`.
+pub const BIND_FLAGS: &str = "\
+    accept-proxy allow-0rtt defer-accept generate-certificates prefer-client-ciphers quic-force-retry ssl strict-sni tfo \
+    tls-tickets transparent v4v6 v6only";
+
+/// The options of `bind` that have a value.
+pub const BIND_VALUES: &str = "\
+    accept-netscaler-cip alpn backlog ca-file ca-ignore-err ca-sign-file ca-sign-pass ca-verify-file cc ciphers ciphersuites \
+    client-sigalgs crl-file crt crt-ignore-err crt-list curves default-crt ecdhe ech expose-fd gid group guid-prefix id \
+    idle-ping interface ktls label level maxconn mode mss name namespace nbconn nice npn process proto quic-cc-algo \
+    quic-socket severity-output shards sigalgs ssl-max-ver ssl-min-ver tcp-md5sig tcp-ss tcp-ut thread tls-ticket-keys uid \
+    user verify";
+
+/// The actions for HTTP. `track-sc` is followed by a number.
+pub const ACTIONS: &str = "\
+    add-acl add-header add-headers-bin allow auth cache-store cache-use capture del-acl del-header del-headers-bin del-map deny \
+    disable-l7-retry do-log do-resolve early-hint normalize-uri ot-group otel-group pause redirect reject replace-header \
+    replace-path replace-pathq replace-uri replace-value return sc-add-gpc sc-inc-gpc sc-inc-gpc0 sc-inc-gpc1 sc-set-gpt \
+    sc-set-gpt0 send-spoe-group set-bandwidth-limit set-bc-mark set-bc-tos set-dst set-dst-port set-fc-mark set-fc-tos \
+    set-header set-headers-bin set-log-level set-map set-mark set-method set-nice set-path set-pathq set-priority-class \
+    set-priority-offset set-query set-retries set-src set-src-port set-status set-timeout set-tos set-uri set-var set-var-fmt \
+    silent-drop strict-mode tarpit track-sc unset-var use-service wait-for-body wait-for-handshake";
+
+/// The actions for TCP.
+pub const TCP_ACTIONS: &str = "\
+    accept attach-srv capture do-log do-resolve expect-netscaler-cip expect-proxy ot-group otel-group reject sc-add-gpc \
+    sc-inc-gpc sc-inc-gpc0 sc-inc-gpc1 sc-set-gpt sc-set-gpt0 send-spoe-group set-bandwidth-limit set-bc-mark set-bc-tos \
+    set-dst set-dst-port set-fc-mark set-fc-tos set-log-level set-mark set-nice set-priority-class set-priority-offset \
+    set-retries set-src set-src-port set-tos set-var set-var-fmt silent-drop switch-mode track-sc unset-var use-service";
+
+/// The names of what a condition can test, up to their first `_` or `.`.
+pub const FETCHES: &str = "\
+    51d accept acl act always avg base base32 base32+src baseq bc be bin bool bs bytes capture connslots cook cookie cpu cur \
+    da-csv-fetch date distcc dst dump env fc fcgi fe fs hdr hostname http int internal ipv4 ipv6 last lat lua meth method nbproc \
+    nbsrv path pathq payload pid prio proc query queue quic rand rdp rep req request res resp sc sc0 sc1 sc2 scook server shdr \
+    so spoe src srv ssl status stopping str table term tgroup thread txn unique-id uptime url url32 url32+src urlp uuid var wait waiting \
+    wurfl-get wurfl-get-all";
+
+/// The conditions that need no `acl` line.
+pub const CONDITIONS: &str = "\
+    FALSE HTTP HTTP_1.0 HTTP_1.1 HTTP_2.0 HTTP_3.0 HTTP_CONTENT HTTP_URL_ABS HTTP_URL_SLASH HTTP_URL_STAR LOCALHOST \
+    METH_CONNECT METH_DELETE METH_GET METH_HEAD METH_OPTIONS METH_POST METH_PUT METH_TRACE RDP_COOKIE REQ_CONTENT TRUE WAIT_END";
+
 /// The facilities of a `log` line.
 pub const FACILITIES: &str = "\
     kern user mail daemon auth syslog lpr news uucp cron auth2 ftp ntp audit alert cron2 local0 local1 local2 local3 local4 \

@@ -1,7 +1,10 @@
 //! Rules for the words after a keyword of haproxy.cfg. Versions before 2.2 ignore many of these mistakes.
 
+use std::collections::HashSet;
+
 use super::keywords::{self, has};
-use super::syntax::{Checked, invalid, one_of, value};
+use super::syntax::{Checked, invalid, is_mark, one_of, value};
+use super::{proxy_expressions, proxy_forms};
 use crate::lab::localized;
 use labrun_compose::haproxy::{Section, Word};
 
@@ -11,24 +14,41 @@ const RULES: &str = "use_backend use-server http-request http-response tcp-reque
 const MAX_LINES: usize = 300;
 
 /// Checks the line at this place of a section.
-pub(crate) fn line(section: &Section, place: usize) -> Checked<'_> {
+pub(crate) fn line<'a>(section: &'a Section, place: usize, backends: &HashSet<&str>) -> Checked<'a> {
     let words = &section.lines[place][..];
     // A variable can contain any number of words.
     if words.iter().any(|word| word.text.is_empty() || word.text.contains('$')) {
         return Ok(());
     }
     let texts: Vec<&str> = words.iter().map(|word| word.text.as_str()).collect();
+    let is_template = texts.iter().any(|text| is_mark(text) || text.contains("{{") || text.contains("<%"));
+    let form = || if is_template { Ok(()) } else { proxy_forms::line(words) };
     match section.kind() {
-        "global" => of_global(words, &texts),
+        "global" => of_global(words, &texts).and_then(|()| form()),
         "resolvers" => of_resolvers(words, &texts),
         "defaults" | "frontend" | "backend" | "listen" => {
-            of_proxy(section, words, &texts).and_then(|()| condition(section, place))
+            of_proxy(section, words, &texts).and_then(|()| condition(section, place))?;
+            if is_template || is_skipped(section.kind(), texts[0]) {
+                return Ok(());
+            }
+            form().and_then(|()| proxy_expressions::line(words, backends))
         }
         _ => Ok(()),
     }
 }
 
-fn ends_after(words: &[Word], count: usize) -> Checked<'_> {
+/// Whether HAProxy only warns about a keyword in this kind of section, and does not read the rest of its line.
+fn is_skipped(kind: &str, keyword: &str) -> bool {
+    match kind {
+        "frontend" => {
+            has("fullconn hash-type http-check http-reuse option retries retry-on stick tcp-check use-server", keyword)
+        }
+        "backend" => has("backlog bind log-format maxconn monitor monitor-uri option rate-limit use_backend", keyword),
+        _ => false,
+    }
+}
+
+pub(crate) fn ends_after(words: &[Word], count: usize) -> Checked<'_> {
     words.get(count).map_or(Ok(()), |word| {
         let reason = localized!("лишнее слово `{}`", "unexpected word `{}`", word.text);
         let help = localized!(
@@ -46,6 +66,8 @@ fn of_global<'a>(words: &'a [Word], texts: &[&str]) -> Checked<'a> {
         ["daemon", ..] => ends_after(words, 1),
         ["maxconn" | "pidfile" | "user" | "group", ..] => value(words, 0).and_then(|_| ends_after(words, 2)),
         ["stats", "socket"] => value(words, 1).map(drop),
+        ["stats", ..] => one_of(words, 0, "socket timeout maxconn bind-process calculate-max-counters"),
+        ["nbthread", count] if count.starts_with(char::is_lowercase) => Err(invalid(&words[1], "nbthread 4")),
         [first, ..] if !is_keyword(first) || *first == "EOF" => Err(unknown(&words[0])),
         _ => Ok(()),
     }
@@ -111,10 +133,11 @@ fn of_proxy<'a>(section: &Section, words: &'a [Word], texts: &[&str]) -> Checked
         {
             ends_after(words, 4)
         }
-        ["tcp-check", "expect", "status", ..] => Err(invalid(&words[2], "http-check expect status 200")),
+        ["http-check", "expect", "status", _, "string" | "rstring", ..] => ends_after(words, 4),
+        ["tcp-check", "expect", "status" | "rstatus", ..] => Err(invalid(&words[2], "http-check expect status 200")),
         ["http-check", "send", ..] => request(words),
         ["tcp-check", "send", _, next, ..] if *next != "comment" => ends_after(words, 3),
-        ["tcp-check", "send-binary", digits, ..]
+        ["tcp-check", "send-binary", digits, ..] | ["tcp-check", "expect", "binary", digits, ..]
             if digits.len() % 2 == 1 || !digits.chars().all(|c| c.is_ascii_hexdigit()) =>
         {
             Err(invalid(&words[2], "option httpchk GET /primary"))
@@ -140,7 +163,7 @@ fn request(words: &[Word]) -> Checked<'_> {
     Ok(())
 }
 
-/// Checks that an earlier `acl` line defines each name in a condition. The predefined ones are in upper case.
+/// Checks that an earlier `acl` line defines each name in a condition.
 fn condition(section: &Section, place: usize) -> Checked<'_> {
     let words = &section.lines[place];
     // A section can inherit names, and HAProxy skips the switching rules of a backend.
@@ -158,7 +181,11 @@ fn condition(section: &Section, place: usize) -> Checked<'_> {
             "}" => open = None,
             _ if open.is_some() => {}
             name if name.starts_with('{') => return Err(invalid(word, "if { path /metrics }")),
-            name if name.starts_with(char::is_lowercase) && name != "or" && !is_defined(name) => {
+            name if (name.starts_with(char::is_alphabetic) || name == "&&")
+                && !name.eq_ignore_ascii_case("or")
+                && !has(keywords::CONDITIONS, name)
+                && !is_defined(name) =>
+            {
                 let reason = localized!("условие `{name}` не определено", "the condition `{name}` is not defined");
                 let help = localized!(
                     "определите его выше в этом разделе строкой `acl`; встроенные условия пишутся заглавными: `TRUE`",

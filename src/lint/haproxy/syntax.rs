@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 
 use super::keywords::{self, has};
-use super::proxy_words;
+use super::{proxy_lines, proxy_words};
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest, typo};
 use crate::lab::localized;
 use labrun_compose::haproxy::{Haproxy, SECTIONS, Section, Word, milliseconds};
 
 /// A rejected word, the reason, and the help text.
-type Rejection<'a> = (&'a Word, String, String);
+pub(crate) type Rejection<'a> = (&'a Word, String, String);
 pub(crate) type Checked<'a> = Result<(), Rejection<'a>>;
 
 const PROXIES: [&str; 4] = ["defaults", "frontend", "backend", "listen"];
@@ -48,15 +48,27 @@ pub(crate) fn judge(haproxy: &Haproxy, is_strict: bool) -> Vec<Diagnostic> {
         has_verify: haproxy.has_word(&["verify", "ca-file", "ssl-server-verify"]),
     };
     let (mut rejections, mut seen) = (Vec::new(), HashSet::new());
+    let mut continuation = None;
     for section in &haproxy.sections {
         rejections.extend(header(section, &mut seen).err());
         // The lines after a misspelled header are in the wrong section only because of it.
         let mut servers = HashSet::new();
         let mut keywords = HashSet::new();
+        let mut above = None;
         for (place, words) in section.lines.iter().enumerate() {
-            let checked = rules.line(section, words, &mut servers);
-            let checked = checked.and_then(|()| if is_strict { proxy_words::line(section, place) } else { Ok(()) });
+            let mut checked = rules.line(section, words, &mut servers);
+            if is_strict {
+                checked = proxy_lines::open_quote(rules.text, words).map_or(checked, Err);
+                checked = checked.and_then(|()| proxy_words::line(section, place, &rules.backends));
+            }
+            let own = proxy_lines::continued(rules.text, words);
+            let backslash = std::mem::replace(&mut above, own.clone()).or(own);
             let Err(rejection) = checked else { continue };
+            // Both parts of such a line are wrong only because of the backslash.
+            if backslash.is_some() {
+                continuation = continuation.or(backslash);
+                continue;
+            }
             let may_be_header = rejection.0.span == words[0].span;
             // Lines with the same keyword tend to repeat a mistake.
             rejections.extend(keywords.insert(&words[0].text).then_some(rejection));
@@ -65,6 +77,9 @@ pub(crate) fn judge(haproxy: &Haproxy, is_strict: bool) -> Vec<Diagnostic> {
             }
         }
     }
+    rejections.extend(continuation);
+    rejections.extend(proxy_lines::without_table(haproxy));
+    rejections.extend(haproxy.sections.iter().filter_map(proxy_lines::late_connection));
     rejections.extend(http_to_tcp(haproxy));
     rejections.extend(forbidden_program(haproxy));
     rejections.extend(haproxy.sections.iter().filter_map(late_request));
@@ -228,7 +243,7 @@ impl Rules<'_> {
             ("global", _) => is_of_proxy && !is_global,
             ("resolvers", _) => ["bind", "server", "option", "mode", "default-server"].contains(&keyword),
             _ if !PROXIES.contains(&kind) => return Ok(()),
-            ("defaults", "bind" | "server" | "server-template" | "use_backend") => true,
+            ("defaults", "bind" | "server" | "server-template" | "use_backend" | "stick" | "stick-table") => true,
             ("frontend", "server" | "server-template" | "default-server") => true,
             // HAProxy only warns about these, unless they make a loop.
             ("backend", "default_backend" | "use_backend") => {
@@ -312,7 +327,11 @@ impl Rules<'_> {
             // Variables are only replaced in double quotes.
             true if self.text.get(word.span.clone()).is_some_and(|written| written.contains('"')) => Ok(()),
             true => Err(invalid(word, &format!("\"{}\"", word.text))),
-            false => milliseconds(&word.text).map(drop).ok_or_else(|| invalid(word, "5s")),
+            false => match milliseconds(&word.text) {
+                // A time must fit into 31 bits, which is less than 25 days.
+                Some(time) if time >> 31 > 0 => Err(invalid(word, "24d")),
+                time => time.map(drop).ok_or_else(|| invalid(word, "5s")),
+            },
         }
     }
 
@@ -358,6 +377,8 @@ impl Rules<'_> {
                     "weight" if given.text.parse::<u32>().is_ok_and(|weight| weight > 256) => {
                         return Err(invalid(given, "100"));
                     }
+                    "on-error" => one_of(words, place, "fastinter fail-check sudden-death mark-down")?,
+                    "observe" => one_of(words, place, "none layer4 layer7")?,
                     "resolve-prefer" => one_of(words, place, "ipv4 ipv6")?,
                     "verify" => one_of(words, place, "none required")?,
                     // HAProxy creates the section `default` itself.

@@ -1,7 +1,7 @@
 //! Tests for the servers, variables and options in haproxy.cfg.
 
 use crate::nodes::certainty_tests::assert_doubted;
-use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, PATRONI, reports};
+use crate::tests::cases::{COMPOSE, DOCKERFILE, Edit, HAPROXY, PATRONI, reports, warnings, written};
 
 const SWARM: Edit = (COMPOSE, "", "networks:\n  default: {driver: overlay}\n");
 
@@ -147,4 +147,58 @@ fn the_file_can_be_made_or_repaired() {
     ];
     let repair = ("Dockerfile.proxy", "", "RUN sed -i '$a\\' /usr/local/etc/haproxy/haproxy.cfg\n");
     assert_doubted("no line break", &built, &[&[repair]]);
+}
+
+#[test]
+fn lines_must_have_a_known_form() {
+    let pairs = [
+        (
+            "http-request use-service metrics if { path /m }",
+            "http-request use-service prometheus-exporter if { path /m }",
+        ),
+        ("http-request respond 200", "http-request lua.respond 200"),
+        ("http-request return status 200 string up", "http-request return content-type text/plain string up hdr A b"),
+        ("http-request set-header A b c", "http-request set-header A b if TRUE"),
+        ("http-request set-header A \"b", "http-request set-header A \"it's\""),
+        ("tcp-request connection deny", "tcp-request connection reject"),
+        ("tcp-request connection track-sc0 src", "stick-table type ip size 1k\n tcp-request connection track-sc0 src"),
+        ("bind *:7001 mode tcp", "bind *:7001 name other tfo"),
+        ("option tcpka on", "option tcpka"),
+        ("retry-on all", "retry-on conn-failure 503"),
+        ("timeout client 30d", "timeout client 24d"),
+        ("maxconn 1 000", "maxconn {{ limit }}"),
+        ("acl writes sql_query INSERT", "acl writes dst_port 5000"),
+        ("acl writes req.payload(0,6) -m regex INSERT", "acl writes req.payload(0,6) -m reg INSERT"),
+        ("acl up nbsrv(leader) > 0", "acl up nbsrv(leader) gt 0"),
+        ("monitor fail if { nbsrv(leaders) eq 0 }", "monitor fail if { nbsrv(leader) eq 0 }"),
+        ("stats admin if ALWAYS", "stats admin if LOCALHOST OR TRUE"),
+        (
+            "option tcp-check\n tcp-check send a\n tcp-check connect",
+            "option tcp-check\n tcp-check connect\n tcp-check send a",
+        ),
+    ];
+    let with = |line: &str| {
+        let text = format!("listen other\n mode http\n bind *:7002\n {line}\n");
+        reports(&[(HAPROXY, "", text.leak())], "does not start")
+    };
+    for (wrong, right) in pairs {
+        assert!(with(wrong), "{wrong}");
+        assert!(!with(right), "{right}");
+    }
+}
+
+#[test]
+fn continued_lines_are_reported_once() {
+    let split = (HAPROXY, " check port", " \\\n        check \\\n        port");
+    assert_eq!(warnings(&written("etcd", &[split]), "does not start"), [false]);
+    assert!(reports(&[split], "does not continue a line"));
+}
+
+#[test]
+fn a_proxy_and_a_node_cannot_share_a_port_of_the_host() {
+    let node = (COMPOSE, "  first:\n", "  first:\n    network_mode: host\n");
+    let proxy = (COMPOSE, "  proxy:\n", "  proxy:\n    network_mode: host\n");
+    let (bind, text) = ((HAPROXY, "*:5000", "127.0.0.1:5432"), "both listen on port 5432");
+    assert!(reports(&[node, proxy, bind], text));
+    assert!(!reports(&[proxy, bind], text) && !reports(&[node, bind], text) && !reports(&[node, proxy], text));
 }
