@@ -68,7 +68,8 @@ pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<Diagnos
     let image = published(submission, pooler)?;
     let is_bitnami = image.contains("bitnami");
     if let Some(file) = unchanged(submission, pooler) {
-        return (!is_bitnami).then(|| closed_folder(pooler, file).or_else(|| of_file(submission, pooler, file)))?;
+        return (!is_bitnami)
+            .then(|| closed_folder(pooler, image, file).or_else(|| of_file(submission, pooler, file)))?;
     }
     if pooler.dockerfile.is_some() || !pooler.unread_env_files.is_empty() {
         return None;
@@ -95,6 +96,21 @@ pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<Diagnos
         .or_else(|| other_port(submission, pooler, port))
 }
 
+/// The port on which a pooler listens, if its file or the image of edoburu determines it.
+pub(crate) fn port(submission: &Submission, pooler: &Service) -> Option<u16> {
+    let image = published(submission, pooler).filter(|image| !image.contains("bitnami"))?;
+    if let Some(file) = unchanged(submission, pooler).filter(|file| !file.text.contains("%include")) {
+        let setting = settings(&file.text, "[pgbouncer]").into_iter().rfind(|setting| setting.name == "listen_port");
+        return setting.map_or("6432", |setting| setting.value).parse().ok();
+    }
+    let is_plain = pooler.volumes.is_empty()
+        && pooler.dockerfile.is_none()
+        && pooler.command.is_empty()
+        && pooler.unread_env_files.is_empty();
+    let port = pooler.environment.get("LISTEN_PORT").map_or("5432", String::as_str);
+    port.parse().ok().filter(|_| image == EDOBURU && is_plain)
+}
+
 /// Reports an image that gets none of the variables from which it takes the address of PostgreSQL.
 fn without_database(submission: &Submission, pooler: &Service, names: &[&str]) -> Option<Diagnostic> {
     let message = localized!(
@@ -107,12 +123,19 @@ fn without_database(submission: &Submission, pooler: &Service, names: &[&str]) -
         .then(|| Diagnostic::warning(Code::CannotStart, message).within(submission, &pooler.at).advice(help))
 }
 
-/// Reports a log or a file for the process number in a folder of root. The published images run as another user.
-fn closed_folder(pooler: &Service, file: &Arc<File>) -> Option<Diagnostic> {
+/// Reports a log or a file for the process number in a folder that the image lacks, or that belongs to root. The
+/// published images run as another user.
+fn closed_folder(pooler: &Service, image: &str, file: &Arc<File>) -> Option<Diagnostic> {
+    const OF_EDOBURU: [&str; 5] =
+        ["/var/log/pgbouncer", "/var/run/pgbouncer", "/run/pgbouncer", "/etc/pgbouncer", "/var/tmp"];
     let is_closed = |setting: &Setting<'_>| {
         let folder = setting.value.rsplit_once('/').map_or("", |(folder, _)| folder);
+        let is_missing = image == EDOBURU
+            && ["/var/", "/run/", "/etc/", "/opt/", "/tmp/"].iter().any(|start| folder.starts_with(start))
+            && !OF_EDOBURU.contains(&folder)
+            && !folder.starts_with("/var/lib/postgresql");
         ["logfile", "pidfile"].contains(&setting.name)
-            && ["/var/log", "/var/run", "/run"].contains(&folder)
+            && (is_missing || ["/var/log", "/var/run", "/run"].contains(&folder))
             && origin::mount(pooler, setting.value).is_none()
     };
     let setting = settings(&file.text, "[pgbouncer]").into_iter().find(is_closed);

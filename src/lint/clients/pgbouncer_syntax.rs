@@ -27,6 +27,12 @@ const NAMES: &str = "\
     tcp_socket_buffer tcp_user_timeout track_extra_parameters transaction_timeout unix_socket_dir \
     unix_socket_group unix_socket_mode user verbose";
 
+/// The settings with any text, besides those that start with `auth_`. The other ones are numbers, even the switches.
+const TEXTS: &str = "\
+    admin_users conffile ignore_startup_parameters job_name logfile pidfile resolv_conf server_check_query \
+    server_reset_query stats_users syslog_facility syslog_ident track_extra_parameters unix_socket_dir \
+    unix_socket_group user";
+
 /// The settings for TLS, after `client_tls_` or `server_tls_`.
 const TLS_NAMES: &str = "ca_file cert_file ciphers dheparams ecdhcurve key_file protocols sslmode";
 /// The most unknown settings of a file that are reported.
@@ -45,8 +51,8 @@ pub(crate) fn judge(file: &Arc<File>, is_unchanged: bool) -> Vec<Diagnostic> {
                 "PgBouncer does not accept this value of `{name}`"
             );
             let help = localized!(
-                "напишите допустимое значение, без единиц, кавычек, переменных и комментария после него",
-                "write a valid value, without a unit, quotes, variables, or a comment after it"
+                "напишите допустимое значение, без единиц, кавычек, переменных и комментария после него; «да» и «нет» — это 1 и 0",
+                "write a valid value, without a unit, quotes, variables, or a comment after it; a switch is 1 or 0"
             );
             Diagnostic::warning(Code::CannotStart, message).on(file, span.clone()).advice(help)
         },
@@ -67,16 +73,17 @@ fn exits(file: &Arc<File>, span: Range<usize>, reason: &str, help: String) -> Di
 
 fn is_invalid(Setting { name, value, .. }: &Setting<'_>) -> bool {
     let is_among = |list: &str| has(list, &value.to_lowercase());
-    let is_number =
-        ["_size", "_timeout", "_lifetime", "_delay", "_port", "_period"].iter().any(|end| name.ends_with(end))
-            || name.starts_with("max_");
+    let is_text = has(TEXTS, name) || name.starts_with("auth_");
+    let is_number = value.parse::<f64>().is_ok() || value.starts_with("0x");
     match *name {
         "pool_mode" => !is_among("session transaction statement"),
         "auth_type" => !is_among("any trust plain md5 scram-sha-256 cert hba pam ldap"),
         "client_tls_sslmode" | "server_tls_sslmode" => !is_among("disable allow prefer require verify-ca verify-full"),
-        _ if !has(NAMES, name) => false,
-        _ if name.starts_with("log_") || name.starts_with("tcp_") => value.contains([';', '#', '$', '"']),
-        _ => is_number && value.parse::<f64>().is_err(),
+        "listen_addr" => {
+            value.contains([';', '#', '"', '\'']) || (value.contains('.') && value.matches(':').count() == 1)
+        }
+        _ if is_text || !has(NAMES, name) => false,
+        _ => !is_number || (name.ends_with("_timeout") && value.starts_with('-')),
     }
 }
 

@@ -79,6 +79,20 @@ fn is_plain(secret: &str) -> bool {
     !is_hash(secret) && !is_scram
 }
 
+/// Whether the nodes can have the secrets of a list, or need none. A new cluster has another salt for the same password.
+fn may_share_verifiers(submission: &Submission, list: &File) -> bool {
+    let is_trusted = |line: &str| {
+        line.contains("host")
+            && line.contains(" trust")
+            && !["127.", "::1", "replication"].iter().any(|part| line.contains(part))
+    };
+    let copies = |text: &str| ["SCRAM-SHA-256$", "pg_shadow", "pg_authid"].iter().any(|part| text.contains(part));
+    let of_nodes = submission.members.iter().map(|member| &member.file);
+    let all = submission.folder.texts.values().chain(submission.files()).chain(of_nodes);
+    let mut others = all.filter(|file| !file.name.ends_with(".ini") && file.name != list.name);
+    others.any(|file| copies(&file.text) || file.text.lines().any(is_trusted))
+}
+
 /// Checks the list that the settings in `file` name against the clients and the nodes.
 pub(crate) fn of_list(
     submission: &Submission,
@@ -173,6 +187,16 @@ pub(crate) fn of_list(
     }
     if are_hashes {
         return Some(against_scram(submission, pooler)?.advice(without_hashes()));
+    }
+    let is_verifier = |secret: &str| !is_plain(secret) && !is_hash(secret);
+    let are_verifiers =
+        used().any(is_verifier) || (!entries.is_empty() && entries.iter().all(|(_, one)| is_verifier(one)));
+    if are_verifiers && !may_share_verifiers(submission, list) {
+        let reason = localized!(
+            "секрет SCRAM из {name} подходит только к кластеру, из которого он скопирован",
+            "the SCRAM secret in {name} fits only the cluster from which it was copied"
+        );
+        return kept_out(reason, without_hashes());
     }
     let (user, password) = superuser(submission, submission.members.first()?)?;
     let is_used = clients().next().is_none() || clients().any(|login| login.user.as_ref() == Some(&user));

@@ -201,3 +201,38 @@ fn a_built_job_creates_only_what_its_command_shows() {
     assert!(!finds("  db-init: {build: ., command: createuser -h proxy ann}\n  proxy:\n"));
     assert!(!finds("  db-init: {build: ., command: /prepare}\n  proxy:\n"));
 }
+
+const BOUNCER: [Edit; 2] = [
+    services!(
+        "  bouncer:\n    image: edoburu/pgbouncer\n    \
+         volumes: ['./pgbouncer.ini:/etc/pgbouncer/pgbouncer.ini', './userlist.txt:/etc/pgbouncer/userlist.txt']"
+    ),
+    (
+        "pgbouncer.ini",
+        "",
+        "[databases]\n* = host=proxy port=5000\n[pgbouncer]\nlisten_addr = *\nauth_type = scram-sha-256\n\
+         auth_file = /etc/pgbouncer/userlist.txt\n",
+    ),
+];
+
+#[test]
+fn pgbouncer_needs_its_folders_and_numbers_for_switches() {
+    let with =
+        |line, text| reports(&[BOUNCER[0], BOUNCER[1], ("userlist.txt", "", ""), ("pgbouncer.ini", "", line)], text);
+    assert!(with("pidfile = /var/run/postgresql/b.pid\n", "cannot create"));
+    assert!(!with("pidfile = /var/run/pgbouncer/b.pid\nlogfile = /dev/stdout\n", "cannot create"));
+    for wrong in ["log_connections = true\n", "dns_max_ttl = 15s\n", "listen_addr = '*'\n", "query_timeout = -1\n"] {
+        assert!(with(wrong, "does not accept"), "{wrong}");
+    }
+    assert!(!with("log_stats = 0\nlisten_addr = 0.0.0.0, ::\nserver_reset_query =\n", "does not accept"));
+}
+
+#[test]
+fn a_copied_scram_secret_fits_no_new_cluster() {
+    let secret = format!("SCRAM-SHA-256$4096:{}${1}:{1}", "s".repeat(24), "k".repeat(44));
+    let list: Edit = ("userlist.txt", "", format!("\"postgres\" \"{secret}\"\n").leak());
+    let with = |edit| reports(&[BOUNCER[0], BOUNCER[1], list, edit], "from which it was copied");
+    assert!(with(("README.md", "", "Start it.\n")));
+    assert!(!with(("README.md", "", "Copy the secret from pg_shadow.\n")));
+    assert!(!with((PATRONI, "all all 0.0.0.0/0 md5", "all all 0.0.0.0/0 trust")));
+}
