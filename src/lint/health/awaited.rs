@@ -1,9 +1,10 @@
-//! Rules for services that never become healthy, although another one waits for that.
+//! Rules for services that never become healthy: those of the cluster, and those for which another one waits.
 
 use std::collections::HashSet;
 
 use super::probes::{self, Request};
 use crate::Located;
+use crate::clients::poolers;
 use crate::images::contents::{Image, packages_of};
 use crate::images::dockerfiles::Failure;
 use crate::lab::diagnostic::{Code, Diagnostic};
@@ -30,6 +31,8 @@ enum Waiter {
     Profile,
     /// A swarm gives a container its name only when it is healthy.
     Swarm,
+    /// Only a person who looks at the state of the cluster.
+    Nobody,
 }
 
 pub(crate) fn judge<'a>(submission: &'a Submission) -> Vec<Diagnostic> {
@@ -43,9 +46,15 @@ pub(crate) fn judge<'a>(submission: &'a Submission) -> Vec<Diagnostic> {
         submission.surroundings.is_swarm && service.kind != Kind::Other && is_checked && is_unawaited
     };
     let in_swarm = project.services.iter().filter(is_in_swarm).map(|own| (own.name.as_str(), &own.at, Waiter::Swarm));
+    let is_checked = |service: &&Service| {
+        (service.kind != Kind::Other || poolers::is_pooler(service))
+            && check(submission, service).is_some_and(|(test, _)| test.len() > 1 && test[0] != "NONE")
+    };
+    let others = project.services.iter().filter(is_checked).map(|own| (own.name.as_str(), &own.at, Waiter::Nobody));
     let (mut judged, mut leaders) = (HashSet::new(), HashSet::new());
     let needs =
         needs(&project.services, Waiter::Service).chain(in_swarm).chain(needs(&project.inactive, Waiter::Profile));
+    let needs = needs.chain(others);
     let finding = |(name, need, waiter): (&str, &FilePosition, Waiter)| {
         let service = submission.service_at(name)?;
         let check = check(submission, service);
@@ -60,7 +69,9 @@ pub(crate) fn judge<'a>(submission: &'a Submission) -> Vec<Diagnostic> {
                     .or_else(|| no_program(submission, service, test, is_lenient))
                     .or_else(|| {
                         let command = without_shell(&command);
-                        wrong_question(submission, service, command, &mut leaders)
+                        // If nothing waits, a check can be meant to show which node is the leader.
+                        let leaders = Some(&mut leaders).filter(|_| waiter != Waiter::Nobody);
+                        wrong_question(submission, service, command, leaders)
                             .or_else(|| {
                                 command.split("&&").take(10).find_map(|part| probes::failure(submission, service, part))
                             })
@@ -89,6 +100,10 @@ pub(crate) fn judge<'a>(submission: &'a Submission) -> Vec<Diagnostic> {
             Waiter::Swarm => localized!(
                 "`{name}`, вероятно, не пройдёт проверку состояния, и Swarm будет его перезапускать: {reason}",
                 "`{name}` probably never becomes healthy, so that the swarm keeps restarting it: {reason}"
+            ),
+            Waiter::Nobody => localized!(
+                "`{name}`, вероятно, будет работать, но всегда считаться неисправным: {reason}",
+                "`{name}` can work, but is probably always shown as unhealthy: {reason}"
             ),
         };
         let finding =
@@ -295,7 +310,7 @@ fn wrong_question(
     submission: &Submission,
     service: &Service,
     command: &str,
-    leaders: &mut HashSet<Option<String>>,
+    leaders: Option<&mut HashSet<Option<String>>>,
 ) -> Option<Failure> {
     if service.kind == Kind::Zookeeper {
         let is_allowed = service
@@ -342,6 +357,7 @@ fn wrong_question(
             localized!("на `/{path}` Patroni всегда отвечает 503", "Patroni always answers `/{path}` with 503");
         return Some(Failure::new(reason, help).certain_if(false));
     }
+    let leaders = leaders?;
     let nodes = submission.members.iter().filter_map(|member| member.service.as_ref());
     let is_first = || {
         nodes

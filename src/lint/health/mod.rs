@@ -3,3 +3,6 @@
 pub(crate) mod answers;
 pub(crate) mod awaited;
 pub(crate) mod probes;
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,6 @@
 //! Rules for the command of a container's health check: it must ask its server in a way that gets an answer.
 
+use crate::clients::{pgbouncer, poolers};
 use crate::compose::ports;
 use crate::images::contents::Image;
 use crate::images::dockerfiles::Failure;
@@ -52,6 +53,9 @@ pub(crate) fn failure(submission: &Submission, service: &Service, command: &str)
     if service.network_mode.is_some() {
         return None;
     }
+    if let Some(failure) = closed_port(submission, service, command) {
+        return Some(failure);
+    }
     if let Some(request) = Request::of(service, command) {
         return other_port(submission, service, &request)
             .or_else(|| other_protocol(submission, service, &request))
@@ -71,6 +75,28 @@ pub(crate) fn failure(submission: &Submission, service: &Service, command: &str)
         "etcdctl" if service.kind == Kind::Etcd => of_etcd(service, command, &words),
         _ => None,
     }
+}
+
+/// Reports a check that asks a proxy or a pooler, in any container, at a port on which that does not listen.
+fn closed_port(submission: &Submission, service: &Service, command: &str) -> Option<Failure> {
+    let words = commands(command).next()?;
+    let (host, port) = match (words.first()?.rsplit('/').next()?, &words[..]) {
+        ("pg_isready" | "psql", _) => (option(&words, &["-h", "--host"])?, option(&words, &["-p", "--port"])?),
+        ("nc", [.., host, port]) => (*host, *port),
+        _ => return None,
+    };
+    let server = if is_loopback(host) { service } else { submission.service_at(host)? };
+    let listens = match server.kind {
+        Kind::Haproxy if !server.startup.may_write_files() => ports::listens(submission, server)?,
+        _ if poolers::is_pooler(&server) => vec![pgbouncer::port(submission, server)?],
+        _ => return None,
+    };
+    let is_shared = || submission.project.services.iter().take(200).any(|other| other.network_mode.is_some());
+    let port = port.parse().ok().filter(|port| !listens.contains(port) && !is_shared())?;
+    let failure = silent_port(port, *listens.first()?);
+    let reason =
+        localized!("порт {port} в `{}` никто не слушает", "nothing listens on port {port} in `{}`", server.name);
+    Some(if server.name == service.name { failure } else { Failure { reason, ..failure } })
 }
 
 fn silent_port(port: u16, right: u16) -> Failure {

@@ -91,9 +91,9 @@ fn health_checks_count_in_a_swarm_and_for_services_of_other_profiles() {
         "  proxy:\n",
         "  app:\n    image: app\n    profiles: [app]\n    depends_on: {store: {condition: service_healthy}}\n  proxy:\n",
     );
-    assert!(!reports(&[unawaited, in_shell], "has no `sh`"));
-    assert!(reports(&[unawaited, in_shell, swarm], "has no `sh`"));
-    assert!(reports(&[unawaited, in_shell, profile], "has no `sh`"));
+    assert!(reports(&[unawaited, in_shell], "shown as unhealthy: its image has no `sh`"));
+    assert!(reports(&[unawaited, in_shell, swarm], "restarting it: its image has no `sh`"));
+    assert!(reports(&[unawaited, in_shell, profile], "waits for that: its image has no `sh`"));
 }
 
 #[test]

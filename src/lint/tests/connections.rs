@@ -45,7 +45,10 @@ fn a_health_check_must_reach_the_server_of_its_node() {
             (&[AWAITED, first!("pg_isready -p 5433")], &["warning LR0722 … port 5433"]),
             (&[AWAITED, first!("[CMD, pg_isready -q]")], &["error LR0722 … CMD-SHELL"]),
             (&[AWAITED, first!("[NONE]")], &["error LR0722 … no health check"]),
-            (&[AWAITED, (DOCKERFILE, "", "HEALTHCHECK CMD curl localhost:8008\n")], &["error LR0722 … no `curl`"]),
+            (
+                &[AWAITED, (DOCKERFILE, "", "HEALTHCHECK CMD curl localhost:8008\n")],
+                &["error LR0722 … no `curl`", "warning LR0722 `second` can work"],
+            ),
             (
                 &[
                     CURL,

@@ -133,7 +133,8 @@ fn a_health_check_or_an_order_can_work_in_another_way() {
     assert_found(&check("[CMD, curl, localhost, '||', exit, '1']"), "", "`||` is a plain argument");
     let [failing, old] = check("curl localhost:2379 || exit 1");
     assert_found(&[failing, old], "", "error: `store` never");
-    assert_found(&[failing, old, (COMPOSE, "service_healthy", "service_healthy\n        required: false")], "", "");
+    let optional = (COMPOSE, "service_healthy", "service_healthy\n        required: false");
+    assert_found(&[failing, old, optional], "", "warning: `store` can work");
     let needs = "    depends_on:\n      - first\n      - second\n";
     assert_found(&[(COMPOSE, needs, "    links: [first, second]\n")], "", "");
     assert_found(
