@@ -72,7 +72,7 @@ fn foreign_bind(haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
 /// Reports one address of the host at a port that a node has on all of them. The rules for networks compare `*:PORT`.
 fn taken_by_node(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
     let is_on_host = |service: &Service| service.network_mode.as_deref() == Some("host");
-    // Profiles can stand for different hosts.
+    // Each profile can be meant for another host.
     let is_together = |node: &Service| match (node.profiles.first(), service.profiles.first()) {
         (Some(ours), Some(theirs)) if ours != theirs => {
             let (ours, theirs) = (format!("--profile {ours}"), format!("--profile {theirs}"));
