@@ -8,8 +8,6 @@ use super::outcomes::{Outcomes, Stage};
 use super::variants::{self, Variant};
 
 const PYTHON: &str = "/opt/labrun-patroni/bin/python";
-/// Compose 1 needs half a second to start. With one thread, this test comes near its time limit beside other tests.
-const THREADS: usize = 4;
 
 fn succeeds(command: &mut Command) -> bool {
     command.stdin(Stdio::null()).output().is_ok_and(|output| output.status.success())
@@ -57,14 +55,8 @@ pub fn compare() {
         }
         _ => false,
     };
-    let rejected_in = |share: usize| -> Vec<_> {
-        let variants = all.iter().enumerate().skip(share).step_by(THREADS);
-        variants.filter(&is_rejected).map(|(_, variant)| (variant.name.as_str(), false)).collect()
-    };
-    let rejected: Vec<_> = std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..THREADS).map(|share| scope.spawn(move || rejected_in(share))).collect();
-        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
-    });
+    let rejected: Vec<_> =
+        all.iter().enumerate().filter(is_rejected).map(|(_, variant)| (variant.name.as_str(), false)).collect();
     // Compose 1 accepts some files that later versions reject, such as those with a key twice.
     let version = compose().args(["version", "--short"]).output().unwrap().stdout;
     Outcomes::compare(Stage::Program, &rejected, !version.starts_with(b"1."));
