@@ -2,7 +2,7 @@
 //! replica takes over when the leader stops.
 
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
@@ -67,7 +67,20 @@ impl<'a> Project<'a> {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
     }
 
+    /// Patroni exits if ZooKeeper does not answer within 15 s, and Java can need longer on a busy machine. A variant in
+    /// which ZooKeeper does not listen is judged by the start that follows.
+    fn start_zookeeper(&self) {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let listens = || self.compose(&["exec", "-T", "store", "bash", "-c", ": </dev/tcp/127.0.0.1/2181"]);
+        if self.variant.name.starts_with("zookeeper") && self.compose(&["up", "-d", "store"]) {
+            while !listens() && Instant::now() < deadline {
+                std::thread::sleep(Duration::from_secs(1));
+            }
+        }
+    }
+
     fn works(&self) -> bool {
+        self.start_zookeeper();
         if !self.compose(&["up", "-d", "--build"]) {
             return false;
         }
