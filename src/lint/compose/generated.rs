@@ -5,7 +5,7 @@ use labrun_compose::submission::Submission;
 
 /// Parts of the words with which a README asks for a file.
 const VERBS: [&str; 7] = ["reate", "enerate", "opy ", "ownload", "озда", "копир", "генер"];
-/// The same without the Russian forms with which a report tells what its author did.
+/// Only requests ("создайте"). A Russian report also describes finished work ("создаём").
 const REQUESTS: [&str; 8] = ["reate ", "enerate", "opy ", "ownload", "оздай", "оздать", "ируй", "ировать"];
 /// The same for a Dockerfile. A text that creates one describes the author's work.
 const DOWNLOADS: [&str; 2] = ["ownload", "качай"];

@@ -132,7 +132,7 @@ pub(crate) fn unset_variable(submission: &Submission, member: &Member) -> Option
     );
     let help = localized!(
         "читайте значение из подключённого файла или выполняйте скрипт в отдельном сервисе",
-        "read the value from a mounted file, or run the script in a service of its own"
+        "read the value from a mounted file, or run the script in a separate service"
     );
     Some(Diagnostic::warning(Code::NotProvided, message).on(&member.file, member.place(&key)).advice(help))
 }
