@@ -110,11 +110,15 @@ pub fn of(images: &[Dockerfile], service: &Service) -> Kind {
         && base.and_then(self::by_image) == Some(Kind::OtherPostgres);
     let has_file =
         service.volumes.iter().any(|volume| volume.target.contains("patroni") && volume.target.ends_with("ml"));
+    let has_launcher = service
+        .command
+        .iter()
+        .any(|word| last_part(word).contains("patroni") && (is_script(word) || word.ends_with(".py")));
     // The name of an image that the project builds can be anything, for example that of the whole project.
     let named = service.image.as_deref().filter(|_| built.is_none() || base.is_none());
     let by_image = [base, named].into_iter().flatten().find_map(by_image);
     match by_image {
-        _ if installs || (has_list && has_file) => Kind::Patroni,
+        _ if installs || (has_list && (has_file || has_launcher)) => Kind::Patroni,
         Some(Kind::Haproxy)
             if by_variables(service) == Some(Kind::Patroni) && named.is_some_and(|name| name.contains("patroni")) =>
         {

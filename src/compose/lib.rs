@@ -18,6 +18,7 @@ pub mod origin;
 pub mod project;
 pub mod restore;
 pub mod runs;
+mod script_edits;
 pub mod spilo;
 pub mod startup;
 pub mod store;

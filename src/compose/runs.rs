@@ -209,7 +209,19 @@ pub(super) fn members(
     for config in configs.iter().filter(|(file, _)| !taken.contains(file.name.as_str())) {
         let alone = Member::of_file(config, None);
         let host = alone.connect("restapi").or_else(|| alone.connect("postgresql")).map(|(host, _)| host);
-        let service = host.and_then(|host| project.service(&host));
+        // A wrong address must not hide the other mistakes of a file that is mounted into a plain PostgreSQL.
+        let mounting = || {
+            let names = &project
+                .files
+                .iter()
+                .find(|file| file.path == config.0.name && file.reaches == Reach::Mounted)?
+                .services;
+            project.service(names.first()?).filter(|own| {
+                own.kind == Kind::OtherPostgres
+                    && own.mount_of(&config.0.name).is_some_and(|volume| crate::files::is_yaml(&volume.target))
+            })
+        };
+        let service = host.and_then(|host| project.service(&host)).or_else(|| mounting().filter(|_| !has_nodes));
         let service =
             service.filter(|own| unread_by(project, unread, own).is_none_or(|one| !crate::files::is_yaml(&one.path)));
         let service =

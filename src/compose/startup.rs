@@ -11,18 +11,15 @@ use crate::lab::diagnostic::File;
 use crate::origin::{self, Origin};
 use crate::project::{FilePosition, Project, Service};
 use crate::runs::{Config, image};
+use crate::script_edits::{
+    ENDINGS, filters_value, generates, names_configuration, replaces, runs, tokens, writes_configuration,
+};
 use crate::{member, template};
 
-const ENDINGS: [&str; 4] = [".yml", ".yaml", ".cfg", "patroni.conf"];
 /// The most scripts of one service that are read.
 const MAX_SCRIPTS: usize = 8;
 /// The most bytes of scripts for all services together.
 const MAX_TOTAL: usize = 4 << 20;
-/// Programs that can write anything to a configuration file.
-const GENERATORS: [&str; 10] =
-    ["envtpl", "jinjanate", "p2", "confd", "gomplate", "j2", "jinja2", "yq", "dockerize", "eval"];
-/// Programs that can do so if they name the file.
-const WRITERS: [&str; 4] = ["perl", "tee", "python", "python3"];
 /// Programs that run another one as another user.
 const USER_SWITCHES: [&str; 9] =
     ["supervisord", "gosu", "su", "su-exec", "sudo", "runuser", "setpriv", "chpst", "setuidgid"];
@@ -74,11 +71,6 @@ pub struct Startup {
     image_variables: Vec<String>,
 }
 
-/// Whether a line names a file that can be a configuration file.
-fn names_configuration(line: &str) -> bool {
-    tokens(line).any(|token| token.starts_with('$') || ENDINGS.iter().any(|end| token.contains(end)))
-}
-
 /// The variables of Patroni to which a script certainly gives a fixed value or default: name, value, whether it is only a
 /// default, and the location.
 fn exports(script: &File) -> Vec<(String, String, bool, FilePosition)> {
@@ -113,14 +105,6 @@ fn take_exports(service: &mut Service) {
     }
 }
 
-fn tokens(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| c.is_whitespace() || ";&|()\"'`<>=".contains(c)).filter(|token| !token.is_empty())
-}
-
-fn runs(line: &str, programs: &[&str]) -> bool {
-    tokens(line).any(|token| programs.contains(&token.rsplit('/').next().unwrap_or(token)))
-}
-
 /// Whether a line runs none of the files that it names.
 fn only_names_files(line: &str) -> bool {
     let line = line.trim_end_matches("; then").trim_end_matches(">&2");
@@ -133,36 +117,6 @@ fn is_in_message(line: &str, word: &str) -> bool {
     let printed = ["echo ", "printf ", "log "].iter().find_map(|program| line.split_once(program));
     let message = printed.and_then(|(_, rest)| rest.split(['"', '\'']).nth(1));
     !word.contains(['/', '.']) && message.is_some_and(|message| message.contains(word))
-}
-
-/// Whether a line writes to a file that can be a configuration file.
-fn writes_configuration(line: &str) -> bool {
-    // In `echo "==> $NAME"`, nothing is redirected.
-    let is_message = line.starts_with("echo \"") && line.ends_with('"') && line.matches('"').count() == 2;
-    let mut targets = line.split('>').skip(1).filter_map(|rest| tokens(rest).next()).filter(|_| !is_message);
-    let is_other = |target: &str| {
-        let name = last_part(target).to_lowercase();
-        // A variable can have only the folder.
-        (target.contains('/') && !name.contains(['$', '}']) && !name.contains("patroni") && !name.contains("haproxy"))
-            || name
-                .split(|c: char| !c.is_alphabetic())
-                .any(|word| ["log", "logfile", "pgpass", "pgpassfile"].contains(&word))
-    };
-    targets
-        .any(|target| (target.starts_with('$') && !is_other(target)) || ENDINGS.iter().any(|end| target.ends_with(end)))
-}
-
-/// Whether a line has a whole program for `python -c` that writes nothing, such as one that waits for a port.
-fn only_asks(line: &str) -> bool {
-    let program = line.split_once(" -c \"").and_then(|(_, rest)| rest.split_once('"'));
-    program.is_some_and(|(program, after)| {
-        program.starts_with("import ")
-            && !program.ends_with('\\')
-            && !after.contains('|')
-            && !program
-                .split(|c: char| !c.is_alphabetic())
-                .any(|word| ["open", "os", "pathlib", "shutil", "subprocess"].contains(&word))
-    })
 }
 
 /// The commands that supervisord starts by itself, and the variables that it gives them.
@@ -327,20 +281,11 @@ impl Startup {
         // The other commands of a long `RUN` are no edits, and neither is a file of HAProxy in the image of a node.
         let is_for_proxy = |part: &str| service.kind == Kind::Patroni && part.contains("haproxy.cfg");
         let is_edit = |part: &&str| {
-            let is_direct = runs(part, &["sed", "envsubst"]) && names_configuration(part);
+            let is_direct = runs(part, &["sed", "envsubst"]) && names_configuration(part) && !filters_value(part);
             (is_direct || ENDINGS.iter().any(|end| part.contains(end))) && !is_for_proxy(part)
         };
         let parts = build_steps().filter(edits).flat_map(|run| run.split(" && ")).filter(is_edit);
         lines.extend(parts.map(str::to_owned));
-        let generates = |line: &String| {
-            (runs(line, &GENERATORS) && !line.contains("hostname"))
-                || (runs(line, &WRITERS)
-                    && !line.contains("patroni ")
-                    && !line.contains("/patroni.py ")
-                    && !only_asks(line)
-                    && (names_configuration(line) || line.contains("<<") || line.contains(" -c")))
-                || (writes_configuration(line) && !runs(line, &["sed", "envsubst"]))
-        };
         let is_template = |word: &&str| word.rsplit('.').next().is_some_and(|end| TEMPLATES.contains(&end));
         let template = lines
             .iter()
@@ -349,7 +294,7 @@ impl Startup {
             .filter_map(script)
             .find(|file| member::is_one(&file.text));
         Startup {
-            generates: lines.iter().any(generates),
+            generates: lines.iter().any(|line| generates(line)),
             template: template
                 .and_then(|file| Some((Arc::clone(&file), Arc::new(template::parse(&file, 0..file.text.len())?)))),
             image_variables: built.into_iter().flat_map(|built| built.stage.variables.keys().cloned()).collect(),
@@ -404,11 +349,7 @@ impl Startup {
 
     /// Whether it may do more to a configuration file than to replace the variables in it.
     pub fn may_replace_files(&self) -> bool {
-        let replaces = |line: &String| {
-            runs(line, &["sed", "cp", "mv", "ln"])
-                && (names_configuration(line) || line.contains("patroni") || line.contains("haproxy"))
-        };
-        !self.is_applied && (self.is_unknown || self.generates || self.lines.iter().any(replaces))
+        !self.is_applied && (self.is_unknown || self.generates || self.lines.iter().any(|line| replaces(line)))
     }
 
     /// Whether the Dockerfile sets a variable.
@@ -427,7 +368,9 @@ impl Startup {
         let words = || line.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| word.len() > 2);
         let may_fill_in =
             |own: &str| line.contains('$') && (own.contains('$') || own.contains(" -i") || names_configuration(own));
-        let edits = |own: &String| runs(own, &["sed"]) && (may_fill_in(own) || words().any(|word| own.contains(word)));
+        let edits = |own: &String| {
+            runs(own, &["sed"]) && !filters_value(own) && (may_fill_in(own) || words().any(|word| own.contains(word)))
+        };
         !self.is_applied
             && (self.is_unknown
                 || self.generates

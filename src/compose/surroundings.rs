@@ -93,9 +93,12 @@ impl Surroundings {
             let mut pools = submission.proxies.iter().flat_map(|(haproxy, _)| &haproxy.pools);
             pools.any(|pool| pool.servers.iter().filter(|server| is_elsewhere(&server.host)).count() > 1)
         };
+        // Such a server gets its list of peers from a file that each host has for itself.
+        let is_set_up_by_host =
+            |server: &Service| server.network_mode.as_deref() == Some("host") && !server.unread_env_files.is_empty();
         let spans_hosts = submission.members.len() < 2
             && (submission.members.iter().any(announces_host)
-                || submission.etcds.iter().any(has_other_peers)
+                || submission.etcds.iter().any(|server| has_other_peers(server) || is_set_up_by_host(server))
                 || has_other_servers());
         Self { is_swarm, is_deployed: is_swarm || is_deployed, has_external_network, has_open_names, spans_hosts }
     }

@@ -210,6 +210,7 @@ fn of_accepted(submission: &Submission) -> Vec<Diagnostic> {
         nodes::recovery::judge,
         images::node_images::judge,
         nodes::data::judge,
+        nodes::shared_data::judge,
         nodes::node_users::judge,
         compose::parts::judge,
         compose::containers::judge,

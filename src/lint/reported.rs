@@ -29,6 +29,12 @@ fn identity(finding: &Diagnostic) -> Identity {
     (finding.code, place.map(|(file, (span, _))| (file.name.clone(), file.position(span.start).0)), words.collect())
 }
 
+/// The findings of rules that can report the same mistake in one place, or separate mistakes in several.
+pub(crate) fn first_per_place(findings: impl IntoIterator<Item = Diagnostic>) -> Vec<Diagnostic> {
+    let mut places = HashSet::new();
+    findings.into_iter().filter(|finding| places.insert(finding.place())).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

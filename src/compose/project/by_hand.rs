@@ -2,7 +2,7 @@
 //! its author has published it. The instructions can say from which. Otherwise it is the unused one that fits best.
 
 use super::builds::{self, Build, is_for_other_use, is_own_image};
-use super::{Dockerfile, Service, dockerfile, sources, within_project};
+use super::{COMPOSE_NAMES, Dockerfile, Service, dockerfile, sources, within_project};
 use crate::base::{Base, name_and_tag};
 use crate::kind::{self, Kind, last_part};
 use crate::lab::diagnostic::File;
@@ -25,6 +25,7 @@ pub(super) fn assume_images(services: &mut [Service], files: &[ConfigFile], buil
             service.is_image_assumed = true;
         }
     }
+    take_usual_builds(services, files, home);
     let mut images: Vec<String> = Vec::new();
     for service in services.iter().filter(|service| service.dockerfile.is_none()).take(MAX_COMPARED) {
         let is_open = |image: &String| may_be_of_project(image) && builds::of(builds, image).is_none();
@@ -40,6 +41,29 @@ pub(super) fn assume_images(services: &mut [Service], files: &[ConfigFile], buil
         let is_it = |service: &&mut Service| service.dockerfile.is_none() && service.image.as_ref() == Some(&image);
         for service in services.iter_mut().filter(is_it).filter(|service| may_run(service, program)) {
             (service.dockerfile, service.context) = (Some(built.path.clone()), Some(context.clone()));
+            service.is_image_assumed = true;
+        }
+    }
+}
+
+/// Gives services the build that the usual compose file beside theirs has for the same image.
+fn take_usual_builds(services: &mut [Service], files: &[ConfigFile], home: &str) {
+    let servers = services.iter().take(MAX_COMPARED).filter(|service| kind::of(&[], service) != Kind::Other);
+    let images: Vec<_> =
+        servers.filter_map(|service| service.image.clone()).filter(|image| may_be_of_project(image)).collect();
+    let is_open = |service: &&mut Service| {
+        service.dockerfile.is_none() && service.image.as_ref().is_some_and(|image| images.contains(image))
+    };
+    let mut paths = COMPOSE_NAMES.iter().map(|name| format!("{home}{name}"));
+    let usual = paths.find(|path| files.iter().any(|file| file.path == *path));
+    let Some(usual) = usual.filter(|path| services.iter().all(|own| own.at.file != *path)).map(|path| [path]) else {
+        return;
+    };
+    let builders = std::cell::LazyCell::new(|| sources::Sources::new(files, &usual).services(&usual, ""));
+    for service in services.iter_mut().filter(is_open).take(MAX_COMPARED) {
+        if let Some(other) = builders.iter().find(|other| other.build.is_some() && other.image == service.image) {
+            (service.dockerfile, service.context) = (other.dockerfile.clone(), other.context.clone());
+            (service.build_args, service.build_target) = (other.build_args.clone(), other.build_target.clone());
             service.is_image_assumed = true;
         }
     }

@@ -27,7 +27,7 @@ pub use dockerfile::{Copy, Dockerfile, Stage, Step};
 pub use dockerfile::{matches, read as read_dockerfile};
 pub use patroni::Patroni;
 pub use service::{Need, Port, PortDirective, Service, Volume};
-pub use variables::{environment, expand, is_open, placeholder, words};
+pub use variables::{assignments, environment, expand, is_open, placeholder, words};
 
 use crate::kind;
 use crate::lab::diagnostic::File;

@@ -52,15 +52,20 @@ impl<'a> Sources<'a> {
         let texts: HashMap<_, _> = files.iter().map(|file| (file.path.as_str(), file.content.as_str())).collect();
         let home = home(selected);
         let dotenv = format!("{home}.env");
-        let variables = texts
-            .get(dotenv.as_str())
-            .map_or_else(|| likely_variables(files, home), |text| variables::environment(text));
+        let assigned = texts.get(dotenv.as_str()).map(|text| variables::assignments(text));
+        let variables = if assigned.is_some() { HashMap::new() } else { likely_variables(files, home) };
         let templates = ["", home].into_iter().flat_map(|folder| ENV_TEMPLATES.map(|name| format!("{folder}{name}")));
         let templates = templates.filter(|path| texts.contains_key(path.as_str()));
         let used = RefCell::new(templates.chain([dotenv]).collect());
         let templates = files.iter().filter_map(|file| Some((made_from(&file.path)?, file.content.as_str()))).collect();
         let (included, parsed, inserted) = Default::default();
-        Self { texts, templates, variables, used, included, parsed, inserted }
+        let mut sources = Self { texts, templates, variables, used, included, parsed, inserted };
+        // A value can use those above it.
+        for one in assigned.unwrap_or_default() {
+            let value = one.expanded(&|name| sources.within_limit(sources.variables.get(name)));
+            sources.variables.insert(one.name, value);
+        }
+        sources
     }
 
     /// A variable's value to insert into a text. Above the limit, it counts as unknown.
@@ -193,7 +198,7 @@ impl<'a> Sources<'a> {
             for one in variables::assignments(text) {
                 let known =
                     |name: &str| self.within_limit(set.get(name).map(|(value, _)| value).or(self.variables.get(name)));
-                let value = variables::expand(&one.value, &known);
+                let value = one.expanded(&known);
                 set.insert(one.name, (value, FilePosition { file: path.clone(), line: one.line, span: one.span }));
             }
             for (name, (value, at)) in set {

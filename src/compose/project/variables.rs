@@ -99,33 +99,69 @@ pub fn placeholder(text: &str) -> Option<&str> {
 pub struct Assignment {
     pub name: String,
     pub value: String,
-    /// Its line, counted from 1.
+    /// Whether the value is in single quotes, so that its variables are not replaced.
+    pub is_literal: bool,
+    /// Its first line, counted from 1.
     pub line: usize,
     /// Its location.
     pub span: Range<usize>,
 }
 
-/// Reads an environment file: lines of `NAME=VALUE` or `NAME: VALUE`, optionally with `export` and quotes.
+impl Assignment {
+    /// The value that Compose makes of it.
+    pub fn expanded(&self, known: &impl Fn(&str) -> Option<String>) -> String {
+        if self.is_literal { self.value.clone() } else { expand(&self.value, known) }
+    }
+}
+
+/// Reads an environment file: lines of `NAME=VALUE` or `NAME: VALUE`, optionally with `export`. A value in quotes can
+/// have several lines.
 pub fn assignments(text: &str) -> Vec<Assignment> {
-    let mut next = 0;
-    let lines = text.split_inclusive('\n').enumerate().map(|(number, line)| {
+    let (mut all, mut next, mut end_of_value) = (Vec::new(), 0, 0);
+    for (number, line) in text.split_inclusive('\n').enumerate() {
         let start = next + line.len() - line.trim_start().len();
         next += line.len();
-        (number + 1, start, line.trim())
-    });
-    let assignment = |(number, start, line): (usize, usize, &str)| {
-        let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once(['=', ':'])?;
-        let value = value.trim();
-        let quoted = ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.split_once(quote));
-        let value = match quoted {
-            // In `'a:1','b:2'`, the quotes belong to the value.
-            Some((inner, rest)) if rest.is_empty() || rest.trim_start().starts_with('#') => inner,
-            _ => value.split_once(" #").map_or(value, |(value, _)| value.trim_end()),
+        let (line, span) = (line.trim(), start..start + line.trim().len());
+        let pair = line.strip_prefix("export ").unwrap_or(line).split_once(['=', ':']);
+        let Some((name, written)) = pair.filter(|_| !line.starts_with('#') && start >= end_of_value) else { continue };
+        let written = written.trim_start();
+        let (value, is_literal) = match quoted(&text[span.end - written.len()..]) {
+            Some((value, rest)) => {
+                end_of_value = text.len() - rest.len();
+                (value, written.starts_with('\''))
+            }
+            None => (written.split_once(" #").map_or(written, |(value, _)| value.trim_end()).to_owned(), false),
         };
-        let span = start..start + line.len();
-        Some(Assignment { name: name.trim().to_owned(), value: value.to_owned(), line: number, span })
-    };
-    lines.filter(|(.., line)| !line.starts_with('#')).filter_map(assignment).collect()
+        all.push(Assignment { name: name.trim().to_owned(), value, is_literal, line: number + 1, span });
+    }
+    all
+}
+
+/// The value in the quotes with which a text starts, and the text after them.
+fn quoted(text: &str) -> Option<(String, &str)> {
+    let (mut signs, mut value) = (text.chars(), String::new());
+    let quote = signs.next().filter(|sign| ['"', '\''].contains(sign))?;
+    loop {
+        match signs.next()? {
+            '\\' => match (quote, signs.next()?) {
+                (_, sign) if sign == quote => value.push(sign),
+                ('"', 'n') => value.push('\n'),
+                ('"', 't') => value.push('\t'),
+                ('"', '\\') => value.push('\\'),
+                ('"', '$') => value.push_str("$$"),
+                (_, sign) => value.extend(['\\', sign]),
+            },
+            sign if sign == quote => break,
+            sign => value.push(sign),
+        }
+    }
+    // In `'a:1','b:2'`, the quotes belong to the value.
+    let rest = signs.as_str().trim_start_matches([' ', '\t', '\r']);
+    // A quote that is left open would bring the next variables, and so their passwords, into the messages about this one.
+    let sets_variable =
+        |line: &str| line.trim_start_matches("export ").split_once('=').is_some_and(|(name, _)| is_name(name));
+    let is_closed = rest.is_empty() || rest.starts_with(['#', '\n']);
+    (is_closed && !text[..text.len() - rest.len()].lines().skip(1).any(sets_variable)).then_some((value, rest))
 }
 
 /// The variables of an environment file. The last value of a name counts.
@@ -136,6 +172,20 @@ pub fn environment(text: &str) -> HashMap<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn quotes_are_read_as_compose_reads_them() {
+        for (written, value) in [
+            ("'a\n# b\nc: d' # e", "a\n# b\nc: d"),
+            (r#""a\n\"$B\" \$B\\""#, "a\n\"1\" $B\\"),
+            (r"'$B\n\'$$'", r"$B\n'$$"),
+        ] {
+            let all = assignments(&format!("A={written}\nZ=z\n"));
+            let values: Vec<_> = all.iter().map(|one| one.expanded(&|_| Some("1".to_owned()))).collect();
+            assert_eq!(values, [value, "z"]);
+        }
+        assert_eq!(environment("HOST=\"a\nPASSWORD=b\"\n")["HOST"], "\"a");
+    }
 
     #[test]
     fn variables_are_replaced_in_every_form() {

@@ -64,12 +64,12 @@ pub(crate) fn unchanged<'a>(submission: &'a Submission, pooler: &Service) -> Opt
     file_at(submission, pooler, path)
 }
 
-pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<Diagnostic> {
+/// Why a published image does not start, and why its clients do not reach it.
+pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<[Option<Diagnostic>; 2]> {
     let image = published(submission, pooler)?;
     let is_bitnami = image.contains("bitnami");
     if let Some(file) = unchanged(submission, pooler) {
-        return (!is_bitnami)
-            .then(|| closed_folder(pooler, image, file).or_else(|| of_file(submission, pooler, file)))?;
+        return (!is_bitnami).then(|| [closed_folder(pooler, image, file), of_file(submission, pooler, file)]);
     }
     if pooler.dockerfile.is_some() || !pooler.unread_env_files.is_empty() {
         return None;
@@ -82,8 +82,10 @@ pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<Diagnos
         // The default host of Bitnami's image is `postgresql`.
         let lacks =
             without_database(submission, pooler, &needed).filter(|_| submission.service_at("postgresql").is_none());
-        return lacks
-            .or_else(|| other_port(submission, pooler, pooler.environment.get(port).map_or("6432", String::as_str)));
+        return Some([
+            lacks,
+            other_port(submission, pooler, pooler.environment.get(port).map_or("6432", String::as_str)),
+        ]);
     }
     if image != EDOBURU
         || !pooler.command.is_empty()
@@ -92,8 +94,10 @@ pub(crate) fn judge(submission: &Submission, pooler: &Service) -> Option<Diagnos
         return None;
     }
     let port = pooler.environment.get("LISTEN_PORT").map_or("5432", String::as_str);
-    without_database(submission, pooler, &["DB_HOST", "DATABASE_URL", "DATABASE_URLS"])
-        .or_else(|| other_port(submission, pooler, port))
+    Some([
+        without_database(submission, pooler, &["DB_HOST", "DATABASE_URL", "DATABASE_URLS"]),
+        other_port(submission, pooler, port),
+    ])
 }
 
 /// The port on which a pooler listens, if its file or the image of edoburu determines it.

@@ -36,7 +36,7 @@ const TEXTS: &str = "\
 /// The settings for TLS, after `client_tls_` or `server_tls_`.
 const TLS_NAMES: &str = "ca_file cert_file ciphers dheparams ecdhcurve key_file protocols sslmode";
 /// The most unknown settings of a file that are reported.
-const MAX_UNKNOWN: usize = 5;
+const MAX_UNKNOWN: usize = 20;
 
 /// Checks a file. Unless it `is_unchanged`, a script can fill in its variables.
 pub(crate) fn judge(file: &Arc<File>, is_unchanged: bool) -> Vec<Diagnostic> {

@@ -136,7 +136,8 @@ fn of_one(submission: &Submission, pooler: &Service, logins: &[Login<'_>]) -> Ve
     let files = files(submission, pooler);
     let of_built =
         || files.first().filter(|_| files.len() == 1).and_then(|file| pgbouncer::of_built(submission, pooler, file));
-    let mut findings: Vec<_> = pgbouncer::judge(submission, pooler).or_else(of_built).into_iter().collect();
+    let [of_start, of_address] = pgbouncer::judge(submission, pooler).unwrap_or_default();
+    let mut findings: Vec<_> = of_start.or_else(of_built).into_iter().chain(of_address).collect();
     findings.extend(pgbouncer::other_hash(submission, pooler));
     let unchanged = pgbouncer::unchanged(submission, pooler);
     let is_unchanged = |file: &Arc<File>| unchanged.is_some_and(|own| own.name == file.name);
@@ -153,7 +154,7 @@ fn of_one(submission: &Submission, pooler: &Service, logins: &[Login<'_>]) -> Ve
         findings.extend(unchanged.and_then(|file| pgbouncer_users::of_list(submission, pooler, file, logins)));
     }
     if !may_choose_server(pooler) && (pooler.startup.scripts.is_empty() || !pooler.startup.may_run(&["sed"])) {
-        findings.extend(unknown_host(submission, pooler).or_else(|| closed_port(submission, pooler)));
+        findings.extend(unknown_host(submission, pooler).into_iter().chain(closed_port(submission, pooler)));
     }
     findings
 }
@@ -189,7 +190,7 @@ fn unknown_host(submission: &Submission, pooler: &Service) -> Option<Diagnostic>
         target.host.starts_with(char::is_lowercase)
             && !is_loopback(&target.host)
             && (pooler.startup.scripts.is_empty() || target.file.name.ends_with(".ini"))
-            && submission.is_unknown_host(Some(pooler), &target.host)
+            && target.host.split(',').take(10).any(|host| submission.is_unknown_host(Some(pooler), host))
     };
     let target = targets(submission, pooler).into_iter().find(is_unknown)?;
     let message = localized!(

@@ -4,7 +4,7 @@ use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use crate::lab::yaml::Node;
-use crate::scripts::shell::commands;
+use crate::scripts::shell::{commands, keeps_errexit};
 use labrun_compose::base::{Base, Product, name_and_tag};
 use labrun_compose::project::Service;
 use labrun_compose::runs::image;
@@ -47,7 +47,7 @@ fn needs(submission: &Submission, service: &Service) -> Option<(bool, bool)> {
         let owner = words.iter().skip(1).find(|word| !word.starts_with('-'));
         words.first() == Some(&"chown") && owner.is_some_and(|owner| !is_root(owner) && !owner.contains('$'))
     };
-    let stops = service.startup.mentions("set -e") && !service.startup.mentions("set +e");
+    let stops = keeps_errexit(&service.startup.lines().join("\n"));
     Some((
         lines().any(|line| commands(line).any(switches)),
         lines().any(|line| (stops || line.contains("&&")) && commands(line).any(chowns)),

@@ -65,6 +65,14 @@ pub(crate) fn complete(read: &Read, submission: &Submission, alone: Lint, check:
             return perhaps_override(alone, merged, &usual);
         }
     }
+    // The instructions can disagree: one starts it alone, another one as an override.
+    let is_override =
+        |files: &&Vec<String>| files.len() == 2 && files[1] == own.name && submission.source(&files[0]).is_some();
+    if let Some(files) = commands.iter().map(|command| &command.files).find(is_override).filter(|_| is_rejected)
+        && let Some(merged) = checked(files).filter(|merged| !merged.findings.iter().any(is_rejection))
+    {
+        return perhaps_override(alone, merged, &files[0]);
+    }
     let others = if is_rejected { Vec::new() } else { with_missing_parts(read, submission, own, &commands) };
     let files: Vec<_> = [own.name.clone()].into_iter().chain(others).collect();
     let merged = match files.iter().all(|path| is_beside(path, &own.name)) {

@@ -1,8 +1,10 @@
 //! Rules for the networks, volumes, configs and secrets that must exist before the start. They are no mistake if the
 //! instructions or another compose file create them.
 
+use std::sync::Arc;
+
 use crate::Located;
-use crate::lab::diagnostic::{Code, Diagnostic};
+use crate::lab::diagnostic::{Code, Diagnostic, File};
 use crate::lab::localized;
 use crate::lab::yaml::{self, Entry, Node};
 use labrun_compose::project::expand;
@@ -56,8 +58,9 @@ fn is_of_stack(submission: &Submission, name: &str) -> bool {
 fn has_step(submission: &Submission, kind: &str, name: &str) -> bool {
     let has = |texts: &[&str]| {
         let is_in = |line: &str| texts.iter().all(|text| line.contains(text));
-        submission.folder.explains(texts)
-            || submission.files().any(|file| file.text.contains(texts[0]) && file.text.lines().any(is_in))
+        let has_it = |file: &&Arc<File>| file.text.contains(texts[0]) && file.text.lines().any(is_in);
+        let mut files = submission.files().chain(submission.folder.texts.values()).filter(has_it);
+        files.any(|file| !super::scope::is_skipped(submission, file))
     };
     let command = format!("{kind} create");
     // The name can be in a variable, or in the next line.

@@ -22,8 +22,8 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     for (file, tree) in &submission.compose_trees {
         for network in tree.get("networks").map(Node::entries).unwrap_or_default().iter().take(MAX_COMPARED) {
-            let finding = subnet(submission, network).or_else(|| overlay(submission, tree, network));
-            findings.extend(finding.map(|finding| finding.on(file, network.key_span.clone())));
+            let found = subnet(submission, network).into_iter().chain(overlay(submission, tree, network));
+            findings.extend(found.map(|finding| finding.on(file, network.key_span.clone())));
         }
     }
     findings.extend(services(submission).find_map(|service| of_desktop(submission, service)));

@@ -13,8 +13,8 @@ const MAX_JUDGED: usize = 50;
 
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let services = submission.project.services.iter().take(MAX_JUDGED);
-    let finding = |service| context(submission, service).or_else(|| source(submission, service));
-    services.filter_map(finding).collect()
+    let finding = |service| [context, source, env_file].map(|rule| rule(submission, service));
+    services.flat_map(finding).flatten().collect()
 }
 
 /// Whether a path outside the project leads through a user's folder or a drive of Windows.
@@ -85,16 +85,32 @@ fn source(submission: &Submission, service: &Service) -> Option<Diagnostic> {
         let path = volume.source.as_deref().filter(|path| volume.is_path && is_personal(path) && !is_open(path))?;
         (is_needed(volume) && !submission.folder.explains(&[path])).then_some((volume, path))
     })?;
-    let message = localized!(
-        "`{}` нужен путь {path} вне проекта, которого на других компьютерах, вероятно, нет",
-        "`{}` needs {path}, a path outside the project that other computers probably lack",
-        service.name
-    );
     let help = localized!(
         "держите файлы в проекте и подключайте их по относительному пути, а данные — в именованном томе",
         "keep files in the project and mount them by a relative path; keep data in a named volume"
     );
-    Some(Diagnostic::warning(Code::CannotStart, message).within(submission, &volume.at).advice(help))
+    Some(Diagnostic::warning(Code::CannotStart, needs(service, path)).within(submission, &volume.at).advice(help))
+}
+
+fn env_file(submission: &Submission, service: &Service) -> Option<Diagnostic> {
+    let is_outside = |path: &&String| is_personal(path) && !is_open(path) && !submission.folder.explains(&[path]);
+    let path = service.unread_env_files.iter().take(MAX_JUDGED).find(is_outside)?;
+    let help = localized!(
+        "перенесите файл в проект и укажите в `env_file` относительный путь",
+        "move the file into the project, and give `env_file` a relative path"
+    );
+    let is_required = !submission.file(&service.at).text.contains("required: false");
+    is_required.then(|| {
+        Diagnostic::warning(Code::CannotStart, needs(service, path)).within(submission, &service.at).advice(help)
+    })
+}
+
+fn needs(service: &Service, path: &str) -> String {
+    localized!(
+        "`{}` нужен путь {path} вне проекта, которого на других компьютерах, вероятно, нет",
+        "`{}` needs {path}, a path outside the project that other computers probably lack",
+        service.name
+    )
 }
 
 #[cfg(test)]
@@ -116,6 +132,13 @@ mod tests {
             ("{build: /srv/app}", "outside the project", true),
             ("{build: ../../Users/ann/app}", "outside the project", true),
             ("{build: {context: ., dockerfile: ../../Users/ann/Dockerfile}}", "outside the project", true),
+            ("{image: nginx, env_file: /home/ann/a.env}", "a path outside the project", true),
+            (
+                "{image: nginx, env_file: [{path: /home/ann/a.env, required: false}]}",
+                "a path outside the project",
+                false,
+            ),
+            ("{image: nginx, env_file: /etc/a.env}", "a path outside the project", false),
             ("{build: ../app}", "outside the project", false),
             ("{image: nginx, volumes: ['/home/ann/a.conf:/etc/a.conf']}", "outside the project", true),
             ("{image: nginx, volumes: ['/home/ann/logs:/logs']}", "outside the project", false),

@@ -13,7 +13,7 @@ use crate::may_stop;
 use crate::reported::Reported;
 use labrun_compose::files::Read;
 use labrun_compose::kind::{Kind, last_part};
-use labrun_compose::project::{Service, environment, expand};
+use labrun_compose::project::{Service, assignments};
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::is_external;
 
@@ -125,20 +125,20 @@ fn is_to_fill_in(value: &str) -> bool {
 /// The lines of a file with variables. Those that the user fills in have unknown values.
 pub(crate) fn filled_in(text: &str) -> String {
     let (mut known, inserted) = (HashMap::<String, String>::new(), Cell::new(0_usize));
-    let line = |line: &str| {
-        let Some((name, value)) = environment(line).into_iter().next() else { return "\n".to_owned() };
-        let value = expand(&value, &|name| {
+    let mut lines = vec![String::new(); text.lines().count()];
+    for one in assignments(text) {
+        let value = one.expanded(&|name| {
             let own = known.get(name)?;
             inserted.set(inserted.get().saturating_add(own.len()));
             Some(if inserted.get() > MAX_INSERTED { format!("${{{name}}}") } else { own.clone() })
         });
-        let value = if is_to_fill_in(&value) || value.len() > MAX_VALUE { format!("${{{name}}}") } else { value };
-        let quote = if value.contains('\'') { '"' } else { '\'' };
-        let line = format!("{name}={quote}{value}{quote}\n");
+        let (name, is_unknown) = (one.name, is_to_fill_in(&value) || value.len() > MAX_VALUE);
+        let value = if is_unknown { format!("${{{name}}}") } else { value };
+        // The value stays in its first line, so that all lines keep their numbers.
+        lines[one.line - 1] = format!("{name}={}", serde_json::Value::from(value.replace('\r', "")));
         known.insert(name, value);
-        line
-    };
-    text.lines().map(line).collect()
+    }
+    lines.join("\n") + "\n"
 }
 
 /// The project with another text of a file.
@@ -360,7 +360,16 @@ mod tests {
                     ],
                     &["warning LR0731 … `KEY`"],
                 ),
-                (&[README, OPEN, template, ("run.sh", "", "echo SECOND=second >> .env\n")], &[]),
+                (
+                    &[
+                        README,
+                        ("README.md", "", "sh run.sh\n"),
+                        OPEN,
+                        template,
+                        ("run.sh", "", "echo SECOND=second >> .env\n"),
+                    ],
+                    &[],
+                ),
             ],
         );
     }

@@ -98,7 +98,7 @@ fn is_set_by_instructions(submission: &Submission, name: &str) -> bool {
         // A script in a container runs too late.
         let is_in_container =
             || submission.project.services.iter().flat_map(|one| &one.startup.scripts).any(|one| one.name == file.name);
-        file.text.lines().any(sets) && !is_in_container()
+        file.text.lines().any(sets) && !is_in_container() && !scope::is_skipped(submission, file)
     };
     let is_in_comment = |line: &str| line.trim_start().starts_with('#') && line.contains(&format!(" {name}="));
     submission.compose.iter().any(|file| file.text.lines().any(is_in_comment))

@@ -1,7 +1,10 @@
 //! A repository can have instructions for several projects. Those for another one provide nothing for this one.
 
+use std::sync::Arc;
+
 use crate::lab::diagnostic::File;
 use labrun_compose::folder::{is_guide, is_shell_script};
+use labrun_compose::kind::last_part;
 use labrun_compose::project::COMPOSE_NAMES;
 use labrun_compose::submission::Submission;
 
@@ -20,6 +23,25 @@ pub(super) fn instructions(submission: &Submission) -> impl Iterator<Item = &Fil
         is_shell_script(file) || is_guide(&file.name) && (path.starts_with(folder) || refers(&file.text))
     };
     submission.folder.texts.values().map(AsRef::as_ref).filter(is_own)
+}
+
+/// Whether a user who starts the project with the commands in its README does not run a script.
+pub(super) fn is_skipped(submission: &Submission, script: &File) -> bool {
+    let folder = &submission.folder;
+    let Some(readme) = folder.readme().filter(|_| is_shell_script(script)) else { return false };
+    let starts = |line: &str| {
+        line.starts_with("make up") || (line.starts_with("docker") && line.contains("compose") && line.contains(" up"))
+    };
+    let is_followed = |file: &&Arc<File>| {
+        file.name.ends_with("akefile")
+            || (is_guide(&file.name) && readme.text.contains(folder.seen_from_home(&file.name)))
+    };
+    let mut guides = [readme].into_iter().chain(folder.texts.values().filter(is_followed));
+    // Any script or task that they run can run this one.
+    let name = last_part(&script.name);
+    let runs_script =
+        |file: &Arc<File>| [".sh", "just ", "task ", "npm ", &name].iter().any(|text| file.text.contains(text));
+    readme.text.lines().map(str::trim).any(starts) && !guides.any(runs_script)
 }
 
 /// Whether the instructions create `.env` only in a folder above the compose file, where Compose does not look for it.

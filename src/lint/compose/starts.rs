@@ -147,7 +147,10 @@ fn not_executable(submission: &Submission, commands: &[Command]) -> Option<Diagn
     let folder = &submission.folder;
     let readme = folder.readme()?;
     let beside = readme.name.trim_end_matches(|c| c != '/');
-    let scripts = commands.iter().filter(|command| command.starts).map(|command| &command.guide.name);
+    let is_other = |path: &String| submission.other_compose_files.iter().any(|file| file.name == *path);
+    let starts_project =
+        |command: &&Command| command.starts && (command.files.is_empty() || !command.files.iter().all(is_other));
+    let scripts = commands.iter().filter(starts_project).map(|command| &command.guide.name);
     let first_start = commands.iter().find(|command| command.starts && command.guide.name == readme.name);
     let steps = first_start.map_or("", |command| &readme.text[..command.span.start]).lines();
     let called = steps.filter_map(|line| line.strip_prefix("./")?.split_whitespace().next());

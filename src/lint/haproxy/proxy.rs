@@ -16,6 +16,7 @@ use crate::compose::generated::may_be_created;
 use crate::images::versions;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
+use crate::reported::first_per_place;
 use labrun_compose::base::{Base, Product};
 use labrun_compose::haproxy::{self, Haproxy, OFFICIAL_PATH, Section, milliseconds};
 use labrun_compose::kind::{Kind, last_part};
@@ -74,6 +75,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
                     .chain(proxy_addresses::judge(submission, haproxy, service))
                     .chain(proxy_servers::judge(submission, haproxy, service))
                     .chain(proxy_variables::judge(submission, haproxy, service))
+                    .chain(proxy_global::log_host(submission, haproxy, service))
                     .chain(only_local(submission, haproxy, service))
                     .chain(in_background(submission, haproxy, service)),
             ),
@@ -85,8 +87,8 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
 
 /// Reports lines for which the container lacks a right, a user or a folder.
 pub(super) fn in_image(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Vec<Diagnostic> {
-    needs_root(submission, haproxy, service)
-        .unwrap_or_else(|| proxy_global::in_image(submission, haproxy, service).into_iter().collect())
+    let found = [needs_root(submission, haproxy, service), proxy_global::in_image(submission, haproxy, service)];
+    first_per_place(found.into_iter().flatten().flatten())
 }
 
 /// The official image of HAProxy, if a service runs it or an image that is based on it.

@@ -42,7 +42,7 @@ pub(crate) fn unknown(haproxy: &Haproxy) -> Option<Diagnostic> {
 }
 
 /// Reports a user, a group or a folder that the container probably cannot give to HAProxy.
-pub(crate) fn in_image(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
+pub(crate) fn in_image(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Option<Vec<Diagnostic>> {
     let (built, official) = (image(&submission.project, service), proxy::official(submission, service));
     let startup = &service.startup;
     let installs = |run: &str| run.contains("install") && run.contains("haproxy");
@@ -73,7 +73,7 @@ pub(crate) fn in_image(submission: &Submission, haproxy: &Haproxy, service: &Ser
             && !submission.file(&service.at).text.contains("tmpfs")
     };
     let remove = || localized!("удалите эту строку", "remove this line");
-    lines(haproxy).find_map(|(word, texts)| {
+    let findings = lines(haproxy).filter_map(|(word, texts)| {
         let (reason, help) = match texts[..] {
             ["chroot", folder] if !is_root && folder != "auto" && !is_named("setcap") => {
                 (localized!("для `chroot` нужен root, а не {user}", "`chroot` needs root, not {user}"), remove())
@@ -99,5 +99,23 @@ pub(crate) fn in_image(submission: &Submission, haproxy: &Haproxy, service: &Ser
             _ => return None,
         };
         Some(likely(haproxy, word, &reason, help))
+    });
+    Some(findings.take(10).collect())
+}
+
+/// Reports a server for the log whose name HAProxy cannot resolve at its start, such as `stdout:514`.
+pub(crate) fn log_host(submission: &Submission, haproxy: &Haproxy, service: &Service) -> Option<Diagnostic> {
+    lines(haproxy).filter(|(word, _)| word.text == "log").take(10).find_map(|(word, texts)| {
+        let target =
+            texts.get(1).filter(|target| !has("stdout stderr global", target) && !target.contains(['/', '@', '[']))?;
+        let host =
+            target.split(':').next().filter(|host| host.starts_with(char::is_lowercase) && *host != "localhost")?;
+        let reason = localized!(
+            "хост `{host}` для журнала — не сервис этого проекта",
+            "the host `{host}` for its log is not a service of this project"
+        );
+        let help = localized!("напишите `log stdout format raw local0`", "write `log stdout format raw local0`");
+        (submission.is_unknown_host(Some(service), host) && !service.startup.may_change(host))
+            .then(|| likely(haproxy, word, &reason, help))
     })
 }

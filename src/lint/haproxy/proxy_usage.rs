@@ -181,8 +181,10 @@ pub(super) fn has_misspelled_check(haproxy: &Haproxy, pool: &Pool) -> bool {
     options.filter(|word| word.text != "httpchk").any(|word| typo(&word.text, ["httpchk", "httpcheck"]).is_some())
 }
 
-/// Whether a compose file turns on the PgBouncer inside Spilo.
+/// Whether the project turns on the PgBouncer inside Spilo.
 pub(crate) fn has_own_pooler(submission: &Submission, node: &Service) -> bool {
+    let name = "PGBOUNCER_CONFIGURATION";
     let mut files = submission.files().chain(&submission.other_compose_files);
-    labrun_compose::spilo::runs(node) && files.any(|file| file.text.contains("PGBOUNCER_CONFIGURATION"))
+    labrun_compose::spilo::runs(node)
+        && (node.environment.contains_key(name) || files.any(|file| file.text.contains(name)))
 }

@@ -104,27 +104,31 @@ fn failures<'a>(submission: &'a Submission, service: &Service, built: &'a Docker
             suites::archived(stage).filter(|(step, _)| failures.iter().all(|(other, _)| other.at != step.at));
         failures.extend(archived);
         failures.extend(suites::without_key(stage));
-        failures.extend(
-            accounts::missing_user(stage)
-                .or_else(|| accounts::failure(stage))
-                .or_else(|| accounts::without_rights(stage))
-                .or_else(|| accounts::unknown_user(stage))
-                .or_else(|| accounts::never_created(stage))
-                .or_else(|| accounts::taken_number(stage)),
-        );
+        // A missing user fails in every instruction that names it.
+        let of_user = accounts::missing_user(stage)
+            .or_else(|| accounts::failure(stage))
+            .or_else(|| accounts::unknown_user(stage))
+            .or_else(|| accounts::never_created(stage));
+        failures.extend(first_per_step([of_user, accounts::without_rights(stage), accounts::taken_number(stage)]));
         failures.extend(super::dnf::failure(stage));
         failures.extend(instructions::failures(stage));
         failures.extend(instructions::without_shell(stage));
         failures.extend(instructions::out_of_scope(submission, stage));
         failures.extend(tools::failures(stage, &submission.folder, context.unwrap_or(".")));
-        failures.extend(
-            early_list(stage)
-                .or_else(|| early_use(stage))
-                .or_else(|| not_executable(submission, service, stage))
-                .or_else(|| absent::failure(stage)),
-        );
+        failures.extend(first_per_step([
+            early_list(stage),
+            early_use(stage),
+            not_executable(submission, service, stage),
+            absent::failure(stage),
+        ]));
     }
     failures
+}
+
+/// The results of rules that can find the same mistake in an instruction, or separate mistakes in several.
+fn first_per_step<const N: usize>(found: [Option<(&Step, Failure)>; N]) -> impl Iterator<Item = (&Step, Failure)> {
+    let mut lines = HashSet::new();
+    found.into_iter().flatten().filter(move |(step, _)| lines.insert(step.at.line))
 }
 
 fn finding(submission: &Submission, step: &Step, Failure { reason, help, is_certain }: Failure) -> Diagnostic {

@@ -24,12 +24,15 @@ pub(crate) fn without_patroni(submission: &Submission) -> Vec<Diagnostic> {
     let finding = |service: &Service| {
         let image = Image::of(submission, service);
         // Beside the nodes, a plain PostgreSQL can share their variables.
-        let is_doubtful = image.as_ref().is_some_and(Image::may_have_more) || (has_nodes && !runs_patroni(service));
+        let is_plain =
+            image.is_some() && !has_nodes && service.command.first().is_some_and(|first| first == "postgres");
+        let is_doubtful =
+            is_plain || image.as_ref().is_some_and(Image::may_have_more) || (has_nodes && !runs_patroni(service));
         let has_none = match image {
             Some(image) => {
                 let is_copied =
                     image.built.copies.iter().any(|copy| [".", "patroni.py"].contains(&copy.source.as_str()));
-                image.lacks(&["patroni"]) && !is_copied && kind::starts_patroni(&service.command)
+                image.lacks(&["patroni"]) && !is_copied && (is_plain || kind::starts_patroni(&service.command))
             }
             None => {
                 service.dockerfile.is_none()

@@ -110,8 +110,9 @@ pub(crate) fn failures<'a>(built: &'a Dockerfile, list: &dyn Fn(&str) -> Option<
                 found.extend(python.failure(&base, &words, step, &progress.words).filter(|_| found.is_empty()));
                 found.extend(progress.further_failures(built, &base, &words));
                 // The remedy for the first failure can remove the second one.
-                let later = uninstallable(&base, &words, &progress.words);
-                found.extend(later.map(|one| one.certain_if(found.is_empty())));
+                for later in uninstallable(&base, &words, &progress.words) {
+                    found.push(later.certain_if(found.is_empty()));
+                }
             }
             // The image of PostgreSQL has its user, so a fallback that creates it does not run.
             let is_unused = base.product == Product::Postgres

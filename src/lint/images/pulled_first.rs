@@ -34,6 +34,10 @@ fn tried<'a>(submission: &Submission, service: &'a Service) -> Option<&'a str> {
         [&["--build"][..], &["compose", " build"], &["COMPOSE", " build"], &["docker build", name]]
             .iter()
             .any(|texts| submission.folder.explains(texts))
+            || submission.playbooks().any(|text| {
+                text.contains("docker_compose")
+                    && ["build: yes", "build: true", "build: always"].iter().any(|line| text.contains(line))
+            })
     };
     (!matches!(service.pull_policy.as_deref(), Some("build" | "never")) && !is_built()).then_some(name)
 }

@@ -173,13 +173,13 @@ impl Python {
     }
 }
 
-/// Why pip cannot install one of the packages of a command, once it runs.
-pub(crate) fn uninstallable(base: &Base, words: &[&str], before: &HashSet<&str>) -> Option<Failure> {
-    pip(words).and(base.is_alpine())?;
-    driver(base, words, before)
-        .or_else(|| headers(base, words, before))
-        .or_else(|| parser(base, words))
-        .or_else(|| unpublished(words))
+/// Why pip cannot install some packages of a command, once it runs.
+pub(crate) fn uninstallable(base: &Base, words: &[&str], before: &HashSet<&str>) -> Vec<Failure> {
+    if pip(words).and(base.is_alpine()).is_none() {
+        return Vec::new();
+    }
+    let of_driver = driver(base, words, before).or_else(|| headers(base, words, before));
+    [of_driver, parser(base, words), unpublished(words)].into_iter().flatten().collect()
 }
 
 /// Reports a psycopg2 that pip has to compile without the headers of Python or of the C library.

@@ -204,7 +204,12 @@ fn local(submission: &Submission, service: &Service, image: &str) -> Option<Diag
         // No official image has `_` in its name.
         None if name.contains('_') && service.image.as_deref() != Some(image) => true,
         // Compose 1 gives such names to the images that it builds.
-        None if name.contains('_') && submission.project.services.iter().all(|one| one.build.is_none()) => true,
+        None if name.contains('_')
+            && !submission.file(&service.at).text.contains("tags:")
+            && submission.project.services.iter().all(|one| one.build.is_none() || !name.ends_with(&one.name)) =>
+        {
+            true
+        }
         // No official image has such an ending.
         None if ["-app", "-api", "-service", "-backend", "-frontend", "-test"]
             .iter()

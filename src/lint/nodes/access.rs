@@ -4,7 +4,7 @@ use crate::lab::localized;
 
 use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
-use labrun_compose::member::Member;
+use labrun_compose::member::{self, Member};
 use labrun_compose::project::is_open;
 use labrun_compose::submission::Submission;
 
@@ -34,6 +34,16 @@ fn missing(member: &Member) -> Option<Diagnostic> {
     })
 }
 
+/// A value of the file with its `${NAME}`, if nothing replaces that before Patroni reads it.
+fn literal(member: &Member, path: &[&str]) -> Option<String> {
+    let (service, name) = member.service.as_ref().zip(member::variable(path)).filter(|_| member.has_file)?;
+    if service.startup.may_write_files() || service.startup.assigns(name, false) || !service.unread_env_files.is_empty()
+    {
+        return None;
+    }
+    member.setting(path)?.span.and(member.tree.find(path)?.scalar())
+}
+
 /// Patroni sets the passwords one after the other, so a role that serves two purposes keeps only the last one.
 fn contradictory(submission: &Submission, member: &Member) -> Option<Diagnostic> {
     let path = |user, key| [AUTHENTICATION[0], AUTHENTICATION[1], user, key];
@@ -41,7 +51,9 @@ fn contradictory(submission: &Submission, member: &Member) -> Option<Diagnostic>
     pairs.into_iter().find_map(|(first, second)| {
         let both = |key| member.known(&path(first, key)).zip(member.known(&path(second, key)));
         let (name, _) = both("username").filter(|(one, other)| one == other)?;
-        both("password").filter(|(one, other)| one != other)?;
+        let password =
+            |user| literal(member, &path(user, "password")).or_else(|| member.known(&path(user, "password")));
+        password(first).zip(password(second)).filter(|(one, other)| one != other)?;
         let message = localized!(
             "у роли `{name}` разные пароли в `{first}` и `{second}`, а действует только второй",
             "the role `{name}` has different passwords under `{first}` and `{second}`, and only the second one works"
@@ -57,7 +69,9 @@ fn contradictory(submission: &Submission, member: &Member) -> Option<Diagnostic>
 fn differing(submission: &Submission) -> Vec<Diagnostic> {
     let Some((first, others)) = submission.members.split_first() else { return Vec::new() };
     let mut findings = Vec::new();
-    for member in others.iter().filter(|member| member.text(&["scope"]) == first.text(&["scope"])) {
+    // A name such as `Shop_db` for `shop-db` is meant to be the same cluster.
+    let scope = |member: &Member| member.text(&["scope"]).map(|name| name.to_lowercase().replace(['-', '_'], ""));
+    for member in others.iter().filter(|member| scope(member) == scope(first)) {
         for user in ["superuser", "replication", "rewind"] {
             for what in ["username", "password"] {
                 let path = [AUTHENTICATION[0], AUTHENTICATION[1], user, what];

@@ -10,13 +10,13 @@ use labrun_compose::project::is_open;
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::is_loopback;
 
-pub(crate) fn judge(submission: &Submission, member: &Member) -> Option<Diagnostic> {
-    let (path, message, help) = without_source(submission, member)
-        .or_else(|| without_method(member))
-        .or_else(|| without_tls(member))
-        .or_else(|| wrong_option(member))
-        .or_else(|| without_program(submission, member))?;
-    Some(Diagnostic::warning(Code::InvalidSetting, message).on(&member.file, member.place(&path)).advice(help))
+pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic> {
+    let of_method = without_method(member).or_else(|| without_program(submission, member));
+    let failures = [without_source(submission, member), of_method, without_tls(member), wrong_option(member)];
+    let finding = |(path, message, help): Failure| {
+        Diagnostic::warning(Code::InvalidSetting, message).on(&member.file, member.place(&path)).advice(help)
+    };
+    failures.into_iter().flatten().map(finding).collect()
 }
 
 /// The path of a setting, the message and the help text.

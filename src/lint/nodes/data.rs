@@ -1,6 +1,4 @@
-//! Rules for data directories: each node needs a separate one, which it may write to and which outlives the container.
-
-use std::collections::HashMap;
+//! Rules for data directories: each node needs one that it may write to and that outlives the container.
 
 use super::modes::{is_set_on_host, likely_too_open, made_by_script, may_hand_over, too_open};
 use crate::Located;
@@ -25,14 +23,13 @@ pub(crate) const HOME: &str = "/var/lib/postgresql";
 const MAX_JUDGED: usize = 100;
 
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
-    let (mut findings, mut owners, mut users) = (Vec::new(), HashMap::new(), HashMap::new());
+    let mut findings = Vec::new();
     for (number, member) in submission.members.iter().enumerate() {
         let Some(service) = &member.service else { continue };
         let is_prepared = |data: &str| {
             mount(service, data).is_some_and(|(volume, _)| mounts::is_prepared(submission, service, volume))
         };
         let Some(data) = member.known(&PATH) else {
-            findings.extend(likely_shared(submission, member, service, &mut users));
             if number >= MAX_JUDGED {
                 continue;
             }
@@ -47,36 +44,19 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             {
                 findings.extend(likely_not_writable(submission, service, &usual));
             }
-            let likely = likely.filter(|data| !is_prepared(data));
-            findings.extend(likely.and_then(|data| {
-                let data = data.trim_end_matches('/');
-                likely_not_writable(submission, service, data)
-                    .or_else(|| likely_too_open(submission, member, service, data))
-            }));
+            if let Some(data) =
+                likely.as_deref().filter(|data| !is_prepared(data)).map(|data| data.trim_end_matches('/'))
+            {
+                findings.extend(likely_not_writable(submission, service, data));
+                findings.extend(likely_too_open(submission, member, service, data));
+            }
             continue;
         };
         let data = data.trim_end_matches('/');
-        let mounted =
-            mount(service, data).and_then(|(volume, rest)| Some((volume, (volume.source.clone()?, rest.to_owned()))));
-        match mounted {
-            None if may_be_in_volume(submission, service, data) => {}
-            None => findings.push(no_volume(submission, service, data)),
-            // In a swarm, each host has its own volumes.
-            Some(_) if submission.surroundings.is_swarm => {}
-            // Each node can have its own folder of a volume.
-            Some((volume, _)) if submission.file(&volume.at).text.contains("subpath:") => {}
-            Some((volume, place)) => {
-                if let Some(first) = owners.insert(place, &service.name) {
-                    let message = localized!(
-                        "у `{first}` и `{}` один каталог данных",
-                        "`{first}` and `{}` have the same data directory",
-                        service.name
-                    );
-                    let help = localized!("дайте каждому узлу свой том", "give each node its own volume");
-                    findings
-                        .push(Diagnostic::error(Code::SharedData, message).within(submission, &volume.at).advice(help));
-                }
-            }
+        if mount(service, data).is_none_or(|(volume, _)| volume.source.is_none())
+            && !may_be_in_volume(submission, service, data)
+        {
+            findings.push(no_volume(submission, service, data));
         }
         if number >= MAX_JUDGED || is_prepared(data) || mounts::is_in_memory(submission, service, data) {
             continue;
@@ -106,20 +86,21 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             file.name == member.file.name && file.text.get(span.clone()).is_some_and(|text| text.contains('$'));
         let at_setting = |finding: Diagnostic| match finding.file {
             Some(_) => finding,
-            None => finding.warning_if(is_filled_in).on(file, span),
+            None => finding.warning_if(is_filled_in).on(file, span.clone()),
         };
         // Another program than pg_basebackup can set the mode.
         let is_doubtful = submission.members.len() == 1 || member.file.text.contains("create_replica_method");
-        let finding = not_empty(service, &image, data)
-            .or_else(|| filled(submission, service, &image, data))
-            .or_else(|| not_writable(submission, service, &image, data))
-            .or_else(|| {
-                too_open(service, &image, data)
-                    .filter(|_| has_replicas(submission, service))
-                    .filter(|_| mount(service, data).is_none_or(|(volume, _)| !is_set_on_host(submission, volume)))
-                    .map(|finding| finding.warning_if(is_doubtful))
-            });
-        findings.extend(finding.map(at_setting));
+        if let Some(finding) = not_empty(service, &image, data).or_else(|| filled(submission, service, &image, data)) {
+            findings.push(at_setting(finding));
+            continue;
+        }
+        // Another owner does not correct the mode.
+        let of_owner = not_writable(submission, service, &image, data);
+        let of_mode = too_open(service, &image, data)
+            .filter(|_| has_replicas(submission, service))
+            .filter(|_| mount(service, data).is_none_or(|(volume, _)| !is_set_on_host(submission, volume)))
+            .map(|finding| finding.warning_if(is_doubtful || of_owner.is_some()));
+        findings.extend(of_owner.into_iter().chain(of_mode).map(at_setting));
     }
     // A node is no member if its configuration is missing.
     let is_unread = |service: &&Service| service.kind == Kind::Patroni && submission.member_of(&service.name).is_none();
@@ -165,30 +146,6 @@ pub(crate) fn has_replicas(submission: &Submission, service: &Service) -> bool {
         || service.replicas > 1
         || submission.surroundings.spans_hosts
         || submission.other_compose_files.iter().any(|file| without_numbers(&file.name) == own)
-}
-
-/// Reports nodes whose only volume is the same one, if their data directory is not known.
-fn likely_shared<'a>(
-    submission: &Submission,
-    member: &Member,
-    service: &'a Service,
-    users: &mut HashMap<&'a str, &'a str>,
-) -> Option<Diagnostic> {
-    let named: Vec<_> =
-        service.volumes.iter().filter(|volume| !volume.is_read_only && !volume.target.contains('.')).collect();
-    let [volume] = named[..] else { return None };
-    let holds_data = ["/postgresql", "/data", "/pgdata", "/patroni"].iter().any(|end| volume.target.ends_with(end))
-        && !volume.target.starts_with("/etc");
-    let is_unset = member.text(&PATH).is_none() && !submission.surroundings.is_swarm;
-    let first =
-        users.insert(volume.source.as_deref().filter(|_| holds_data && is_unset && !volume.is_path)?, &service.name)?;
-    let message = localized!(
-        "у `{first}` и `{}` один том для данных",
-        "`{first}` and `{}` have the same volume for their data",
-        service.name
-    );
-    let help = localized!("дайте каждому узлу свой том", "give each node its own volume");
-    Some(Diagnostic::warning(Code::SharedData, message).within(submission, &volume.at).advice(help))
 }
 
 /// Whether nothing in a container runs as root, so that nothing can hand a folder over.

@@ -8,6 +8,7 @@ use crate::Located;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use crate::lab::yaml::Node;
+use crate::scripts::shell::keeps_errexit;
 use labrun_compose::member::Member;
 use labrun_compose::submission::Submission;
 
@@ -33,8 +34,7 @@ fn finding(submission: &Submission, member: &Member) -> Option<Diagnostic> {
     roles.remove(&user("superuser").unwrap_or_else(|| "postgres".to_owned()));
     let text = script.text.to_ascii_lowercase();
     let creates = ["create user", "create role", "createuser", "pg_roles", "pg_user"];
-    let has_exit = text.lines().any(|line| line.starts_with("set -e")) && !text.contains("set +e");
-    if !has_exit {
+    if !keeps_errexit(&script.text) {
         return None;
     }
     let mut next = 0;

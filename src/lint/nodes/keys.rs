@@ -65,7 +65,7 @@ pub(crate) fn judge(submission: &Submission, member: &Member) -> Vec<Diagnostic>
                     localized!("здесь", "here"),
                 ),
                 false if is_former => {
-                    (not_created(member, &entry.value).unwrap_or(message), localized!("здесь", "here"))
+                    (not_created(submission, member, &entry.value).unwrap_or(message), localized!("здесь", "here"))
                 }
                 false => (message, localized!("здесь ни на что не влияет", "has no effect here")),
             };
@@ -114,11 +114,14 @@ fn how_to_create(member: &Member) -> String {
     }
 }
 
-/// The message for `bootstrap.users`, with the roles there that are not Patroni's own. A script may still create them.
-fn not_created(member: &Member, users: &Node) -> Option<String> {
+/// The message for `bootstrap.users`, with the roles there that neither Patroni nor the script of `post_bootstrap` creates.
+fn not_created(submission: &Submission, member: &Member, users: &Node) -> Option<String> {
     let own = ["superuser", "replication", "rewind"]
         .map(|role| member.text(&["postgresql", "authentication", role, "username"]));
-    let roles = users.entries().iter().map(|entry| entry.key.as_str());
+    let script = super::bootstrap::source(submission, member).map(|file| file.text.to_lowercase()).unwrap_or_default();
+    let creates = ["create user", "create role", "createuser"].iter().any(|command| script.contains(command));
+    let roles = users.entries().iter().take(100).map(|entry| entry.key.as_str());
+    let roles = roles.filter(|role| !creates || !script.contains(&role.to_lowercase()));
     let roles: Vec<_> = roles.filter(|role| own.iter().flatten().all(|own| own != role)).take(10).collect();
     (!roles.is_empty()).then(|| {
         let roles = listed(roles);
@@ -253,7 +256,10 @@ fn percent_sign(member: &Member, node: &Node) -> Option<Diagnostic> {
 fn has_old_patroni(submission: &Submission, member: &Member) -> bool {
     let image = member.service.as_ref().and_then(|service| image(&submission.project, service));
     let base = member.service.as_ref().and_then(|service| base_name(&submission.project, service));
-    base.is_some_and(spilo::has_old_patroni)
+    let has_old_tag = |image: &str| {
+        image.split_once("patroni:").is_some_and(|(_, tag)| tag.starts_with("2.") || tag.starts_with("3."))
+    };
+    base.is_some_and(|image| spilo::has_old_patroni(image) || has_old_tag(image))
         || image.is_some_and(|image| image.stage.runs.iter().any(|(command, _)| installs_old_patroni(command)))
 }
 

@@ -24,12 +24,13 @@ pub(crate) mod parameters;
 pub(crate) mod plain;
 pub(crate) mod postgres_conf;
 mod preparation;
-mod privileges;
+pub(crate) mod privileges;
 pub(crate) mod recovery;
 pub(crate) mod resources;
 #[cfg(test)]
 mod setting_tests;
 pub(crate) mod settings;
+pub(crate) mod shared_data;
 mod spilo_start;
 pub(crate) mod spilo_users;
 #[cfg(test)]

@@ -29,16 +29,17 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         let image = Image::of(submission, service).filter(|image| image.installed.is_some())?;
         let user = image.user(service).filter(|user| !["root", ""].contains(user))?;
         let node = Node { member, service, image: &image, user };
-        let (message, help) =
-            node.unknown().or_else(|| node.closed_file()).or_else(|| node.no_socket()).or_else(|| node.no_home())?;
+        let faults = match node.unknown() {
+            Some(fault) => vec![fault],
+            None => [node.closed_file(), node.no_socket(), node.no_home()].into_iter().flatten().collect(),
+        };
         let at = image.built.stage.user.as_ref().filter(|_| service.user.is_none()).map_or(&service.at, |(_, at)| at);
-        Some(Diagnostic::warning(Code::CannotStart, message).within(submission, at).advice(help))
+        let finding =
+            |(message, help)| Diagnostic::warning(Code::CannotStart, message).within(submission, at).advice(help);
+        (!faults.is_empty()).then(|| faults.into_iter().map(finding).collect())
     };
-    submission
-        .members
-        .iter()
-        .filter_map(|member| of_member(member).or_else(|| sockets_on_host(submission, member)))
-        .collect()
+    let all = |member| of_member(member).unwrap_or_else(|| Vec::from_iter(sockets_on_host(submission, member)));
+    submission.members.iter().flat_map(all).collect()
 }
 
 /// Reports a missing folder of the host for the sockets in a foreign image. Whoever runs PostgreSQL there is not root.

@@ -38,7 +38,7 @@ fn swallowed(submission: &Submission, service: &Service) -> Option<Diagnostic> {
 }
 
 /// The official image, if a service runs its server of PostgreSQL in the usual way.
-pub(super) fn official(service: &Service) -> Option<Base> {
+pub(crate) fn official(service: &Service) -> Option<Base> {
     let is_usual = service.command.first().is_none_or(|first| first == "postgres" || first.starts_with('-'))
         && service.entrypoint.is_none();
     Base::of(service.image.as_deref()?).filter(|base| {

@@ -41,15 +41,26 @@ pub(crate) fn dropped(submission: &Submission, service: &Service) -> Option<Diag
     Some(Diagnostic::warning(Code::CannotStart, message).within(submission, &service.at).advice(help))
 }
 
+/// The mounts of a container with `read_only`, which can write nowhere else. `None` for other containers.
+pub(crate) fn writable_folders<'a>(
+    submission: &'a Submission,
+    service: &'a Service,
+) -> Option<impl Iterator<Item = &'a str>> {
+    let values = move |key| {
+        submission.compose_trees.iter().filter_map(move |(_, tree)| tree.find(&["services", &service.name, key]))
+    };
+    values("read_only").next_back()?.scalar().filter(|text| text == "true" && values("extends").next().is_none())?;
+    let in_memory = values("tmpfs").flat_map(|node| node.items().iter().chain([node])).filter_map(Node::text);
+    Some(
+        in_memory
+            .filter_map(|text| text.split(':').next())
+            .chain(service.volumes.iter().map(|volume| volume.target.as_str())),
+    )
+}
+
 /// Reports a read-only container without a folder for the socket of PostgreSQL.
 pub(crate) fn read_only(submission: &Submission, member: &Member, service: &Service) -> Option<Diagnostic> {
-    let value = |key: &str| {
-        submission.compose_trees.iter().rev().find_map(|(_, tree)| tree.find(&["services", &service.name, key]))
-    };
-    value("read_only")?.scalar().filter(|text| text == "true")?;
-    let in_memory =
-        value("tmpfs").into_iter().flat_map(|node| node.items().iter().chain([node])).filter_map(Node::text);
-    let mut folders = in_memory.chain(service.volumes.iter().map(|volume| volume.target.as_str()));
+    let mut folders = writable_folders(submission, service)?;
     let has_folder = folders.any(|folder| folder.starts_with("/run") || folder.starts_with("/var/run"))
         || member.text(&super::resources::parameter(member, "unix_socket_directories")).is_some();
     let message = localized!(

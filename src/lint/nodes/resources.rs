@@ -5,6 +5,7 @@ use crate::images::contents::Image;
 use crate::lab::diagnostic::{Code, Diagnostic};
 use crate::lab::localized;
 use crate::lab::yaml::Node;
+use crate::reported::first_per_place;
 use labrun_compose::base::Product;
 use labrun_compose::member::Member;
 use labrun_compose::project::{Service, is_open};
@@ -18,7 +19,9 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         let Some(image) = Image::of(submission, service) else { continue };
         findings.extend(locale(submission, member, service, &image));
         findings.extend(locale_of_server(member, service, &image));
-        findings.extend(folder(member, service, &image).or_else(|| log_folder(submission, member, service)));
+        findings.extend(first_per_place(
+            folder(member, service, &image).into_iter().chain(log_folder(submission, member, service)),
+        ));
         findings.extend(super::privileges::read_only(submission, member, service));
         findings.extend(config_folder(member, service, &image));
     }

@@ -1,5 +1,7 @@
 //! Rules for commands and scripts that run, but never get to their server, or end right after starting it.
 
+use std::collections::HashSet;
+
 use super::lines;
 use super::shell::{commands, is_conditional, keeps_sh, lacks_pipefail};
 use super::waits;
@@ -16,6 +18,8 @@ use labrun_compose::submission::Submission;
 
 /// The most services that are looked at.
 const MAX_SERVICES: usize = 100;
+/// The most lines of one script that are reported.
+const MAX_FAULTS: usize = 4;
 
 /// A reason and the advice for it.
 pub(crate) type Fault = (String, String);
@@ -36,7 +40,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
         let base = base_name(&submission.project, service).and_then(Base::of);
         // A here-document can be a script for another shell or another time.
         let has_ended = |line: &&str| line.contains("<<") && !line.contains("<<<");
-        let mut is_in_document = false;
+        let (mut is_in_document, mut remedies) = (false, HashSet::new());
         for line in text.split_inclusive('\n').filter(|_| service.kind != Kind::Other).take(1000) {
             let (before, after) = (&text[..start], &text[start + line.len()..]);
             let span = start..start + line.trim_end().len();
@@ -49,12 +53,12 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
                 .or_else(|| of_bash(line).filter(|_| is_dash && !is_in_document))
                 .or_else(|| not_in_base(base.as_ref()?, line, is_dash).filter(|_| !is_in_document));
             is_in_document |= has_ended(&line);
-            if let Some(fault) = fault {
+            if let Some(fault) = fault.filter(|(_, help)| remedies.len() < MAX_FAULTS && remedies.insert(help.clone()))
+            {
                 findings.push(match script {
                     Some(script) => warning(fault).on(script, span),
                     None => warning(fault).within(submission, &service.at),
                 });
-                break;
             }
         }
     }

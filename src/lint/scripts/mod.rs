@@ -10,6 +10,7 @@ pub(crate) mod grammar;
 pub(crate) mod launches;
 pub(crate) mod lines;
 mod outputs;
+mod plain_standbys;
 mod rendered;
 pub(crate) mod required;
 #[cfg(test)]

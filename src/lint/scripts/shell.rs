@@ -87,6 +87,13 @@ pub(crate) fn sets_errexit(line: &str) -> Option<bool> {
     Some(flags.starts_with('-'))
 }
 
+/// Whether a script turns `set -e` on, and never off.
+pub(crate) fn keeps_errexit(script: &str) -> bool {
+    // In `bash -lc set -e`, the shell's own words come first.
+    let parts = script.split(['\n', ';']).map(|part| part.find("c set ").map_or(part, |start| &part[start + 2..]));
+    parts.filter_map(|part| sets_errexit(part.trim())).reduce(|a, b| a && b).unwrap_or(false)
+}
+
 /// The parts of a line whose failure `set -e` notices: not those before `&&` or `|`, after `!`, or in the background.
 pub(crate) fn noticed(line: &str, has_pipefail: bool) -> impl Iterator<Item = &str> {
     let lists = line.split(';').map(str::trim).filter(|list| !list.starts_with("! ") && !list.ends_with(" &"));

@@ -15,7 +15,7 @@ use labrun_compose::submission::Submission;
 const SHELLS: [&str; 4] = ["sh", "bash", "dash", "ash"];
 
 pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
-    let (mut findings, mut judged) = (Vec::new(), HashSet::new());
+    let (mut findings, mut judged, mut images) = (Vec::new(), HashSet::new(), HashSet::new());
     let mut services: Vec<_> = submission.project.services.iter().collect();
     // A shared script is judged by what it means for the cluster.
     services.sort_by_key(|service| service.kind == Kind::Other);
@@ -43,7 +43,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
             let name = localized!("команда `{}`", "the command of `{}`", service.name);
             findings.push(finding(&name, &error).warning_if(true).within(submission, &service.at));
         }
-        let built = built.filter(|built| judged.insert(&built.path));
+        let built = built.filter(|built| images.insert((&built.path, &built.target)));
         for stage in built.into_iter().flat_map(|built| built.sources.iter().chain([built])) {
             let steps = stage.stage.steps.iter().take_while(|step| step.keyword != "SHELL");
             for step in steps.filter(|step| step.keyword == "RUN" && !step.text.contains("<<")) {

@@ -39,6 +39,7 @@ pub(super) fn judge(
         .collect();
     for followed @ (service, trace) in traces {
         findings.extend(of_build(submission, trace, &known));
+        findings.extend(super::plain_standbys::judge(submission, service, trace));
         let image = Image::of(submission, service);
         let of_step = |(place, step): (usize, &'_ Step)| {
             let start =
@@ -168,9 +169,27 @@ impl Start<'_> {
             .or_else(|| self.obstacle(step))
             .or_else(|| self.not_executable(step))
             .or_else(|| broken_edit(step))
+            .or_else(|| self.gets_template(step))
             .or_else(|| self.ignores_command(step))
             .or_else(|| self.installs_without_root(step))
             .or_else(|| self.as_root(step))
+    }
+
+    /// Reports a Patroni that gets the template instead of the file that `envsubst` has made of it.
+    fn gets_template(&self, step: &Step) -> Option<Fault> {
+        let given = step
+            .words
+            .get(1)
+            .filter(|path| step.program() == "patroni" && step.words.len() == 2 && !path.contains('$'))?;
+        let place =
+            self.earlier.iter().position(|own| own.program() == "envsubst" && own.input.as_ref() == Some(given))?;
+        let made = self.earlier[place].output.as_ref().filter(|made| *made != given && !made.contains("ctl"))?;
+        let may_put_back = |own: &Step| {
+            own.output.as_ref() == Some(given) || ["cp", "mv", "ln", "tee", "install"].contains(&own.program())
+        };
+        let is_settled =
+            self.earlier[place..].iter().any(may_put_back) || self.known.iter().any(|old| old.message.contains(made));
+        (!is_settled && !made.contains('$')).then(|| super::templates::unused_output(made, given))
     }
 
     fn missing_program(&self, step: &Step) -> Option<Fault> {

@@ -114,16 +114,17 @@ fn wrong_output(service: &Service, line: &str) -> Option<Fault> {
     let uses = |path: &str| lines.iter().map(|line| line.matches(path).count()).sum::<usize>();
     // The result can be the file of another program.
     let is_meant = words.last() == Some(&started) || (uses(started) == 1 && before.contains("patroni"));
-    (is_meant && started != output && uses(output) == 1 && !output.contains("ctl") && !service.startup.is_unknown).then(
-        || {
-            (
-                localized!(
-                    "скрипт пишет {output}, а Patroni получает {started}",
-                    "the script writes {output}, but Patroni gets {started}"
-                ),
-                localized!("укажите Patroni {output}", "give Patroni {output}"),
-            )
-        },
+    (is_meant && started != output && uses(output) == 1 && !output.contains("ctl") && !service.startup.is_unknown)
+        .then(|| unused_output(output, started))
+}
+
+pub(super) fn unused_output(output: &str, started: &str) -> Fault {
+    (
+        localized!(
+            "скрипт пишет {output}, а Patroni получает {started}",
+            "the script writes {output}, but Patroni gets {started}"
+        ),
+        localized!("укажите Patroni {output}", "give Patroni {output}"),
     )
 }
 

@@ -63,11 +63,13 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     });
     let likely = others.clone().filter_map(|server| finding((server, of_etcd(submission, server))));
     findings.extend(likely.map(|finding| finding.warning_if(true)));
-    if findings.is_empty() {
-        findings.extend(etcd_values::likely(submission, &etcds.clone().chain(others.clone()).collect::<Vec<_>>()));
-    }
     // etcd exits at its first mistake. These remain when that one is corrected.
     let reported = Reported::of(&findings);
+    let direct: Vec<_> = etcds.clone().chain(others.clone()).collect();
+    let of_options = |server| etcd_options(server).into_iter().skip(1).map(move |failure| (server, Some(failure)));
+    findings.extend(direct.iter().copied().flat_map(of_options).filter_map(finding).map(|one| one.warning_if(true)));
+    let places: HashSet<_> = findings.iter().map(Diagnostic::place).collect();
+    findings.extend(etcd_values::likely(submission, &direct).into_iter().filter(|one| !places.contains(&one.place())));
     for server in etcds.clone() {
         let is_missing =
             |host: &str| submission.is_unknown_host(Some(server), host) || submission.is_doubtful_host(server, host);
@@ -86,7 +88,7 @@ pub(crate) fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let explicit = submission.etcds.iter().filter(is_explicit);
     let contradictions = explicit.filter_map(|server| finding((server, etcd_peers::failure(submission, server))));
     findings.extend(contradictions.filter(|one| !reported.has(one)).map(|one| one.warning_if(true)));
-    findings.extend(submission.etcds.iter().filter_map(|server| etcd_files::judge(submission, server)));
+    findings.extend(submission.etcds.iter().filter_map(|server| etcd_files::judge(submission, server)).flatten());
     let is_alone = |server: &&Service| match zookeeper_variables(server) {
         Some((_, list)) => !server.environment.contains_key(list),
         None => {
@@ -222,10 +224,15 @@ fn separate(submission: &Submission, alone: Vec<&Service>) -> Option<Diagnostic>
 }
 
 pub(super) fn of_etcd(submission: &Submission, server: &Service) -> Option<Failure> {
-    etcd_options(server).or_else(|| etcd_values::rejected(server)).or_else(|| etcd_peers::failure(submission, server))
+    etcd_options(server)
+        .into_iter()
+        .next()
+        .or_else(|| etcd_values::rejected(server))
+        .or_else(|| etcd_peers::failure(submission, server))
 }
 
-fn etcd_options(server: &Service) -> Option<Failure> {
+fn etcd_options(server: &Service) -> Vec<Failure> {
+    let mut failures = Vec::new();
     let has_variable = |name: &str| server.environment.contains_key(name);
     if is_bitnami(server)
         && server.command.is_empty()
@@ -234,7 +241,7 @@ fn etcd_options(server: &Service) -> Option<Failure> {
     {
         let help =
             localized!("задайте `ALLOW_NONE_AUTHENTICATION: \"yes\"`", "set `ALLOW_NONE_AUTHENTICATION: \"yes\"`");
-        return Some((
+        failures.push((
             server.at.clone(),
             localized!("этот образ требует пароль", "this image requires a password"),
             help,
@@ -245,7 +252,7 @@ fn etcd_options(server: &Service) -> Option<Failure> {
     let needs_program =
         is_bitnami(server) || (etcd::is_official(server) && !matches!(etcd::version(server), Some((2, _))));
     if needs_program && arguments.first().is_some_and(|first| first.starts_with('-')) {
-        return Some((
+        failures.push((
             server.at.clone(),
             localized!("в команде нет программы", "its command has no program"),
             localized!("начните её с `etcd`", "start it with `etcd`"),
@@ -256,11 +263,11 @@ fn etcd_options(server: &Service) -> Option<Failure> {
         && arguments.first().is_some_and(|first| first.ends_with("sh"))
     {
         let help = localized!("запускайте `etcd` без оболочки", "start `etcd` without a shell");
-        return Some((server.at.clone(), localized!("в этом образе нет оболочки", "this image has no shell"), help));
+        failures.push((server.at.clone(), localized!("в этом образе нет оболочки", "this image has no shell"), help));
     }
     if etcd::version(server) >= Some((3, 6)) && etcd::by_flag(server, "enable-v2").is_some() {
         let help = localized!("удалите его и используйте в Patroni `etcd3`", "remove it, and use `etcd3` in Patroni");
-        return Some((
+        failures.push((
             server.at.clone(),
             localized!("у etcd 3.6 нет флага `--enable-v2`", "etcd 3.6 has no flag `--enable-v2`"),
             help,
@@ -271,7 +278,7 @@ fn etcd_options(server: &Service) -> Option<Failure> {
         .filter(|flag| !FLAGS.contains(flag) && *flag != "wal-dir")
         .find_map(|flag| Some((flag, typo(flag, FLAGS)?)))
     {
-        return Some((
+        failures.push((
             server.at.clone(),
             localized!("у etcd нет флага `--{flag}`", "etcd has no flag `--{flag}`"),
             did_you_mean(&format!("--{near}")),
@@ -287,9 +294,9 @@ fn etcd_options(server: &Service) -> Option<Failure> {
     if let Some((flag, variable)) = given.find_map(|flag| Some((flag, etcd::by_variable(server, flag)?))) {
         let reason =
             localized!("`{flag}` задан и флагом, и переменной", "`{flag}` is set by both a flag and a variable");
-        return Some((variable.at, reason, localized!("оставьте одно из двух", "keep one of the two")));
+        failures.push((variable.at, reason, localized!("оставьте одно из двух", "keep one of the two")));
     }
-    FLAGS.into_iter().find_map(|flag| {
+    failures.extend(FLAGS.into_iter().filter_map(|flag| {
         let setting = etcd::setting(server, flag).filter(|setting| !is_open(&setting.text))?;
         let is_name =
             |url: &etcd::Url| url.host.parse::<IpAddr>().is_err() && url.host != "localhost" && !url.host.is_empty();
@@ -315,7 +322,8 @@ fn etcd_options(server: &Service) -> Option<Failure> {
             _ => return None,
         };
         Some((setting.at, localized!("у `{flag}` недопустимое значение", "`{flag}` has an invalid value"), help))
-    })
+    }));
+    failures
 }
 
 /// The variables of a ZooKeeper image for a server's number and for the list of all servers.

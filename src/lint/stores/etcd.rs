@@ -192,7 +192,8 @@ fn silent(submission: &Submission, service: &Service) -> Option<Diagnostic> {
     let listens = etcd::setting(service, LISTEN).filter(|listens| all_urls(listens).is_some())?;
     let is_certain = etcd::is_official(service) && !is_scripted(service);
     // The entry point of Patroni's own image adds this flag.
-    let is_likely = etcd::is_direct(service) && (service.dockerfile.is_some() || etcd::version(service).is_some());
+    let is_likely = etcd::is_direct(service)
+        && (service.built_from(&submission.project.dockerfiles).is_some() || etcd::version(service).is_some());
     if !is_certain && !is_likely {
         return None;
     }

@@ -29,7 +29,7 @@ const NUMBERS: [&str; 4] = ["heartbeat-interval", "election-timeout", "quota-bac
 type Failure = (Range<usize>, String, String);
 
 /// All findings are warnings: versions differ in what they accept, and scripts can write the file.
-pub(crate) fn judge(submission: &Submission, server: &Service) -> Option<Diagnostic> {
+pub(crate) fn judge(submission: &Submission, server: &Service) -> Option<Vec<Diagnostic>> {
     let path = etcd::setting(server, "config-file").filter(|path| !is_open(&path.text))?;
     if !(etcd::is_official(server) || etcd::is_direct(server)) || server.startup.may_write_files() {
         return None;
@@ -50,7 +50,7 @@ pub(crate) fn judge(submission: &Submission, server: &Service) -> Option<Diagnos
         Origin::Unknown | Origin::Nowhere | Origin::MissingMount(..) => {
             let reason = localized!("в контейнере нет файла {}", "its container has no file {}", path.text);
             let help = localized!("подключите туда файл проекта", "mount a file of the project there");
-            return Some(finding(reason, help).within(submission, &path.at));
+            return Some(vec![finding(reason, help).within(submission, &path.at)]);
         }
     };
     let file = submission.source(&source)?;
@@ -59,12 +59,12 @@ pub(crate) fn judge(submission: &Submission, server: &Service) -> Option<Diagnos
         let text = tree.get(key).and_then(Node::text).unwrap_or("http://localhost:2379").to_owned();
         etcd::urls(&Setting { text, at: path.at.clone() })
     };
-    let (span, reason, help) = form(&tree)
+    let of_start = form(&tree)
         .or_else(|| name(&tree))
         .or_else(|| addresses(submission, server, &tree, &urls))
-        .or_else(|| like_variables(submission, server, file, &tree))
-        .or_else(|| without_api(submission, server, &tree))?;
-    Some(finding(reason, help).on(file, span))
+        .or_else(|| like_variables(submission, server, file, &tree));
+    let of_api = without_api(submission, server, &tree).filter(|_| tree.text().is_none());
+    Some(of_start.into_iter().chain(of_api).map(|(span, reason, help)| finding(reason, help).on(file, span)).collect())
 }
 
 /// Applies the rules for a server's variables to the same settings in its file.

@@ -6,8 +6,9 @@ use super::etcd_values::{invalid, known};
 use crate::lab::localized;
 use labrun_compose::etcd;
 use labrun_compose::kind::last_part;
+use labrun_compose::origin::below;
 use labrun_compose::origin::{self, Origin};
-use labrun_compose::project::Service;
+use labrun_compose::project::{Service, is_open};
 use labrun_compose::submission::Submission;
 use labrun_compose::surroundings::is_external;
 
@@ -31,13 +32,41 @@ const REMOVED: [(&str, (u32, u32)); 5] = [
     ("log-package-levels", (3, 5)),
 ];
 
-pub(super) fn failure(submission: &Submission, server: &Service) -> Option<Failure> {
-    unknown_flag(server)
-        .or_else(|| retention_in_days(server))
-        .or_else(|| other_scheme(server))
-        .or_else(|| missing_certificate(submission, server))
-        .or_else(|| joins_nothing(submission, server))
-        .or_else(|| unpublished(submission, server))
+pub(super) fn failures(submission: &Submission, server: &Service) -> [Option<Failure>; 7] {
+    [
+        unknown_flag(server),
+        retention_in_days(server),
+        other_scheme(server),
+        missing_certificate(submission, server),
+        joins_nothing(submission, server),
+        unpublished(submission, server),
+        read_only(submission, server),
+    ]
+}
+
+/// Without `data-dir`, etcd creates `NAME.etcd` in its working folder.
+fn read_only(submission: &Submission, server: &Service) -> Option<Failure> {
+    let mut folders =
+        crate::nodes::privileges::writable_folders(submission, server).filter(|_| etcd::is_official(server))?;
+    let data = etcd::setting(server, "data-dir").map(|setting| setting.text);
+    let data =
+        data.unwrap_or_else(|| etcd::setting(server, "name").map_or("default".to_owned(), |name| name.text) + ".etcd");
+    let may_hold_it = |folder: &str| {
+        is_open(folder)
+            || below(&data, folder).is_some()
+            || (!data.starts_with('/')
+                && (below(&format!("/{}", data.trim_start_matches("./")), folder).is_some()
+                    || server.working_dir.is_some()))
+    };
+    let reason = localized!(
+        "с `read_only` он не создаст свой каталог данных {data}",
+        "with `read_only`, it cannot create its data directory {data}"
+    );
+    let help = localized!(
+        "подключите том и укажите его папку в `data-dir`",
+        "mount a volume, and name its folder in `data-dir`"
+    );
+    (!is_open(&data) && !folders.any(may_hold_it)).then(|| (server.at.clone(), reason, help))
 }
 
 fn unknown_flag(server: &Service) -> Option<Failure> {

@@ -1,6 +1,6 @@
 //! Rules for the flags and variables of etcd whose form it rejects, and for servers that get in each other's way.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::ensemble::Failure;
 use crate::Located;
@@ -182,22 +182,30 @@ fn without_certificate(server: &Service) -> Option<Failure> {
     })
 }
 
-/// Reports what probably keeps a server out of its cluster.
-pub(crate) fn likely(submission: &Submission, servers: &[&Service]) -> Option<Diagnostic> {
-    let mut folders = HashMap::new();
-    let (server, (at, reason, help)) = servers.iter().take(20).find_map(|server| {
-        let failure = foreign_address(server)
+/// Reports what probably keeps a server out of its cluster. Each rule names only its first server.
+pub(crate) fn likely(submission: &Submission, servers: &[&Service]) -> Vec<Diagnostic> {
+    let (mut folders, mut by_rule) = (HashMap::new(), BTreeMap::new());
+    for server in servers.iter().take(20) {
+        let of_addresses = foreign_address(server)
             .or_else(|| same_port(server))
             .or_else(|| closed_port(server))
-            .or_else(|| other_list(servers[0], server))
-            .or_else(|| super::etcd_start::failure(submission, server));
+            .or_else(|| other_list(servers[0], server));
         // In a swarm, each host has its own folders and volumes.
-        let shared = || shared_folder(server, &mut folders).filter(|_| !submission.surroundings.is_swarm);
-        Some((server, failure.or_else(shared)?))
-    })?;
-    let message =
-        localized!("`{}`, вероятно, не сможет работать: {reason}", "`{}` probably cannot work: {reason}", server.name);
-    Some(Diagnostic::warning(Code::CannotStart, message).within(submission, &at).advice(help))
+        let shared = shared_folder(server, &mut folders).filter(|_| !submission.surroundings.is_swarm);
+        let failures = [of_addresses, shared].into_iter().chain(super::etcd_start::failures(submission, server));
+        for (rule, failure) in failures.enumerate() {
+            let Some((at, reason, help)) = failure else { continue };
+            let message = localized!(
+                "`{}`, вероятно, не сможет работать: {reason}",
+                "`{}` probably cannot work: {reason}",
+                server.name
+            );
+            by_rule.entry(rule).or_insert_with(|| {
+                Diagnostic::warning(Code::CannotStart, message).within(submission, &at).advice(help)
+            });
+        }
+    }
+    by_rule.into_values().collect()
 }
 
 fn foreign_address(server: &Service) -> Option<Failure> {

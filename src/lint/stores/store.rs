@@ -447,8 +447,10 @@ fn too_few(submission: &Submission, store: Store) -> Option<Diagnostic> {
     let (first, count, name) =
         (servers.first()?, servers.iter().map(|server| server.replicas).sum::<usize>(), store.name());
     // The other servers can run on other hosts.
-    let is_unknown =
-        etcd::setting(first, "initial-cluster").is_some_and(|list| is_open(&list.text) && !list.text.contains("=http"));
+    let is_unknown = etcd::setting(first, "initial-cluster")
+        .map_or(submission.surroundings.spans_hosts && !first.unread_env_files.is_empty(), |list| {
+            is_open(&list.text) && !list.text.contains("=http")
+        });
     if count < 3 && is_unknown {
         return None;
     }

@@ -64,7 +64,13 @@ fn a_volume_over_a_folder_that_the_image_lacks_belongs_to_root() {
         (COMPOSE, "first-data:/var/lib/postgresql/data", "first-data:/data"),
         (COMPOSE, "second-data:/var/lib/postgresql/data", "second-data:/data"),
     ];
-    assert_cases("etcd", &[(&edits, &["error LR0722 … runs as root", "warning LR0722 … belongs to root"])]);
+    assert_cases(
+        "etcd",
+        &[(
+            &edits,
+            &["error LR0722 … runs as root", "warning LR0722 … belongs to root", "warning LR0722 … wider permissions"],
+        )],
+    );
 }
 
 #[test]

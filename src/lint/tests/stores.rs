@@ -41,7 +41,10 @@ fn values_that_etcd_rejects_are_errors() {
             ),
             (&[peers("CLUSTER=store=http://store:2380,a=http://store:2380")], &["error LR0722 … its own address"]),
             (&[variables(""), peers("CLUSTER_TOKEN=a")], &["error LR0722 … without `name`"]),
-            (&[(COMPOSE, "http://0.0.0.0:2380", "https://0.0.0.0:2380")], &["error LR0722 … `peer-cert-file`"]),
+            (
+                &[(COMPOSE, "http://0.0.0.0:2380", "https://0.0.0.0:2380")],
+                &["error LR0722 … `peer-cert-file`", "warning LR0722 … different protocols"],
+            ),
             (&[(COMPOSE, "http://store:2379", "http://store:12379")], &["LR0711 … `store:12379`"]),
         ],
     );

@@ -161,3 +161,45 @@ fn the_repository_of_postgresql_needs_its_key() {
         &[("debian:12", with_key, "has no key"), ("python:3.12-bookworm", "postgres:15-bookworm", "has no key")],
     );
 }
+
+#[test]
+fn the_usual_compose_file_shows_how_an_image_is_built() {
+    let dir = written(
+        "etcd",
+        &[
+            (COMPOSE, "build: .", "build: {dockerfile: Dockerfile.plain}\n    image: shop-db"),
+            ("Dockerfile.plain", "", "FROM postgres:15\n"),
+            ("more.yml", "", "services:\n  third: {image: shop-db, command: patroni /etc/patroni.yml}\n"),
+        ],
+    );
+    let found = crate::lint_project(dir.path(), &["more.yml".to_owned()], &|_| Default::default()).unwrap();
+    assert!(found.skipped.iter().any(|note| note.contains("as if built from Dockerfile.plain")), "{:?}", found.skipped);
+}
+
+#[test]
+fn the_syntax_of_each_target_is_checked() {
+    let edits = [
+        (DOCKERFILE, "FROM postgres:15", "FROM postgres:15 AS one"),
+        (DOCKERFILE, "", "FROM one\nRUN if true; then ls; §\n"),
+        (COMPOSE, "first:\n    build: .", "first:\n    build: {target: one}"),
+    ];
+    assert_pairs(&edits, &[("", "fi", "syntax error")]);
+}
+
+#[test]
+fn compose_names_an_image_only_after_a_service_that_builds_it() {
+    assert_pairs(
+        &[(COMPOSE, "  proxy:\n", "  web: {image: shop_§}\n  proxy:\n")],
+        &[("chat", "first", "in no public registry")],
+    );
+}
+
+#[test]
+fn a_dockerfile_outside_the_project_can_add_flags_to_etcd() {
+    let edits = [
+        (COMPOSE, ETCD, "build: {dockerfile: §}\n    command: etcd --data-dir /tmp/a"),
+        (COMPOSE, "ETCD_ADVERTISE_CLIENT", "OWN"),
+        ("Dockerfile.etcd", "", "FROM debian:12\n"),
+    ];
+    assert_pairs(&edits, &[("Dockerfile.etcd", "../other/Dockerfile", "advertise-client-urls is missing")]);
+}

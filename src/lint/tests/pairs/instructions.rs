@@ -102,3 +102,56 @@ fn a_function_can_export_a_password() {
     let edits = [START, ("start.sh", "exec", steps), (PATRONI, "      password: secret\n", "")];
     assert_pairs(&[&SCRIPT[..], &edits].concat(), &[("TOKEN", "PATRONI_SUPERUSER_PASSWORD", "superuser.password`")]);
 }
+
+#[test]
+fn a_script_that_the_readme_does_not_run_provides_nothing() {
+    let edits = [
+        (COMPOSE, "", "networks: {default: {name: edge, external: true}}\n"),
+        (COMPOSE, "PATRONI_NAME", "PATRONI_REPLICATION_PASSWORD: ${SECRET}\n      PATRONI_NAME"),
+        (".env.example", "", "OTHER=a\n"),
+        ("SETUP.md", "", "Run prepare.sh.\n"),
+        ("prepare.sh", "", "docker network create edge\necho SECRET=a >> .env\n"),
+        ("README.md", "", "cp .env.example .env\n§\ndocker compose up\n"),
+    ];
+    assert_pairs(
+        &edits,
+        &[("", "sh prepare.sh", "external network"), ("", "See SETUP.md.", "`SECRET`"), ("", "just setup", "`SECRET`")],
+    );
+}
+
+#[test]
+fn a_playbook_can_ask_for_the_build() {
+    let edits = [
+        (COMPOSE, "build: .", "build: .\n    image: postgres"),
+        (
+            "playbook.yml",
+            "",
+            "- hosts: all\n  tasks:\n    - name: Start\n      community.docker.docker_compose:\n        build: §\n",
+        ),
+    ];
+    assert_pairs(&edits, &[("no", "yes", "pulls the official image")]);
+}
+
+#[test]
+fn a_file_can_be_started_both_alone_and_as_an_override() {
+    let dir = written(
+        "etcd",
+        &[
+            ("more.yml", "", "services:\n  web: {image: nginx, depends_on: [proxy]}\n"),
+            ("README.md", "", "docker compose -f more.yml up\ndocker compose -f compose.yaml -f more.yml up\n"),
+        ],
+    );
+    let found = crate::lint_project(dir.path(), &["more.yml".to_owned()], &|_| Default::default()).unwrap();
+    let rejection = found.findings.iter().find(|one| one.message.contains("Compose rejects")).unwrap();
+    assert!(rejection.warning && rejection.message.contains("together with compose.yaml"));
+}
+
+#[test]
+fn the_script_of_another_project_need_not_be_executable() {
+    let edits = [
+        ("other.yml", "", "services:\n  web:\n    image: nginx\n"),
+        ("up.sh", "", "docker compose -f § up\n"),
+        ("README.md", "", "Run `./up.sh`.\n"),
+    ];
+    assert_pairs(&edits, &[("compose.yaml", "other.yml", "not executable")]);
+}

@@ -1,8 +1,11 @@
 //! Pairs of a mistake and the closest form that works. Only the first of each pair may be reported.
 
 mod builds;
+mod env_files;
 mod instructions;
+mod plain_servers;
 mod postgres_conf;
+mod second_mistakes;
 mod servers;
 mod settings;
 mod starts;

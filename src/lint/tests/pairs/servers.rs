@@ -163,3 +163,33 @@ fn nothing_is_mounted_inside_the_data_directory_of_spilo() {
     ];
     assert_pairs(&edits, &[("data/pg_hba.conf", "data", "the directory is not empty")]);
 }
+
+#[test]
+fn a_read_only_etcd_needs_a_mount_for_its_data() {
+    let edits = [(COMPOSE, "    healthcheck:", "    read_only: true\n    §\n    healthcheck:")];
+    let message = "cannot create its data directory";
+    assert_pairs(
+        &edits,
+        &[
+            ("volumes: [/data]", "volumes: [/store.etcd]", message),
+            ("", "command: etcd --data-dir ./d\n    volumes: [/d]", message),
+            ("command: etcd --data-dir /d/a", "command: etcd --data-dir /d/a\n    tmpfs: '/d:size=1g'", message),
+        ],
+    );
+}
+
+#[test]
+fn haproxy_resolves_the_host_of_its_log() {
+    let message = "for its log";
+    assert_pairs(
+        &[(HAPROXY, "maxconn 100", "log § local0")],
+        &[("stdout:514", "stdout", message), ("syslog", "store:514", message), ("logs:514", "localhost:514", message)],
+    );
+}
+
+#[test]
+fn a_pooler_can_have_a_list_of_hosts() {
+    let edits =
+        [(COMPOSE, "  proxy:\n", "  pool: {image: edoburu/pgbouncer, environment: ['DB_HOST=first,§']}\n  proxy:\n")];
+    assert_pairs(&edits, &[("third", "second", "which is not a service")]);
+}

@@ -115,3 +115,38 @@ fn a_placeholder_matters_only_where_patroni_uses_it() {
     let edits = [(PATRONI, "0.0.0.0:8008", "${§}"), (COMPOSE, "build: .", "build: .\n    env_file: .env")];
     assert_pairs(&edits, &[("LISTEN", "PATRONI_RESTAPI_LISTEN", kept)]);
 }
+
+#[test]
+fn a_variable_that_nothing_replaces_is_another_password() {
+    let edits = [
+        (COMPOSE, "PATRONI_NAME", "PATRONI_SUPERUSER_PASSWORD: a\n      PATRONI_NAME"),
+        (PATRONI, "    superuser:", "    rewind: {username: postgres, password: '§'}\n    superuser:"),
+    ];
+    assert_pairs(&edits, &[("${PATRONI_SUPERUSER_PASSWORD}", "a", "has different passwords")]);
+}
+
+#[test]
+fn the_script_after_the_bootstrap_creates_roles_or_needs_them() {
+    let edits = [
+        (DOCKERFILE, "", "COPY --chmod=755 init.sh /\n"),
+        (PATRONI, "  initdb:", "  post_init: /init.sh\n  users: {app: {password: a}}\n  initdb:"),
+        ("init.sh", "", "#!/bin/bash\n§\npsql \"$1\" -c \"CREATE DATABASE a OWNER replicator\"\necho done\n"),
+    ];
+    assert_pairs(
+        &edits,
+        &[
+            ("", "psql \"$1\" -c 'CREATE USER app'", "does not create `app`"),
+            ("set -o errexit", "set -u", "does not exist yet"),
+            ("set -ue", "set -e\nset +o errexit", "does not exist yet"),
+        ],
+    );
+}
+
+#[test]
+fn the_tag_of_an_image_can_name_a_patroni_that_creates_users() {
+    let edits = [
+        (DOCKERFILE, "postgres:15", "shop/patroni:§"),
+        (PATRONI, "  initdb:", "  users: {app: {password: a}}\n  initdb:"),
+    ];
+    assert_pairs(&edits, &[("4.0.1", "3.1.2", "does not read `users`")]);
+}

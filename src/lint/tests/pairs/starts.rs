@@ -157,3 +157,37 @@ fn an_entry_point_in_one_item_does_not_show_its_password() {
     let entry = (COMPOSE, "command: patroni /etc/patroni.yml", "entrypoint: ['URL=pg://a:hidden@b/patroni patroni']");
     assert!(!reports(&[entry], "hidden"));
 }
+
+#[test]
+fn patroni_needs_the_result_of_its_template() {
+    let script = "#!/bin/sh\nIN=/etc/patroni.yml\nOUT=/tmp/a.yml\nenvsubst <$IN >$OUT\n§\n";
+    let message = "writes /tmp/a.yml, but Patroni gets /etc/patroni.yml";
+    assert_pairs(
+        &[SCRIPT[0], SCRIPT[1], ("start.sh", "", script)],
+        &[
+            ("patroni $IN", "patroni $IN --validate-config\npatroni $OUT", message),
+            ("ls $OUT\npatroni $IN", "cat $OUT >$IN\npatroni $IN", message),
+        ],
+    );
+}
+
+#[test]
+fn a_copy_of_a_certificate_fills_in_no_variables() {
+    let edits = [
+        SCRIPT[0],
+        SCRIPT[1],
+        (PATRONI, "scope: shop", "scope: ${SCOPE}"),
+        ("start.sh", "", "#!/bin/sh\ncp § \"$TO\"\nexec patroni /etc/patroni.yml\n"),
+    ];
+    assert_pairs(&edits, &[("/certs/a.crt", "/other.yml", "`scope` stays as it is written")]);
+}
+
+#[test]
+fn a_launcher_shows_that_a_list_of_packages_has_patroni() {
+    let edits = [
+        (DOCKERFILE, "\"patroni[etcd3,zookeeper]\"", "-r requirements.txt"),
+        (COMPOSE, "PATRONI_", "OWN_"),
+        (COMPOSE, "patroni /etc/patroni.yml", "§"),
+    ];
+    assert_pairs(&edits, &[("postgres", "python3 /start-patroni.py", "PostgreSQL without Patroni")]);
+}
