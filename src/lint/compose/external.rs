@@ -56,11 +56,12 @@ fn is_of_stack(submission: &Submission, name: &str) -> bool {
 
 /// Whether the instructions, a playbook or a comment have a step that can create it.
 fn has_step(submission: &Submission, kind: &str, name: &str) -> bool {
+    let skips_scripts = std::cell::LazyCell::new(|| super::scope::skips_scripts(submission));
     let has = |texts: &[&str]| {
         let is_in = |line: &str| texts.iter().all(|text| line.contains(text));
         let has_it = |file: &&Arc<File>| file.text.contains(texts[0]) && file.text.lines().any(is_in);
         let mut files = submission.files().chain(submission.folder.texts.values()).filter(has_it);
-        files.any(|file| !super::scope::is_skipped(submission, file))
+        files.any(|file| !(file.name.ends_with(".sh") && *skips_scripts))
     };
     let command = format!("{kind} create");
     // The name can be in a variable, or in the next line.

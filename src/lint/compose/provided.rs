@@ -81,6 +81,7 @@ pub(crate) fn creates_dotenv(submission: &Submission) -> bool {
 /// Whether the instructions give a variable a value, or ask the user to. Reading it does neither.
 fn is_set_by_instructions(submission: &Submission, name: &str) -> bool {
     let folder = &submission.folder;
+    let skips_scripts = std::cell::LazyCell::new(|| scope::skips_scripts(submission));
     let mentions = |file: &File| {
         let is_prose = file.name.to_lowercase().ends_with(".md") || file.name.to_lowercase().contains("readme");
         let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
@@ -98,7 +99,7 @@ fn is_set_by_instructions(submission: &Submission, name: &str) -> bool {
         // A script in a container runs too late.
         let is_in_container =
             || submission.project.services.iter().flat_map(|one| &one.startup.scripts).any(|one| one.name == file.name);
-        file.text.lines().any(sets) && !is_in_container() && !scope::is_skipped(submission, file)
+        file.text.lines().any(sets) && !is_in_container() && !(file.name.ends_with(".sh") && *skips_scripts)
     };
     let is_in_comment = |line: &str| line.trim_start().starts_with('#') && line.contains(&format!(" {name}="));
     submission.compose.iter().any(|file| file.text.lines().any(is_in_comment))

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use crate::lab::diagnostic::File;
 use labrun_compose::folder::{is_guide, is_shell_script};
-use labrun_compose::kind::last_part;
 use labrun_compose::project::COMPOSE_NAMES;
 use labrun_compose::submission::Submission;
 
@@ -25,10 +24,10 @@ pub(super) fn instructions(submission: &Submission) -> impl Iterator<Item = &Fil
     submission.folder.texts.values().map(AsRef::as_ref).filter(is_own)
 }
 
-/// Whether a user who starts the project with the commands in its README does not run a script.
-pub(super) fn is_skipped(submission: &Submission, script: &File) -> bool {
+/// Whether a user who starts the project with the commands in its README runs none of its `*.sh` files.
+pub(super) fn skips_scripts(submission: &Submission) -> bool {
     let folder = &submission.folder;
-    let Some(readme) = folder.readme().filter(|_| is_shell_script(script)) else { return false };
+    let Some(readme) = folder.readme() else { return false };
     let starts = |line: &str| {
         line.starts_with("make up") || (line.starts_with("docker") && line.contains("compose") && line.contains(" up"))
     };
@@ -37,10 +36,8 @@ pub(super) fn is_skipped(submission: &Submission, script: &File) -> bool {
             || (is_guide(&file.name) && readme.text.contains(folder.seen_from_home(&file.name)))
     };
     let mut guides = [readme].into_iter().chain(folder.texts.values().filter(is_followed));
-    // Any script or task that they run can run this one.
-    let name = last_part(&script.name);
-    let runs_script =
-        |file: &Arc<File>| [".sh", "just ", "task ", "npm ", &name].iter().any(|text| file.text.contains(text));
+    // Any script or task that they run can run the others.
+    let runs_script = |file: &Arc<File>| [".sh", "just ", "task ", "npm "].iter().any(|text| file.text.contains(text));
     readme.text.lines().map(str::trim).any(starts) && !guides.any(runs_script)
 }
 

@@ -23,7 +23,9 @@ const TOP: [&str; 8] = ["version", "name", "services", "networks", "volumes", "c
 
 /// Checks the compose files of a project.
 pub fn judge(submission: &Submission) -> Vec<Diagnostic> {
-    let variables = submission.source(".env").map(|file| environment(&file.text)).unwrap_or_default();
+    // Each line is read alone, so that a quote in one cannot hide the variable in another.
+    let lines = submission.source(".env").into_iter().flat_map(|file| file.text.lines());
+    let variables: std::collections::HashMap<_, _> = lines.flat_map(environment).collect();
     let known = |name: &str| match name {
         // The folder that the project is started from.
         "PWD" => Some(".".to_owned()),
