@@ -99,8 +99,13 @@ steps:
       on: "{{ leader }}"
       argv: [pgbackrest, "--stanza={{ params.stanza }}", info]
     expect:
-      - "'status: ok' in stdout"
-      - "'full backup:' in stdout"
+      - holds: "'status: ok' in stdout"
+        ru: pgBackRest считает репозиторий исправным
+        en: pgBackRest reports the repository as healthy
+      - holds: "'full backup:' in stdout"
+        ru: в репозитории есть полная копия
+        en: the repository has a full backup
+        now: none
     hint:
       ru: в хранилище нет полной копии, поэтому восстанавливать нечего
       en: the repository has no full backup, so nothing can be restored
@@ -114,7 +119,9 @@ steps:
       argv: [pgbackrest, "--stanza={{ params.stanza }}", --output=text, --verbose, verify]
     within: 60s
     expect:
-      - "'status: ok' in stdout"
+      - holds: "'status: ok' in stdout"
+        ru: pgBackRest не находит повреждённых файлов
+        en: pgBackRest finds no damaged file
 
   - id: judge
     title:
@@ -126,6 +133,11 @@ steps:
     require:
       - acked > 0
     expect:
-      - acks_after > acks_then
+      - holds: acks_after > acks_then
+        ru: во время копирования записи подтверждаются
+        en: writes are acknowledged during the backup
+        now: acks_after - acks_then
       - lost == []
-      - paths.direct.gap_ms < 5000
+      - holds: paths.direct.gap_ms < 5000
+        ru: самая долгая пауза в записи короче 5000 мс
+        en: the longest pause between writes is shorter than 5000 ms

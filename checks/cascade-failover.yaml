@@ -44,7 +44,9 @@ steps:
       - (cluster.members | selectattr('node', 'equalto', params.upstream) | first).state == 'streaming'
       - (cluster.members | selectattr('node', 'equalto', params.cascade) | first).state == 'streaming'
       - cluster.disagreements == []
-      - cluster.sync_standbys == [params.upstream]
+      - holds: cluster.sync_standbys == [params.upstream]
+        ru: "{{ params.upstream }} — единственная синхронная реплика"
+        en: "{{ params.upstream }} is the only synchronous standby"
       - proxy.up == [cluster.leader]
     capture:
       leader: cluster.leader
@@ -64,7 +66,9 @@ steps:
       run: SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'
     within: rejoin
     require:
-      - first == 1
+      - holds: first == 1
+        ru: ровно одна реплика получает WAL от {{ params.upstream }}
+        en: exactly one standby streams from {{ params.upstream }}
 
   - id: upstream-address
     title:
@@ -74,7 +78,10 @@ steps:
       on: "{{ params.upstream }}"
       run: SELECT host(inet_server_addr()) AS address, inet_server_port() AS port
     require:
-      - first is not none
+      - holds: first is not none
+        ru: "{{ params.upstream }} сообщает свой IP-адрес"
+        en: "{{ params.upstream }} reports its IP address"
+        now: none
     capture:
       upstream_address: rows[0][0]
       upstream_port: rows[0][1]
@@ -122,6 +129,7 @@ steps:
         the new leader does not act as primary yet:
           ru: новый лидер ещё не действует как primary
           holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [cluster.leader]
+          now: none
         the timeline has not increased yet:
           ru: линия времени ещё не сменилась
           holds: cluster.timeline is not none and cluster.timeline > timeline
@@ -139,10 +147,20 @@ steps:
       run: SELECT status, sender_host, sender_port, received_tli, slot_name FROM pg_stat_wal_receiver
     within: replication
     expect:
-      - count == 1
-      - first == 'streaming'
-      - rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
-      - rows[0][3] == new_timeline
+      - holds: count == 1
+        ru: у {{ params.cascade }} есть соединение репликации
+        en: "{{ params.cascade }} has a replication connection"
+        now: none
+      - holds: first == 'streaming'
+        ru: "{{ params.cascade }} получает WAL"
+        en: "{{ params.cascade }} is streaming"
+      - holds: rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
+        ru: "{{ params.cascade }} получает WAL от {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        en: "{{ params.cascade }} receives WAL from {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        now: rows[0][1] ~ ':' ~ rows[0][2]
+      - holds: rows[0][3] == new_timeline
+        ru: "{{ params.cascade }} на линии времени {{ new_timeline }}"
+        en: "{{ params.cascade }} is on timeline {{ new_timeline }}"
     credit: 20
 
   - id: proxy
@@ -152,7 +170,9 @@ steps:
     haproxy: {}
     within: proxy
     expect:
-      - up == [params.upstream]
+      - holds: up == [params.upstream]
+        ru: HAProxy считает живым только {{ params.upstream }}
+        en: HAProxy reports only {{ params.upstream }} as up
     capture:
       proxy_acks_then: workload.writers.proxy.acked
       direct_acks_then: workload.writers.direct.acked
@@ -166,9 +186,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: judge
@@ -187,8 +209,16 @@ steps:
       - unexpected == []
       - duplicated == []
       - overlap == []
-      - paths.proxy.gap_closed and paths.direct.gap_closed
-      - params.upstream in paths.proxy.acked_by and params.upstream in paths.direct.acked_by
+      - paths.proxy.gap_closed
+      - paths.direct.gap_closed
+      - holds: params.upstream in paths.proxy.acked_by
+        ru: "{{ params.upstream }} подтверждает записи через HAProxy"
+        en: "{{ params.upstream }} acknowledges writes through HAProxy"
+        now: paths.proxy.acked_by | list
+      - holds: params.upstream in paths.direct.acked_by
+        ru: "{{ params.upstream }} подтверждает записи напрямую"
+        en: "{{ params.upstream }} acknowledges direct writes"
+        now: paths.direct.acked_by | list
     capture:
       outage_proxy_ms: paths.proxy.gap_ms
       outage_direct_ms: paths.direct.gap_ms
@@ -213,7 +243,10 @@ steps:
       run: SELECT count(*) AS rows, max(id) AS last FROM {{ params.table }}
     within: replication
     expect:
-      - rows[0] == workload_rows
+      - holds: rows[0] == workload_rows
+        ru: на реплике столько же строк, сколько на лидере ({{ workload_rows[0] }}), и та же последняя строка
+        en: the standby has the leader's {{ workload_rows[0] }} rows, with the same last row
+        now: first
 
   - id: heal
     title:
@@ -232,8 +265,8 @@ steps:
         the old leader does not stream from the new one yet:
           ru: старый лидер ещё не получает WAL от нового
           holds: (cluster.members | selectattr('node', 'equalto', leader) | first).state == 'streaming'
-        it is not on the new leader's timeline yet:
-          ru: он ещё не на линии времени нового лидера
+        the old leader is not on the new leader's timeline yet:
+          ru: старый лидер ещё не на линии времени нового лидера
           holds: (cluster.members | selectattr('node', 'equalto', leader) | first).timeline == cluster.timeline
     within: rejoin
 

@@ -69,7 +69,9 @@ steps:
         FROM pg_stat_replication WHERE state = 'streaming' ORDER BY application_name
     within: replication
     expect:
-      - rows | map('first') | list == [upstream_member]
+      - holds: rows | map('first') | list == [upstream_member]
+        ru: от лидера получает WAL только {{ upstream_member }}
+        en: only {{ upstream_member }} streams from the leader
     hint:
       ru: "подключены к лидеру: {{ rows | map('first') | join(', ') or 'никто' }}; должен быть подключён только {{ upstream_member }}; проверьте тег replicatefrom"
       en: "connected to the leader: {{ rows | map('first') | join(', ') or 'none' }}; expected only {{ upstream_member }}; check the replicatefrom tag"
@@ -85,7 +87,9 @@ steps:
         FROM pg_stat_replication WHERE state = 'streaming' ORDER BY application_name
     within: replication
     expect:
-      - rows | map('first') | list == [cascade_member]
+      - holds: rows | map('first') | list == [cascade_member]
+        ru: от {{ params.upstream }} получает WAL только {{ cascade_member }}
+        en: only {{ cascade_member }} streams from {{ params.upstream }}
 
   - id: address
     title:
@@ -95,7 +99,10 @@ steps:
       on: "{{ params.upstream }}"
       run: SELECT host(inet_server_addr()) AS address, inet_server_port() AS port
     require:
-      - first is not none
+      - holds: first is not none
+        ru: "{{ params.upstream }} сообщает свой IP-адрес"
+        en: "{{ params.upstream }} reports its IP address"
+        now: none
     capture:
       upstream_address: rows[0][0]
       upstream_port: rows[0][1]
@@ -109,10 +116,20 @@ steps:
       run: SELECT status, sender_host, sender_port, received_tli, slot_name FROM pg_stat_wal_receiver
     within: replication
     expect:
-      - count == 1
-      - first == 'streaming'
-      - rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
-      - rows[0][3] == timeline
+      - holds: count == 1
+        ru: у {{ params.cascade }} есть соединение репликации
+        en: "{{ params.cascade }} has a replication connection"
+        now: none
+      - holds: first == 'streaming'
+        ru: "{{ params.cascade }} получает WAL"
+        en: "{{ params.cascade }} is streaming"
+      - holds: rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
+        ru: "{{ params.cascade }} получает WAL от {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        en: "{{ params.cascade }} receives WAL from {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        now: rows[0][1] ~ ':' ~ rows[0][2]
+      - holds: rows[0][3] == timeline
+        ru: "{{ params.cascade }} на линии времени {{ timeline }}"
+        en: "{{ params.cascade }} is on timeline {{ timeline }}"
 
   - id: slot
     title:
@@ -124,7 +141,10 @@ steps:
       run: SELECT slot_name, slot_type, active, wal_status FROM pg_replication_slots WHERE active
     within: replication
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: на {{ params.upstream }} есть активный слот репликации
+        en: "{{ params.upstream }} has an active replication slot"
+        now: none
 
   - id: write
     title:
@@ -138,7 +158,9 @@ steps:
         INSERT INTO {{ params.rows_table }} SELECT n, 'row ' || n || ', written on {{ leader }}'
         FROM generate_series(1, 3) AS n RETURNING id, name
     require:
-      - count == 3
+      - holds: count == 3
+        ru: лидер записывает три строки
+        en: the leader stores three rows
     capture:
       written: rows
 
@@ -151,7 +173,10 @@ steps:
       run: SELECT id, name FROM {{ params.rows_table }} ORDER BY id
     within: replication
     expect:
-      - rows == written
+      - holds: rows == written
+        ru: на {{ params.cascade }} ровно те строки, что записаны на лидере
+        en: "{{ params.cascade }} has exactly the rows that were written on the leader"
+        now: rows | map('join', ' ') | list
 
   - id: refuse
     title:
@@ -169,8 +194,12 @@ steps:
     cluster: {}
     within: replication
     expect:
-      - (cluster.members | selectattr('node', 'equalto', params.upstream) | first).lag <= params.lag
-      - (cluster.members | selectattr('node', 'equalto', params.cascade) | first).lag <= params.lag
+      - holds: (cluster.members | selectattr('node', 'equalto', params.upstream) | first).lag <= params.lag
+        ru: отставание {{ params.upstream }} в байтах не больше {{ params.lag }}
+        en: "{{ params.upstream }} is at most {{ params.lag }} bytes behind"
+      - holds: (cluster.members | selectattr('node', 'equalto', params.cascade) | first).lag <= params.lag
+        ru: отставание {{ params.cascade }} в байтах не больше {{ params.lag }}
+        en: "{{ params.cascade }} is at most {{ params.lag }} bytes behind"
     capture:
       upstream_lag: (cluster.members | selectattr('node', 'equalto', params.upstream) | first).lag
       cascade_lag: (cluster.members | selectattr('node', 'equalto', params.cascade) | first).lag

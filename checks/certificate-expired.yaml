@@ -68,7 +68,10 @@ steps:
         - -CAfile={{ nodes[standby].certificates }}/ca.crt
     within: 10s
     expect:
-      - "'certificate has expired' in stderr"
+      - holds: "'certificate has expired' in stderr"
+        ru: openssl сообщает, что срок сертификата истёк
+        en: openssl reports that the certificate has expired
+        now: stderr | lines | select('startingwith', 'Verification') | list
 
   - id: refused
     title:
@@ -81,8 +84,12 @@ steps:
         - host={{ nodes[leader].address }} sslmode=verify-full sslrootcert='{{ nodes[standby].certificates }}/ca.crt'
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     expect:
-      - code == 2
-      - "'certificate verify failed' in stderr"
+      - holds: code == 2
+        ru: psql не может подключиться и завершается с кодом 2
+        en: psql cannot connect and exits with code 2
+      - holds: "'certificate verify failed' in stderr"
+        ru: psql отвергает сертификат сервера
+        en: psql rejects the server's certificate
 
   - id: careless
     title:
@@ -96,7 +103,10 @@ steps:
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     within: 10s
     expect:
-      - "'TLSv1' in stdout"
+      - holds: "'TLSv1' in stdout"
+        ru: клиент подключается по TLS
+        en: the client connects with TLS
+        now: none
 
   - id: healthy
     title:
@@ -106,7 +116,9 @@ steps:
     within: 10s
     expect:
       - cluster.sync_standbys == [standby]
-      - proxy.up == [leader]
+      - holds: proxy.up == [leader]
+        ru: HAProxy считает живым только {{ leader }}
+        en: HAProxy reports only {{ leader }} as up
     credit: 40
 
   - id: disconnect
@@ -115,7 +127,9 @@ steps:
       en: The standby's connection is interrupted
     sql: {on: "{{ leader }}", run: SELECT pg_terminate_backend(pid) FROM pg_stat_replication}
     require:
-      - count == 1
+      - holds: count == 1
+        ru: прервано ровно одно соединение репликации
+        en: exactly one replication connection is interrupted
 
   - id: locked-out
     title:
@@ -124,7 +138,10 @@ steps:
     logs: {on: "{{ standby }}", matches: certificate verify failed, last: 1}
     within: 20s
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ standby }} есть сообщение об отвергнутом сертификате
+        en: the log of {{ standby }} reports a rejected certificate
+        now: none
 
   - id: lasts
     title:
@@ -169,7 +186,10 @@ steps:
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     within: 10s
     expect:
-      - "'TLSv1' in stdout"
+      - holds: "'TLSv1' in stdout"
+        ru: клиент подключается по TLS
+        en: the client connects with TLS
+        now: none
 
   - id: back
     title:
@@ -180,7 +200,15 @@ steps:
       run: SELECT ssl, version, application_name, state FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)
     within: 30s
     expect:
-      - count == 1 and first == 't' and rows[0][3] == 'streaming'
+      - holds: count == 1
+        ru: к лидеру подключена ровно одна реплика
+        en: exactly one standby is connected to the leader
+      - holds: first == 't'
+        ru: репликация зашифрована
+        en: replication is encrypted
+      - holds: rows[0][3] == 'streaming'
+        ru: реплика получает WAL
+        en: the standby is streaming
 
   - id: synchronous
     title:
@@ -197,4 +225,6 @@ steps:
       en: PostgreSQL was not restarted
     sql: {on: "{{ leader }}", run: SELECT pg_postmaster_start_time()}
     expect:
-      - first == started
+      - holds: first == started
+        ru: время запуска PostgreSQL по-прежнему {{ started }}
+        en: PostgreSQL's start time is still {{ started }}

@@ -41,7 +41,9 @@ steps:
       en: How many connections PostgreSQL accepts
     sql: {on: leader, run: SHOW max_connections}
     require:
-      - first > 0
+      - holds: first > 0
+        ru: max_connections больше 0
+        en: max_connections is greater than 0
 
   - id: clients
     title:
@@ -64,7 +66,9 @@ steps:
     cluster: {}
     within: 60s
     expect:
-      - workload.storm.proxy.clients == 500
+      - holds: workload.storm.proxy.clients == 500
+        ru: пишут все 500 клиентов
+        en: all 500 clients write
     hint:
       ru: "писать могут {{ workload.storm.proxy.clients }} из 500 клиентов"
       en: "{{ workload.storm.proxy.clients }} of 500 clients can write"
@@ -78,7 +82,9 @@ steps:
       run: SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND query LIKE 'INSERT INTO {{ params.table }} %'
     within: 30s
     expect:
-      - first >= 500
+      - holds: first >= 500
+        ru: у клиентов не меньше 500 соединений с лидером
+        en: the clients have at least 500 connections to the leader
 
   - id: stop
     title:
@@ -104,7 +110,9 @@ steps:
     cluster: {}
     within: 60s
     expect:
-      - workload.storm.proxy.clients_back == 500
+      - holds: workload.storm.proxy.clients_back == 500
+        ru: все 500 клиентов снова пишут
+        en: all 500 clients write again
     hint:
       ru: "снова писать могут {{ workload.storm.proxy.clients_back }} из 500 клиентов"
       en: "{{ workload.storm.proxy.clients_back }} of 500 clients can write again"

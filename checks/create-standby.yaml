@@ -17,7 +17,9 @@ steps:
     within: replication
     require:
       - cluster.leader is not none
-      - cluster.members | length == 2
+      - holds: cluster.members | length == 2
+        ru: в кластере два узла PostgreSQL
+        en: the cluster has two PostgreSQL nodes
     capture:
       primary: cluster.leader
       standby: (cluster.members | rejectattr('primary') | first).node
@@ -34,7 +36,9 @@ steps:
         CREATE TABLE labrun_seats (seat int PRIMARY KEY, guest text NOT NULL);
         INSERT INTO labrun_seats VALUES (1, 'Anna') RETURNING seat, guest
     require:
-      - count == 1
+      - holds: count == 1
+        ru: основной сервер записывает одну строку
+        en: the primary stores one row
 
   - id: stop
     title:
@@ -86,7 +90,10 @@ steps:
       on: "{{ standby }}"
       run: SELECT pg_is_in_recovery(), 'standby.signal' IN (SELECT pg_ls_dir('.')) AS has_standby_signal
     expect:
-      - rows == [['t', 't']]
+      - holds: rows == [['t', 't']]
+        ru: "{{ standby }} работает как реплика, и у него есть файл standby.signal"
+        en: "{{ standby }} runs as a standby and has the file standby.signal"
+        now: none
     hint:
       ru: без файла standby.signal копия запускается как второй основной сервер
       en: without the file standby.signal, the copy starts as a second primary
@@ -100,7 +107,12 @@ steps:
       run: SELECT application_name, usename, state, sync_state FROM pg_stat_replication
     within: replication
     expect:
-      - count == 1 and rows[0][2] == 'streaming'
+      - holds: count == 1
+        ru: к основному серверу подключена ровно одна реплика
+        en: exactly one standby is connected to the primary
+      - holds: rows[0][2] == 'streaming'
+        ru: реплика получает WAL
+        en: the standby is streaming
 
   - id: write
     title:
@@ -110,7 +122,9 @@ steps:
       on: "{{ primary }}"
       run: INSERT INTO labrun_seats VALUES (2, 'Boris') RETURNING seat, guest
     require:
-      - count == 1
+      - holds: count == 1
+        ru: основной сервер записывает одну строку
+        en: the primary stores one row
 
   - id: read
     title:
@@ -121,7 +135,10 @@ steps:
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     within: replication
     expect:
-      - rows == [[1, 'Anna'], [2, 'Boris']]
+      - holds: rows == [[1, 'Anna'], [2, 'Boris']]
+        ru: на реплике строки 1 Anna и 2 Boris
+        en: the standby has the rows 1 Anna and 2 Boris
+        now: rows | map('join', ' ') | list
 
   - id: read-only
     title:

@@ -81,7 +81,9 @@ steps:
       on: "{{ old_leader }}"
       argv: [df, --block-size=M, "--output=size,used,avail,pcent", "{{ data }}"]
     require:
-      - (stdout | lines | last | split)[0] | replace('M', '') | int < 2000
+      - holds: (stdout | lines | last | split)[0] | replace('M', '') | int < 2000
+        ru: диск лидера меньше 2000 МБ
+        en: the leader's disk is smaller than 2000 MB
     capture:
       disk_mb: (stdout | lines | last | split)[0] | replace('M', '') | int
     hint:
@@ -96,7 +98,9 @@ steps:
       on: "{{ old_leader }}"
       run: SELECT sum(setting::int) AS wal_mb FROM pg_settings WHERE name IN ('max_wal_size', 'wal_keep_size')
     expect:
-      - first < disk_mb
+      - holds: first < disk_mb
+        ru: max_wal_size и wal_keep_size в сумме меньше диска ({{ disk_mb }} МБ)
+        en: max_wal_size and wal_keep_size add up to less than the disk's {{ disk_mb }} MB
     hint:
       ru: диск переполнился бы и при работающем архивировании
       en: the disk would fill up even while archiving works
@@ -142,7 +146,9 @@ steps:
       run: SELECT current_setting('archive_command') AS archive_command, failed_count FROM pg_stat_archiver
     within: 15s
     require:
-      - params.typo in first
+      - holds: params.typo in first
+        ru: в archive_command есть опечатка {{ params.typo }}
+        en: archive_command contains the typo {{ params.typo }}
     capture:
       failed_before: rows[0][1]
 
@@ -165,7 +171,10 @@ steps:
         FROM pg_stat_archiver
     within: 30s
     expect:
-      - rows[0][0] > failed_before
+      - holds: rows[0][0] > failed_before
+        ru: PostgreSQL отмечает новую ошибку архивирования
+        en: PostgreSQL counts a new failure of archiving
+        now: none
 
   # Each transaction waits for the synchronous standby. Otherwise the standby would be too far behind to become leader.
   - id: half
@@ -192,7 +201,9 @@ steps:
       run: SELECT coalesce(max(pg_last_wal_receive_lsn() - restart_lsn), 0) AS retained_bytes FROM pg_replication_slots
     within: 30s
     require:
-      - first < 1000000
+      - holds: first < 1000000
+        ru: слоты реплики удерживают меньше 1000000 байт WAL
+        en: the standby's slots retain less than 1000000 bytes of WAL
 
   - id: leader-wal
     title:
@@ -213,7 +224,9 @@ steps:
       run: CHECKPOINT; SELECT count(*) AS wal_files, pg_size_pretty(sum(size)) AS size FROM pg_ls_waldir()
     within: 30s
     require:
-      - rows[0][0] < kept
+      - holds: rows[0][0] < kept
+        ru: на реплике меньше файлов WAL, чем на лидере ({{ kept }})
+        en: the standby has fewer WAL files than the leader's {{ kept }}
 
   # The standby needs more free space than the leader, because it receives the same WAL.
   - id: dump
@@ -238,7 +251,10 @@ steps:
           DO $$ BEGIN FOR n IN 1..1600 LOOP PERFORM pg_logical_emit_message(true, 'labrun', repeat('x', 250000)); COMMIT; END LOOP; END $$
     within: 60s
     expect:
-      - code > 0
+      - holds: code > 0
+        ru: запись завершается ошибкой
+        en: the writes end with an error
+        now: none
     hint:
       ru: лидер записал 400 МБ, а место на диске не кончилось
       en: the leader has written 400 MB, and its disk is not full
@@ -253,7 +269,10 @@ steps:
       last: 3
     within: 15s
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ old_leader }} есть сообщение о нехватке места
+        en: the log of {{ old_leader }} reports that no space is left
+        now: none
 
   # A crash frees the file that PostgreSQL could not finish. So the old leader may start once more, until the next writes.
   - id: again
@@ -271,7 +290,9 @@ steps:
     within: failover
     expect:
       - code == 0
-      - node == standby
+      - holds: node == standby
+        ru: запись идёт на {{ standby }}
+        en: the writes go to {{ standby }}
     hint:
       ru: реплика не стала лидером
       en: the standby did not become leader
@@ -298,7 +319,10 @@ steps:
     cluster: {}
     within: 15s
     expect:
-      - workload.writers.direct.acked >= acks_then + 20
+      - holds: workload.writers.direct.acked >= acks_then + 20
+        ru: новых подтверждённых записей напрямую не меньше 20
+        en: at least 20 more direct writes are acknowledged
+        now: workload.writers.direct.acked - acks_then
 
   - id: usage
     title:
@@ -308,7 +332,9 @@ steps:
       on: "{{ old_leader }}"
       argv: [du, --block-size=M, --summarize, "{{ data }}/base", "{{ data }}/pg_wal"]
     expect:
-      - "'/pg_wal' in stdout"
+      - holds: "'/pg_wal' in stdout"
+        ru: du сообщает размер pg_wal
+        en: du reports the size of pg_wal
 
   - id: stuck
     title:
@@ -317,7 +343,9 @@ steps:
     cluster: {}
     during: 6s
     expect:
-      - (cluster.members | selectattr('node', 'equalto', old_leader) | first).state not in ['running', 'streaming']
+      - holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).state not in ['running', 'streaming']
+        ru: PostgreSQL на {{ old_leader }} не работает
+        en: PostgreSQL on {{ old_leader }} is not running
 
   - id: same-mistake
     title:
@@ -330,7 +358,10 @@ steps:
         FROM pg_stat_archiver
     within: 30s
     expect:
-      - rows[0][0] > 0
+      - holds: rows[0][0] > 0
+        ru: архивирование не удаётся и на {{ standby }}
+        en: archiving fails on {{ standby }}, too
+        now: none
 
   - id: correct
     title:
@@ -388,7 +419,9 @@ steps:
       on: "{{ old_leader }}"
       argv: [df, --block-size=M, "--output=size,used,avail,pcent", "{{ data }}"]
     expect:
-      - (stdout | lines | last | split)[2] | replace('M', '') | int > 50
+      - holds: (stdout | lines | last | split)[2] | replace('M', '') | int > 50
+        ru: на {{ old_leader }} свободно больше 50 МБ
+        en: more than 50 MB are free on {{ old_leader }}
 
   - id: judge
     title:

@@ -80,7 +80,10 @@ steps:
       on: "{{ old_leader }}"
       run: SHOW synchronous_commit
     require:
-      - first is not none
+      - holds: first is not none
+        ru: лидер сообщает значение synchronous_commit
+        en: the leader reports its synchronous_commit
+        now: none
     capture:
       synchronous_commit: first
       lossless: synchronous and first not in ['off', 'local']
@@ -99,7 +102,10 @@ steps:
         # A write that was given up while it waits for a standby keeps one of the server's connections.
         give_up: 5s
     require:
-      - paths != []
+      - holds: paths != []
+        ru: у клиентов есть путь к кластеру
+        en: the clients have a path to the cluster
+        now: none
     capture:
       routes: paths | reject('in', members) | list
 
@@ -111,9 +117,12 @@ steps:
     within: 30s
     require:
       - cluster.leader == old_leader
-      - >-
-        workload.drill | items | selectattr('0', 'in', routes) | map('last') | selectattr('acked', 'ge', 20)
-        | selectattr('last_by', 'equalto', old_leader) | list | length == routes | length
+      - holds: >-
+          workload.drill | items | selectattr('0', 'in', routes) | map('last') | selectattr('acked', 'ge', 20)
+          | selectattr('last_by', 'equalto', old_leader) | list | length == routes | length
+        ru: на каждом пути ({{ routes }}) подтверждено не меньше 20 записей, последняя — узлом {{ old_leader }}
+        en: each path ({{ routes }}) has at least 20 acknowledged writes, the last one by {{ old_leader }}
+        now: workload.drill | items | selectattr('0', 'in', routes) | map(attribute='1.acked') | min
 
   - id: switchover
     when: params.fault == 'switchover'
@@ -214,17 +223,22 @@ steps:
           holds: >-
             workload.drill.direct.since_fault_ms > patience_ms
             or not needs_failover or cluster.leader not in [none, old_leader]
+          now: cluster.leader
         writes have not resumed on every path yet:
           ru: запись возобновилась ещё не на всех путях
           holds: >-
             workload.drill.direct.since_fault_ms > patience_ms
             or workload.drill | items | selectattr('0', 'in', routes) | map('last') | selectattr('silent_ms', 'lt', 1500)
             | selectattr('last_by', 'equalto', cluster.leader) | list | length == routes | length
+          now: none
     within: rejoin
     # Writes that were acknowledged just before the fault took effect must not count.
     stable_for: 3s
     expect:
-      - resumed or workload.drill.direct.since_fault_ms > patience_ms
+      - holds: resumed or workload.drill.direct.since_fault_ms > patience_ms
+        ru: запись возобновляется на всех путях, или проходит {{ patience_ms // 1000 }} с
+        en: writes resume on every path, or {{ patience_ms // 1000 }} s pass
+        now: none
     capture:
       failed_over: cluster.leader not in [none, old_leader]
       resumed: >-
@@ -260,12 +274,17 @@ steps:
         the requested node is not leader yet:
           ru: названный узел ещё не стал лидером
           holds: params.fault != 'switchover' or cluster.leader == candidate
+          now: cluster.leader
         not every standby streams yet:
           ru: ещё не все реплики получают WAL
           holds: cluster.replicas | length == members | length - 1
+          now: >-
+            cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ')
+            | list
         not every standby is on the leader's timeline yet:
           ru: ещё не все реплики на линии времени лидера
           holds: cluster.members | rejectattr('timeline', 'equalto', cluster.timeline) | list == []
+          now: cluster.members | map(attribute='timeline') | list
         the synchronous standbys are not back yet:
           ru: синхронные реплики ещё не вернулись
           holds: cluster.sync_standbys | length >= sync_count
@@ -277,6 +296,7 @@ steps:
           holds: >-
             workload.drill | items | selectattr('0', 'in', routes) | map('last') | selectattr('silent_ms', 'lt', 1500)
             | selectattr('last_by', 'equalto', cluster.leader) | list | length == routes | length
+          now: none
     within: 5m
     stable_for: 2s
     capture:
@@ -293,7 +313,10 @@ steps:
       - overlap == []
       - unexpected == []
       - duplicated == []
-      - not lossless or lost == []
+      - holds: not lossless or lost == []
+        ru: при синхронной фиксации нет потерянных подтверждённых записей
+        en: no acknowledged write is lost if commits wait for a standby
+        now: lost_count
     capture:
       acked: acked
       lost: lost
@@ -317,8 +340,12 @@ steps:
       en: The cluster coped without its old leader
     cluster: {}
     expect:
-      - failed_over
-      - resumed
+      - holds: failed_over
+        ru: во время сбоя лидером становится другой узел
+        en: another node becomes leader during the fault
+      - holds: resumed
+        ru: во время сбоя запись возобновляется на всех путях
+        en: writes resume on every path during the fault
     hint:
       ru: >-
         за {{ patience_ms // 1000 }} с {{ 'запись возобновилась не на всех путях' if failed_over else 'другой узел не стал лидером' }},

@@ -29,7 +29,10 @@ steps:
       en: "No outage is longer than {{ params.limit }} ms"
     cluster: {}
     expect:
-      - params.measured <= params.limit
+      - holds: params.measured <= params.limit
+        ru: простой не дольше допустимого
+        en: the outage is within the limit
+        now: none
     hint:
       ru: "запись была недоступна {{ params.measured }} мс, а допустимо {{ params.limit }} мс"
       en: "writes were unavailable for {{ params.measured }} ms, and the limit is {{ params.limit }} ms"
@@ -41,7 +44,10 @@ steps:
       en: "At most {{ params.limit }} writes are lost"
     cluster: {}
     expect:
-      - params.measured <= params.limit
+      - holds: params.measured <= params.limit
+        ru: потерянных записей не больше допустимого
+        en: the number of lost writes is within the limit
+        now: none
     hint:
       ru: "потеряно подтверждённых записей: {{ params.measured }}, а допустимо {{ params.limit }}"
       en: "acknowledged writes that were lost: {{ params.measured }}, and the limit is {{ params.limit }}"

@@ -42,7 +42,9 @@ steps:
     within: failover
     require:
       - status == 200
-      - params.mode in ['quorum', 'asynchronous']
+      - holds: params.mode in ['quorum', 'asynchronous']
+        ru: параметр mode равен quorum или asynchronous
+        en: the parameter mode is quorum or asynchronous
     capture:
       is_quorum: params.mode == 'quorum'
       ttl_ms: 1000 * (json.ttl | default(30) | int)
@@ -70,9 +72,15 @@ steps:
     within: rejoin
     require:
       - cluster.leader is not none
-      - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length == 2
-      - cluster.members | selectattr('sync_state', 'equalto', 'quorum' if is_quorum else 'async') | list | length == 2
-      - cluster.sync_standbys | length == (2 if is_quorum else 0)
+      - holds: cluster.members | selectattr('state', 'equalto', 'streaming') | list | length == 2
+        ru: ровно две реплики получают WAL
+        en: exactly two standbys are streaming
+      - holds: cluster.members | selectattr('sync_state', 'equalto', 'quorum' if is_quorum else 'async') | list | length == 2
+        ru: лидер видит две {{ 'реплики в кворуме' if is_quorum else 'асинхронные реплики' }}
+        en: the leader reports two standbys {{ 'in the quorum' if is_quorum else 'as asynchronous' }}
+      - holds: cluster.sync_standbys | length == (2 if is_quorum else 0)
+        ru: в ключе sync {{ 'две реплики' if is_quorum else 'нет реплик' }}
+        en: the sync key lists {{ 'two standbys' if is_quorum else 'no standby' }}
       - proxy.up == [cluster.leader]
     capture:
       old_leader: cluster.leader
@@ -99,7 +107,9 @@ steps:
     within: 15s
     require:
       - workload.clients.proxy.acked >= params.acks
-      - workload.clients.direct.acked >= params.acks
+      - holds: workload.clients.direct.acked >= params.acks
+        ru: подтверждённых записей напрямую не меньше {{ params.acks }}
+        en: at least {{ params.acks }} direct writes are acknowledged
       - cluster.leader == old_leader
 
   - id: group
@@ -109,7 +119,9 @@ steps:
     http: {on: "{{ old_leader }}", path: /patroni}
     within: 20s
     expect:
-      - json.takeover_group | default([]) | length == 2
+      - holds: json.takeover_group | default([]) | length == 2
+        ru: две реплики готовы досрочно заменить лидера
+        en: the takeover group has two standbys
     hint:
       ru: для досрочной замены нужны labrun-agent и takeover_after, а в асинхронном режиме ещё и takeover_asynchronous
       en: an early takeover needs labrun-agent and takeover_after, and in asynchronous mode also takeover_asynchronous
@@ -143,8 +155,14 @@ steps:
     cluster: {}
     within: failover
     expect:
-      - workload.clients.proxy.acked >= proxy_then + params.acks
-      - workload.clients.direct.acked >= direct_then + params.acks
+      - holds: workload.clients.proxy.acked >= proxy_then + params.acks
+        ru: новых подтверждённых записей через HAProxy не меньше {{ params.acks }}
+        en: at least {{ params.acks }} more writes through HAProxy are acknowledged
+        now: workload.clients.proxy.acked - proxy_then
+      - holds: workload.clients.direct.acked >= direct_then + params.acks
+        ru: новых подтверждённых записей напрямую не меньше {{ params.acks }}
+        en: at least {{ params.acks }} more direct writes are acknowledged
+        now: workload.clients.direct.acked - direct_then
 
   - id: history
     title:
@@ -154,7 +172,9 @@ steps:
     within: replication
     # An entry has the timeline that ended, its last position, and the reason.
     expect:
-      - json | selectattr(0, 'equalto', old_timeline) | map(attribute=2) | list == ['early takeover']
+      - holds: json | selectattr(0, 'equalto', old_timeline) | map(attribute=2) | list == ['early takeover']
+        ru: в истории линия времени {{ old_timeline }} заканчивается досрочной заменой лидера
+        en: the history shows an early takeover at the end of timeline {{ old_timeline }}
     hint:
       ru: реплики не заменили лидера досрочно, а ждали конца его аренды
       en: the standbys did not take over early, but waited for the lease to expire
@@ -183,16 +203,29 @@ steps:
       stop: clients
     within: 30s
     require:
-      - paths.proxy.gap_closed and paths.direct.gap_closed
-      - lost_count is not none
+      - paths.proxy.gap_closed
+      - paths.direct.gap_closed
+      - holds: lost_count is not none
+        ru: сохранённые записи удаётся прочитать
+        en: the stored writes can be read
+        now: none
     expect:
       - overlap == []
-      - not is_quorum or lost == []
+      - holds: not is_quorum or lost == []
+        ru: в режиме кворума нет потерянных подтверждённых записей
+        en: no acknowledged write is lost in quorum mode
+        now: lost_count
       - unexpected == []
       - duplicated == []
       # The lease is renewed several times per ttl, so more than half of it is left at the time of a fault.
-      - paths.direct.gap_ms * 2 < ttl_ms
-      - paths.proxy.gap_ms * 2 < ttl_ms
+      - holds: paths.direct.gap_ms * 2 < ttl_ms
+        ru: перерыв в записи напрямую короче половины аренды ({{ ttl_ms // 2 }} мс)
+        en: the outage of direct writes is shorter than half the lease ({{ ttl_ms // 2 }} ms)
+        now: paths.direct.gap_ms
+      - holds: paths.proxy.gap_ms * 2 < ttl_ms
+        ru: перерыв в записи через HAProxy короче половины аренды ({{ ttl_ms // 2 }} мс)
+        en: the outage through HAProxy is shorter than half the lease ({{ ttl_ms // 2 }} ms)
+        now: paths.proxy.gap_ms
     capture:
       lost_writes: lost_count
     proves:
@@ -233,4 +266,8 @@ finally:
     within: replication
     expect:
       - cluster.sync_standbys != []
-      - cluster.members | selectattr('sync_state', 'equalto', 'sync') | list | length == cluster.sync_standbys | length
+      - holds: >-
+          cluster.members | selectattr('sync_state', 'equalto', 'sync') | list | length == cluster.sync_standbys
+          | length
+        ru: в PostgreSQL столько же синхронных реплик, сколько в ключе sync ({{ cluster.sync_standbys | length }})
+        en: PostgreSQL has as many synchronous standbys as the sync key ({{ cluster.sync_standbys | length }})

@@ -49,7 +49,9 @@ steps:
     cluster: {}
     within: 15s
     require:
-      - workload.writers.proxy.acked >= 20
+      - holds: workload.writers.proxy.acked >= 20
+        ru: подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 writes through HAProxy are acknowledged
       - workload.writers.direct.acked >= 20
 
   - id: kill
@@ -69,8 +71,12 @@ steps:
     cluster: {}
     during: 25s
     never:
-      - cluster.leader is not none and cluster.leader != leader
-      - cluster.timeline is not none and cluster.timeline != timeline
+      - holds: cluster.leader is not none and cluster.leader != leader
+        ru: лидер — другой узел, не {{ leader }}
+        en: the leader is a node other than {{ leader }}
+      - holds: cluster.timeline is not none and cluster.timeline != timeline
+        ru: линия времени лидера отличается от {{ timeline }}
+        en: the leader is on a timeline other than {{ timeline }}
     credit: 50
     hint:
       ru: при потере одного сервера DCS лидер не должен меняться
@@ -87,7 +93,10 @@ steps:
     stable_for: 2s
     expect:
       - cluster.leader == leader
-      - workload.writers.direct.acked > acks_then
+      - holds: workload.writers.direct.acked > acks_then
+        ru: записи напрямую по-прежнему подтверждаются
+        en: direct writes are still acknowledged
+        now: none
 
   - id: judge
     title:
@@ -99,7 +108,9 @@ steps:
     expect:
       - lost == []
       - overlap == []
-      - acked_during_fault > 0
+      - holds: acked_during_fault > 0
+        ru: после сбоя подтверждена хотя бы одна запись
+        en: at least one write is acknowledged after the fault
     capture:
       acked: acked
       outage_direct_ms: paths.direct.gap_ms

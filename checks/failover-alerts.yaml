@@ -37,7 +37,10 @@ steps:
         query: count(up == 1) == 4 and count(patroni_replica == 1) == 1
     within: 20s
     require:
-      - json.data.result | length == 1
+      - holds: json.data.result | length == 1
+        ru: Prometheus опрашивает четыре цели и видит одну реплику
+        en: Prometheus scrapes four targets and sees one standby
+        now: none
     hint:
       ru: пока метрики не собираются, правила проверить нельзя
       en: the rules cannot be tested while the metrics are not scraped
@@ -49,7 +52,10 @@ steps:
     http: {on: alertmanager, path: /api/v2/alerts}
     within: 10s
     require:
-      - json == []
+      - holds: json == []
+        ru: в Alertmanager нет оповещений
+        en: Alertmanager has no alerts
+        now: json | map(attribute='labels.alertname') | list
 
   # Alertmanager notes when an alert arrives (`updatedAt`), so the delays do not depend on when the check asks for the alerts.
   - id: clock
@@ -93,8 +99,13 @@ steps:
       named: json | map(attribute='labels.node') | list
       leader_changed_at: json | map(attribute='updatedAt') | join
     expect:
-      - json != []
-      - named == [new_leader]
+      - holds: json != []
+        ru: в Alertmanager есть оповещение LeaderChanged
+        en: Alertmanager has the alert LeaderChanged
+        now: none
+      - holds: named == [new_leader]
+        ru: в оповещении назван только {{ new_leader }}
+        en: the alert names only {{ new_leader }}
     hint:
       ru: правило LeaderChanged не сработало для {{ new_leader }}, или Prometheus не смог отправить оповещение в Alertmanager
       en: the rule LeaderChanged did not fire for {{ new_leader }}, or Prometheus could not send the alert to Alertmanager
@@ -109,8 +120,13 @@ steps:
       named: json | map(attribute='labels.node') | list
       agent_down_at: json | map(attribute='updatedAt') | join
     expect:
-      - json != []
-      - named == [old_leader]
+      - holds: json != []
+        ru: в Alertmanager есть оповещение AgentDown
+        en: Alertmanager has the alert AgentDown
+        now: none
+      - holds: named == [old_leader]
+        ru: в оповещении назван только {{ old_leader }}
+        en: the alert names only {{ old_leader }}
     hint:
       ru: правило AgentDown не сработало для {{ old_leader }}, или Prometheus не смог отправить оповещение в Alertmanager
       en: the rule AgentDown did not fire for {{ old_leader }}, or Prometheus could not send the alert to Alertmanager
@@ -125,8 +141,13 @@ steps:
       named: json | map(attribute='labels.node') | list
       postgres_down_at: json | map(attribute='updatedAt') | join
     expect:
-      - json != []
-      - named == [old_leader]
+      - holds: json != []
+        ru: в Alertmanager есть оповещение PostgresDown
+        en: Alertmanager has the alert PostgresDown
+        now: none
+      - holds: named == [old_leader]
+        ru: в оповещении назван только {{ old_leader }}
+        en: the alert names only {{ old_leader }}
     hint:
       ru: правило PostgresDown не сработало для {{ old_leader }}, или Prometheus не смог отправить оповещение в Alertmanager
       en: the rule PostgresDown did not fire for {{ old_leader }}, or Prometheus could not send the alert to Alertmanager
@@ -147,7 +168,10 @@ steps:
       agent_down_ms: rows[1][1]
       postgres_down_ms: rows[2][1]
     require:
-      - rows | map('last') | min > 0
+      - holds: rows | map('last') | min > 0
+        ru: все оповещения приходят после остановки
+        en: every alert arrives after the stop
+        now: none
 
   - id: start
     title:
@@ -162,8 +186,13 @@ steps:
     cluster: {}
     within: rejoin
     require:
-      - cluster.sync_standbys == [old_leader]
-      - old_leader in cluster.replicas
+      - holds: cluster.sync_standbys == [old_leader]
+        ru: "{{ old_leader }} — единственная синхронная реплика"
+        en: "{{ old_leader }} is the only synchronous standby"
+      - holds: old_leader in cluster.replicas
+        ru: "{{ old_leader }} получает WAL"
+        en: "{{ old_leader }} is streaming"
+        now: (cluster.members | selectattr('node', 'equalto', old_leader) | first).state
 
   - id: resolved
     title:
@@ -172,7 +201,10 @@ steps:
     http: {on: alertmanager, path: /api/v2/alerts}
     within: 30s
     expect:
-      - json == []
+      - holds: json == []
+        ru: в Alertmanager нет оповещений
+        en: Alertmanager has no alerts
+        now: json | map(attribute='labels.alertname') | list
     hint:
       ru: правило срабатывает, хотя кластер снова исправен
       en: a rule fires although the cluster is healthy again

@@ -34,7 +34,9 @@ steps:
       - cluster.leader is not none
       - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 1
       - proxy.up == [cluster.leader]
-      - proxy.ports.checks.up == [cluster.leader]
+      - holds: proxy.ports.checks.up == [cluster.leader]
+        ru: точка входа checks ведёт только на лидера
+        en: the entry point checks leads only to the leader
     capture:
       old_leader: cluster.leader
     hint:
@@ -59,7 +61,9 @@ steps:
     within: 15s
     require:
       - workload.writers.proxy.acked >= params.acks
-      - workload.writers['proxy:checks'].acked >= params.acks
+      - holds: workload.writers['proxy:checks'].acked >= params.acks
+        ru: подтверждённых записей через точку входа checks не меньше {{ params.acks }}
+        en: at least {{ params.acks }} writes through the entry point checks are acknowledged
       - workload.writers.direct.acked >= params.acks
       - cluster.leader == old_leader
 
@@ -91,7 +95,9 @@ steps:
     within: proxy
     expect:
       - up == [new_leader]
-      - ports.checks.up == [new_leader]
+      - holds: ports.checks.up == [new_leader]
+        ru: точка входа checks ведёт только на {{ new_leader }}
+        en: the entry point checks leads only to {{ new_leader }}
     capture:
       proxy_then: workload.writers.proxy.acked
       checked_then: workload.writers['proxy:checks'].acked
@@ -104,9 +110,18 @@ steps:
     cluster: {}
     within: failover
     expect:
-      - workload.writers.proxy.acked >= proxy_then + params.acks
-      - workload.writers['proxy:checks'].acked >= checked_then + params.acks
-      - workload.writers.direct.acked >= direct_then + params.acks
+      - holds: workload.writers.proxy.acked >= proxy_then + params.acks
+        ru: новых подтверждённых записей через HAProxy не меньше {{ params.acks }}
+        en: at least {{ params.acks }} more writes through HAProxy are acknowledged
+        now: workload.writers.proxy.acked - proxy_then
+      - holds: workload.writers['proxy:checks'].acked >= checked_then + params.acks
+        ru: новых подтверждённых записей через точку входа checks не меньше {{ params.acks }}
+        en: at least {{ params.acks }} more writes through the entry point checks are acknowledged
+        now: workload.writers['proxy:checks'].acked - checked_then
+      - holds: workload.writers.direct.acked >= direct_then + params.acks
+        ru: новых подтверждённых записей напрямую не меньше {{ params.acks }}
+        en: at least {{ params.acks }} more direct writes are acknowledged
+        now: workload.writers.direct.acked - direct_then
 
   - id: judge
     title:
@@ -116,7 +131,11 @@ steps:
       stop: writers
     within: 30s
     require:
-      - paths.proxy.gap_closed and paths['proxy:checks'].gap_closed and paths.direct.gap_closed
+      - paths.proxy.gap_closed
+      - holds: paths['proxy:checks'].gap_closed
+        ru: запись через точку входа checks возобновляется
+        en: writes through the entry point checks resume
+      - paths.direct.gap_closed
     expect:
       - lost == []
       - unexpected == []
@@ -137,7 +156,10 @@ steps:
       last: 20
     # What HAProxy adds to the outage of the cluster itself.
     expect:
-      - (informed_ms - direct_ms) * 2 < checked_ms - direct_ms
+      - holds: (informed_ms - direct_ms) * 2 < checked_ms - direct_ms
+        ru: порт, который следит за ключом лидера, добавляет к перерыву меньше половины того, что добавляет другой порт
+        en: the port that follows the leader key adds less than half as much to the outage as the other port
+        now: none
     hint:
       ru: "запись была недоступна {{ informed_ms }} мс, а через порт с одними проверками — {{ checked_ms }} мс"
       en: "writes were unavailable for {{ informed_ms }} ms, and through the port that only has health checks for {{ checked_ms }} ms"

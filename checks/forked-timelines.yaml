@@ -41,7 +41,9 @@ steps:
         CREATE TABLE labrun_seats (seat int PRIMARY KEY, guest text NOT NULL);
         INSERT INTO labrun_seats VALUES (1, 'Anna'), (2, 'Boris') RETURNING seat, guest
     require:
-      - count == 2
+      - holds: count == 2
+        ru: "{{ old_leader }} продаёт два места"
+        en: "{{ old_leader }} sells two seats"
     capture:
       shared: rows
 
@@ -54,7 +56,10 @@ steps:
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     within: replication
     require:
-      - rows == shared
+      - holds: rows == shared
+        ru: на {{ standby }} есть оба проданных места
+        en: "{{ standby }} has both sold seats"
+        now: rows | map('join', ' ') | list
 
   - id: isolate
     title:
@@ -74,7 +79,9 @@ steps:
       on: "{{ old_leader }}"
       run: INSERT INTO labrun_seats VALUES (3, 'Clara'), (4, 'David') RETURNING seat, guest
     expect:
-      - count == 2
+      - holds: count == 2
+        ru: "{{ old_leader }} продаёт два места"
+        en: "{{ old_leader }} sells two seats"
     hint:
       ru: лидер ждёт реплику, то есть репликация синхронная, и данные не расходятся
       en: the leader waits for its standby, so replication is synchronous and the data does not diverge
@@ -103,7 +110,9 @@ steps:
       on: "{{ new_leader }}"
       run: INSERT INTO labrun_seats VALUES (3, 'Emma'), (5, 'Felix') RETURNING seat, guest
     expect:
-      - count == 2
+      - holds: count == 2
+        ru: "{{ new_leader }} продаёт два места"
+        en: "{{ new_leader }} sells two seats"
 
   - id: read-only
     title:
@@ -124,7 +133,10 @@ steps:
       matches: (?i)demot
       last: 3
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ old_leader }} виден отказ от роли лидера
+        en: the log of {{ old_leader }} shows that it gave up the leader role
+        now: none
 
   - id: history
     title:
@@ -135,7 +147,9 @@ steps:
       run: |-
         SELECT rtrim(pg_read_file('pg_wal/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'), E'\n') AS history
     expect:
-      - (first | lines | last | split)[0] | int == old_timeline
+      - holds: (first | lines | last | split)[0] | int == old_timeline
+        ru: новая линия времени ответвляется от линии {{ old_timeline }}
+        en: the new timeline branches off timeline {{ old_timeline }}
     capture:
       fork: (first | lines | last | split)[1]
 
@@ -149,7 +163,10 @@ steps:
         SELECT pg_last_wal_replay_lsn() AS wal_end, pg_wal_lsn_diff(pg_last_wal_replay_lsn(), '{{ fork }}') AS bytes_after_fork,
         current_setting('data_directory') AS data_directory
     expect:
-      - rows[0][1] > 0
+      - holds: rows[0][1] > 0
+        ru: WAL на {{ old_leader }} продолжается после развилки {{ fork }}
+        en: the WAL of {{ old_leader }} continues after the fork at {{ fork }}
+        now: first
     capture:
       old_end: rows[0][0]
       old_data: rows[0][2]
@@ -162,9 +179,11 @@ steps:
       on: "{{ old_leader }}"
       argv: [pg_controldata, "{{ old_data }}"]
     expect:
-      - >-
-        stdout | lines | select('startingwith', "Latest checkpoint's TimeLineID:") | first | split(':') | last | trim | int
-        == old_timeline
+      - holds: >-
+          stdout | lines | select('startingwith', "Latest checkpoint's TimeLineID:") | first | split(':') | last | trim
+          | int == old_timeline
+        ru: последняя контрольная точка {{ old_leader }} — на линии времени {{ old_timeline }}
+        en: the last checkpoint of {{ old_leader }} is on timeline {{ old_timeline }}
 
   - id: wal
     title:
@@ -179,7 +198,10 @@ steps:
         - --start={{ fork }}
         - --end={{ old_end }}
     expect:
-      - "'desc: COMMIT' in stdout"
+      - holds: "'desc: COMMIT' in stdout"
+        ru: в WAL на {{ old_leader }} есть фиксация после развилки
+        en: the WAL of {{ old_leader }} has a commit after the fork
+        now: none
 
   - id: rows-old
     title:
@@ -199,8 +221,12 @@ steps:
       on: "{{ new_leader }}"
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     expect:
-      - old_rows | reject('in', rows) | list | length == 2
-      - rows | reject('in', old_rows) | list | length == 2
+      - holds: old_rows | reject('in', rows) | list | length == 2
+        ru: две строки есть только на старом лидере
+        en: two rows exist only on the old leader
+      - holds: rows | reject('in', old_rows) | list | length == 2
+        ru: две строки есть только на новом лидере
+        en: two rows exist only on the new leader
     credit: 40
     capture:
       new_rows: rows
@@ -215,7 +241,10 @@ steps:
       on: "{{ old_leader }}"
       run: SELECT quote_literal(jsonb_agg(seats)) AS saved FROM labrun_seats AS seats
     expect:
-      - first is not none
+      - holds: first is not none
+        ru: на старом лидере есть строки для сохранения
+        en: the old leader has rows to save
+        now: none
     capture:
       saved: first
 
@@ -236,8 +265,8 @@ steps:
         the old leader does not stream from the new one yet:
           ru: старый лидер ещё не получает WAL от нового
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).state == 'streaming'
-        it is not on the new leader's timeline yet:
-          ru: он ещё не на линии времени нового лидера
+        the old leader is not on the new leader's timeline yet:
+          ru: старый лидер ещё не на линии времени нового лидера
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).timeline == new_timeline
     within: rejoin
 
@@ -250,7 +279,10 @@ steps:
       matches: running pg_rewind
       last: 3
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ old_leader }} виден запуск pg_rewind
+        en: the log of {{ old_leader }} shows a run of pg_rewind
+        now: none
     hint:
       ru: агент не запускал pg_rewind, поэтому данные старого лидера скопированы заново или остались прежними
       en: the agent did not run pg_rewind, so the old leader's data was copied again or is unchanged
@@ -264,7 +296,10 @@ steps:
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     within: replication
     expect:
-      - rows == new_rows
+      - holds: rows == new_rows
+        ru: на {{ old_leader }} те же строки, что на {{ new_leader }}
+        en: "{{ old_leader }} has the same rows as {{ new_leader }}"
+        now: rows | map('join', ' ') | list
 
   - id: restore
     title:
@@ -276,7 +311,10 @@ steps:
         INSERT INTO labrun_seats SELECT * FROM jsonb_populate_recordset(NULL::labrun_seats, {{ saved }})
         ON CONFLICT DO NOTHING RETURNING seat, guest
     expect:
-      - rows == [[4, 'David']]
+      - holds: rows == [[4, 'David']]
+        ru: восстановлено только место 4 (David)
+        en: only David's seat 4 is restored
+        now: rows | map('join', ' ') | list
 
   - id: twice
     title:
@@ -289,7 +327,10 @@ steps:
         FROM jsonb_populate_recordset(NULL::labrun_seats, {{ saved }}) AS saved JOIN labrun_seats AS kept USING (seat)
         WHERE saved.guest <> kept.guest
     expect:
-      - rows == [[3, 'Clara', 'Emma']]
+      - holds: rows == [[3, 'Clara', 'Emma']]
+        ru: дважды продано только место 3 (Clara и Emma)
+        en: only seat 3 is sold twice, to Clara and Emma
+        now: rows | map('join', ' ') | list
 
 finally:
   - id: healed

@@ -86,6 +86,7 @@ steps:
         the new leader does not act as primary yet:
           ru: новый лидер ещё не действует как primary
           holds: cluster.leader in cluster.members | selectattr('primary') | map(attribute='node') | list
+          now: none
         the timeline has not increased yet:
           ru: линия времени ещё не сменилась
           holds: cluster.timeline is not none and cluster.timeline > old_timeline
@@ -128,9 +129,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes on the new leader:
           ru: через HAProxy пока подтверждено слишком мало записей на новом лидере
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes on the new leader:
           ru: напрямую пока подтверждено слишком мало записей на новом лидере
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: judge
@@ -148,7 +151,8 @@ steps:
       - unexpected == []
       - duplicated == []
       - overlap == []
-      - new_leader in paths.proxy.acked_by and new_leader in paths.direct.acked_by
+      - new_leader in paths.proxy.acked_by
+      - new_leader in paths.direct.acked_by
     credit: 40
     capture:
       outage_proxy_ms: paths.proxy.gap_ms
@@ -175,8 +179,8 @@ steps:
           ru: старый лидер ещё не получает WAL от нового
           holds: >-
             (cluster.members | selectattr('node', 'equalto', old_leader) | first).state == 'streaming'
-        it is not on the new leader's timeline yet:
-          ru: он ещё не на линии времени нового лидера
+        the old leader is not on the new leader's timeline yet:
+          ru: старый лидер ещё не на линии времени нового лидера
           holds: >-
             (cluster.members | selectattr('node', 'equalto', old_leader) | first).timeline == cluster.timeline
         the leader has changed once more:

@@ -55,7 +55,10 @@ steps:
         query: count(up == 1) == 4 and count(patroni_replica == 1) == 1
     within: 20s
     require:
-      - json.data.result | length == 1
+      - holds: json.data.result | length == 1
+        ru: Prometheus опрашивает четыре цели и видит одну реплику
+        en: Prometheus scrapes four targets and sees one standby
+        now: none
     hint:
       ru: пока метрики не собираются, правила проверить нельзя
       en: the rules cannot be tested while the metrics are not scraped
@@ -70,7 +73,10 @@ steps:
       query: {filter: alertname="ReplicaLag"}
     within: 10s
     require:
-      - json == []
+      - holds: json == []
+        ru: в Alertmanager нет оповещения ReplicaLag
+        en: Alertmanager has no alert ReplicaLag
+        now: none
 
   - id: reader
     title:
@@ -104,7 +110,9 @@ steps:
       run: SELECT wait_event_type, wait_event FROM pg_stat_activity WHERE backend_type = 'startup'
     within: replication
     require:
-      - first == 'Lock'
+      - holds: first == 'Lock'
+        ru: применение WAL на {{ standby }} ждёт блокировку
+        en: the replay of the WAL on {{ standby }} waits for a lock
 
   - id: behind
     title:
@@ -116,7 +124,9 @@ steps:
         SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn)::bigint AS not_replayed, sync_state
         FROM pg_stat_replication WHERE application_name = '{{ member }}'
     require:
-      - first > 3000000
+      - holds: first > 3000000
+        ru: "{{ standby }} отстаёт больше чем на 3000000 байт"
+        en: "{{ standby }} is more than 3000000 bytes behind"
     hint:
       ru: если реплика не отстаёт, оповещения быть и не должно
       en: if the standby does not lag, there should be no alert
@@ -132,8 +142,13 @@ steps:
       # Alertmanager sets it when the alert arrives. Prometheus sends the alert again only after a minute.
       received_at: json | map(attribute='updatedAt') | join
     expect:
-      - json != []
-      - lagging == [member]
+      - holds: json != []
+        ru: в Alertmanager есть оповещение ReplicaLag
+        en: Alertmanager has the alert ReplicaLag
+        now: none
+      - holds: lagging == [member]
+        ru: в оповещении назван только {{ member }}
+        en: the alert names only {{ member }}
     hint:
       ru: правило ReplicaLag не сработало, или Prometheus не смог отправить оповещение в Alertmanager
       en: the rule ReplicaLag did not fire, or Prometheus could not send the alert to Alertmanager
@@ -148,7 +163,10 @@ steps:
     capture:
       delay_ms: first
     require:
-      - delay_ms > 0
+      - holds: delay_ms > 0
+        ru: оповещение приходит после записи
+        en: the alert arrives after the write
+        now: none
 
   - id: commit
     title:
@@ -163,7 +181,9 @@ steps:
     sql: {on: "{{ standby }}", run: "SELECT count(*) FROM {{ params.table }}"}
     within: replication
     require:
-      - first == 4000
+      - holds: first == 4000
+        ru: на {{ standby }} есть все 4000 строк
+        en: "{{ standby }} has all 4000 rows"
 
   - id: resolved
     title:
@@ -172,7 +192,10 @@ steps:
     http: *alert
     within: 20s
     expect:
-      - json == []
+      - holds: json == []
+        ru: в Alertmanager нет оповещения ReplicaLag
+        en: Alertmanager has no alert ReplicaLag
+        now: none
     hint:
       ru: правило срабатывает, хотя реплика больше не отстаёт
       en: the rule fires although the standby no longer lags

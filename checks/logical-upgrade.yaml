@@ -35,7 +35,9 @@ steps:
       en: The new cluster is empty
     sql: {on: leader@next, run: SELECT count(*) AS tables FROM pg_stat_user_tables}
     require:
-      - first == 0
+      - holds: first == 0
+        ru: в новом кластере нет таблиц
+        en: the new cluster has no tables
     capture:
       new: node
     hint:
@@ -50,7 +52,9 @@ steps:
       on: "{{ old }}"
       run: SELECT current_setting('server_version_num')::int / 10000 AS version, current_setting('wal_level') AS wal_level
     expect:
-      - rows[0][1] == 'logical'
+      - holds: rows[0][1] == 'logical'
+        ru: в старом кластере wal_level равен logical
+        en: wal_level is logical in the old cluster
     capture:
       old_version: first
     hint:
@@ -65,7 +69,9 @@ steps:
       on: "{{ new }}"
       run: SELECT current_setting('server_version_num')::int / 10000 AS version
     expect:
-      - first > old_version
+      - holds: first > old_version
+        ru: версия PostgreSQL выше {{ old_version }}
+        en: the version of PostgreSQL is higher than {{ old_version }}
     hint:
       ru: у обоих кластеров одна и та же версия
       en: both clusters have the same version
@@ -89,7 +95,10 @@ steps:
       run: CREATE TEMPORARY TABLE too_early ()
     within: 10s
     expect:
-      - sqlstate == '25006'
+      - holds: sqlstate == '25006'
+        ru: новый кластер отклоняет запись, так как открыт только для чтения
+        en: the new cluster rejects the write because it is read-only
+        now: error
     hint:
       ru: клиенты могли бы писать в оба кластера
       en: clients could write to both clusters
@@ -123,7 +132,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.logical.direct.acked >= 20
+      - holds: workload.logical.direct.acked >= 20
+        ru: подтверждённых записей напрямую не меньше 20
+        en: at least 20 direct writes are acknowledged
 
   - id: schema
     title:
@@ -193,7 +204,10 @@ steps:
       run: SELECT srrelid::regclass::text AS name, srsubstate AS state FROM pg_subscription_rel ORDER BY 1
     within: 40s
     expect:
-      - "['labrun_orders', 'r'] in rows and ['labrun_workload', 'r'] in rows"
+      - holds: "['labrun_orders', 'r'] in rows and ['labrun_workload', 'r'] in rows"
+        ru: labrun_orders и labrun_workload скопированы (состояние r)
+        en: labrun_orders and labrun_workload are copied (state r)
+        now: rows | map('join', ' ') | list
     credit: 40
     hint:
       ru: подписка не скопировала все таблицы
@@ -207,7 +221,10 @@ steps:
       on: "{{ new }}"
       run: SELECT count(*) AS orders, sum(hashtext(id || item)) AS checksum FROM labrun_orders
     expect:
-      - rows == orders
+      - holds: rows == orders
+        ru: все заказы ({{ orders[0][0] }}) на месте, контрольная сумма — {{ orders[0][1] }}
+        en: all {{ orders[0][0] }} orders are there, with the checksum {{ orders[0][1] }}
+        now: rows[0]
 
   - id: behind
     title:
@@ -217,7 +234,9 @@ steps:
       on: "{{ new }}"
       run: SELECT last_value FROM labrun_orders_id_seq
     expect:
-      - first == 1
+      - holds: first == 1
+        ru: последовательность в новом кластере всё ещё равна 1
+        en: the sequence in the new cluster is still at 1
 
   - id: close
     title:
@@ -238,8 +257,14 @@ steps:
       run: SELECT current_setting('default_transaction_read_only') AS read_only, count(backend_xid) AS writing FROM pg_stat_activity
     within: 15s
     expect:
-      - rows == [['on', 0]]
-      - workload.logical.direct.rejected > 0
+      - holds: rows == [['on', 0]]
+        ru: старый кластер открыт только для чтения, и пишущих транзакций нет
+        en: the old cluster is read-only, and no transaction is writing
+        now: columns | zip(rows[0]) | map('join', ' ') | list
+      - holds: workload.logical.direct.rejected > 0
+        ru: записи клиента отклоняются
+        en: the client's writes are rejected
+        now: none
     hint:
       ru: старый кластер ещё принимает запись
       en: the old cluster still accepts writes
@@ -264,7 +289,9 @@ steps:
       run: SELECT replay_lsn >= '{{ position }}' AS caught_up FROM pg_stat_replication WHERE application_name = 'upgrade'
     within: 30s
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: новый кластер применил WAL до позиции {{ position }}
+        en: the new cluster has applied the WAL up to {{ position }}
 
   - id: sequence
     title:
@@ -294,7 +321,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.logical.direct.acked >= acks_then + 20
+      - holds: workload.logical.direct.acked >= acks_then + 20
+        ru: новых подтверждённых записей напрямую не меньше 20
+        en: at least 20 more direct writes are acknowledged
+        now: workload.logical.direct.acked - acks_then
 
   - id: judge
     title:
@@ -322,8 +352,13 @@ steps:
       on: "{{ new }}"
       run: INSERT INTO labrun_orders (item) VALUES ('tea') RETURNING id
     expect:
-      - sqlstate is none
-      - first == last_id + 1
+      - holds: sqlstate is none
+        ru: PostgreSQL принимает новый заказ
+        en: PostgreSQL accepts the new order
+        now: error
+      - holds: first == last_id + 1
+        ru: новый заказ получает номер {{ last_id + 1 }}
+        en: the new order gets the number {{ last_id + 1 }}
     hint:
       ru: последовательность выдаёт уже занятые номера
       en: the sequence returns numbers that are already in use

@@ -56,7 +56,9 @@ steps:
     sql: {on: "{{ new }}", run: SELECT pg_is_in_recovery()}
     during: 7s
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: "{{ new }} остаётся репликой"
+        en: "{{ new }} stays a standby"
     credit: 30
     capture:
       acks_then: workload.writers.direct.acked
@@ -75,8 +77,12 @@ steps:
     cluster: {}
     within: replication
     expect:
-      - cluster.leader == new
-      - cluster.timeline > old_timeline
+      - holds: cluster.leader == new
+        ru: лидер — {{ new }}
+        en: the leader is {{ new }}
+      - holds: cluster.timeline > old_timeline
+        ru: номер линии времени больше {{ old_timeline }}
+        en: the timeline is higher than {{ old_timeline }}
 
   - id: acks-after
     title:

@@ -43,7 +43,9 @@ steps:
     within: 60s
     credit: 50
     expect:
-      - "'servers diverged' in stderr"
+      - holds: "'servers diverged' in stderr"
+        ru: pg_rewind находит, где серверы разошлись
+        en: pg_rewind finds where the servers diverged
     hint:
       ru: для pg_rewind нужны wal_log_hints или контрольные суммы, а также WAL старого сервера с последней общей контрольной точки
       en: a rewind needs wal_log_hints or data checksums, and the old primary's WAL since the last common checkpoint
@@ -61,7 +63,9 @@ steps:
       en: It runs as a standby
     sql: {on: "{{ params.old }}", run: SELECT pg_is_in_recovery()}
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: "{{ params.old }} работает как реплика"
+        en: "{{ params.old }} runs as a standby"
     hint:
       ru: без --write-recovery-conf сервер после pg_rewind снова запускается как основной
       en: without --write-recovery-conf, the server starts as a primary again after pg_rewind
@@ -74,7 +78,9 @@ steps:
     within: replication
     expect:
       - cluster.leader == params.new
-      - cluster.replicas == [params.old]
+      - holds: cluster.replicas == [params.old]
+        ru: "{{ params.old }} — единственная реплика, которая получает WAL"
+        en: "{{ params.old }} is the only streaming standby"
     hint:
       ru: реплика подключается от имени того же пользователя, что и pg_rewind, поэтому pg_hba.conf должен разрешать ему репликацию
       en: the standby connects as the same user as pg_rewind did, so pg_hba.conf must allow replication for this user
@@ -88,4 +94,7 @@ steps:
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     within: replication
     expect:
-      - rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Emma']]
+      - holds: rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Emma']]
+        ru: на {{ params.old }} строки 1 Anna, 2 Boris и 3 Emma
+        en: "{{ params.old }} has the rows 1 Anna, 2 Boris and 3 Emma"
+        now: rows | map('join', ' ') | list

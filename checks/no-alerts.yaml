@@ -42,8 +42,12 @@ steps:
       scraped: json.data.result | map(attribute='metric.node') | sort
       primaries: json.data.result | selectattr('value.1', 'eq', '1') | map(attribute='metric.node') | list
     expect:
-      - scraped == members
-      - primaries == [leader]
+      - holds: scraped == members
+        ru: в Prometheus есть метрики агентов на {{ members }}
+        en: Prometheus has the metrics of the agents on {{ members }}
+      - holds: primaries == [leader]
+        ru: по метрикам primary — только {{ leader }}
+        en: the metrics show only {{ leader }} as primary
     hint:
       ru: проверьте цели задания agent в prometheus.yml
       en: check the targets of the job agent in prometheus.yml
@@ -57,7 +61,9 @@ steps:
     capture:
       connected: json.data.result | map(attribute='metric.node') | sort
     expect:
-      - connected == members
+      - holds: connected == members
+        ru: экспортёры узлов {{ members }} подключены к PostgreSQL
+        en: the exporters of {{ members }} are connected to PostgreSQL
     hint:
       ru: Prometheus не опрашивает экспортёр, или тот не может подключиться к своему серверу; причина видна в журнале экспортёра
       en: Prometheus does not scrape an exporter, or that cannot connect to its server; the exporter's log shows why
@@ -71,7 +77,9 @@ steps:
     capture:
       senders: json.data.result | map(attribute='metric.node') | sort
     expect:
-      - senders == [leader]
+      - holds: senders == [leader]
+        ru: о репликах сообщает только экспортёр {{ leader }}
+        en: only the exporter of {{ leader }} reports standbys
     hint:
       ru: экспортёр подключён не к тому серверу, который назван в его метке node
       en: an exporter is connected to another server than its label node says
@@ -84,7 +92,9 @@ steps:
     capture:
       rules: json.data.groups | map(attribute='rules') | map('length') | sum
     require:
-      - rules > 0
+      - holds: rules > 0
+        ru: в Prometheus есть хотя бы одно правило оповещения
+        en: Prometheus has at least one alerting rule
     hint:
       ru: без правил оповещений не бывает
       en: without rules there are never alerts
@@ -98,7 +108,9 @@ steps:
     capture:
       firing: json.data.alerts | selectattr('state', 'eq', 'firing') | map(attribute='labels.alertname') | list
     expect:
-      - firing == []
+      - holds: firing == []
+        ru: ни одно правило не срабатывает
+        en: no rule fires
     hint: &false_alarm
       ru: правило срабатывает, хотя кластер исправен
       en: a rule fires although the cluster is healthy
@@ -113,7 +125,9 @@ steps:
     capture:
       firing: json.data.alerts | selectattr('state', 'eq', 'firing') | map(attribute='labels.alertname') | list
     expect:
-      - firing == []
+      - holds: firing == []
+        ru: ни одно правило не срабатывает
+        en: no rule fires
     hint: *false_alarm
 
   - id: scrapes
@@ -124,8 +138,12 @@ steps:
     capture:
       scrapes: json.data.result | map(attribute='value.1') | map('int') | list
     require:
-      - scrapes | length == 2 * members | length
-      - scrapes | min >= 2
+      - holds: scrapes | length == 2 * members | length
+        ru: Prometheus опрашивает по две цели на узел, всего {{ 2 * members | length }}
+        en: Prometheus scrapes two targets for each node, {{ 2 * members | length }} in all
+      - holds: scrapes | min >= 2
+        ru: каждая цель отвечает хотя бы на два опроса
+        en: each target answers at least two scrapes
     hint:
       ru: без свежих метрик отсутствие оповещений ничего не доказывает
       en: without new metrics, the absence of alerts proves nothing
@@ -136,4 +154,7 @@ steps:
       en: Alertmanager has no alert
     http: {on: alertmanager, path: /api/v2/alerts}
     expect:
-      - json == []
+      - holds: json == []
+        ru: в Alertmanager нет оповещений
+        en: Alertmanager has no alerts
+        now: json | map(attribute='labels.alertname') | list

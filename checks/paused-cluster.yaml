@@ -42,7 +42,9 @@ steps:
         DROP TABLE IF EXISTS labrun_pause; CREATE TABLE labrun_pause (word text);
         INSERT INTO labrun_pause VALUES ('{{ params.hold }}')
     expect:
-      - count == 1
+      - holds: count == 1
+        ru: лидер записывает одну строку
+        en: the leader stores one row
 
   - id: pause
     title:
@@ -97,6 +99,7 @@ steps:
         no node accepts writes yet:
           ru: ни один узел пока не принимает запись
           holds: cluster.members | selectattr('primary') | list | length == 1
+          now: none
     within: failover
 
   - id: same-row
@@ -106,7 +109,9 @@ steps:
     sql: {on: leader, run: SELECT word FROM labrun_pause}
     within: failover
     expect:
-      - first == params.hold
+      - holds: first == params.hold
+        ru: на лидере есть строка, записанная до паузы
+        en: the leader has the row from before the pause
 
 finally:
   - id: no-pause

@@ -47,7 +47,10 @@ steps:
       run: SELECT current_setting('server_version_num')::int / 10000 AS version, current_setting('transaction_read_only') AS read_only
     within: 15s
     require:
-      - rows[0][1] == 'off'
+      - holds: rows[0][1] == 'off'
+        ru: старый кластер принимает запись
+        en: the old cluster accepts writes
+        now: none
     capture:
       old_version: first
 
@@ -80,7 +83,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.in_place.direct.acked >= 20
+      - holds: workload.in_place.direct.acked >= 20
+        ru: подтверждённых записей напрямую не меньше 20
+        en: at least 20 direct writes are acknowledged
 
   - id: initdb
     title:
@@ -118,7 +123,10 @@ steps:
     within: 30s
     expect:
       - code == 0
-      - "'Clusters are compatible' in stdout"
+      - holds: "'Clusters are compatible' in stdout"
+        ru: pg_upgrade считает кластеры совместимыми
+        en: pg_upgrade finds the clusters compatible
+        now: none
     credit: 20
     hint:
       ru: "кластер нельзя обновить: {{ (stdout | lines)[-3:] | join(\" \") }}"
@@ -137,7 +145,9 @@ steps:
     http: {on: "{{ standby }}", path: /patroni}
     within: 15s
     require:
-      - body.pause | default(false)
+      - holds: body.pause | default(false)
+        ru: агент {{ standby }} знает о паузе
+        en: the agent of {{ standby }} knows about the pause
 
   - id: paused-leader
     title:
@@ -146,7 +156,9 @@ steps:
     http: {on: "{{ leader }}", path: /patroni}
     within: 15s
     require:
-      - body.pause | default(false)
+      - holds: body.pause | default(false)
+        ru: агент {{ leader }} знает о паузе
+        en: the agent of {{ leader }} knows about the pause
 
   - id: edit-standby
     title:
@@ -212,7 +224,10 @@ steps:
         - "{{ data }}"
     within: 120s
     expect:
-      - "'Upgrade Complete' in stdout"
+      - holds: "'Upgrade Complete' in stdout"
+        ru: pg_upgrade завершает обновление
+        en: pg_upgrade completes the upgrade
+        now: stdout | lines | last
     credit: 30
 
   - id: swap
@@ -260,7 +275,9 @@ steps:
       en: The old identifier of the cluster is deleted from the DCS
     dcs: {get: initialize, delete: true}
     require:
-      - exists
+      - holds: exists
+        ru: в DCS есть идентификатор кластера
+        en: the DCS has the cluster's identifier
     capture:
       old_id: value
 
@@ -294,8 +311,12 @@ steps:
       run: SELECT current_setting('server_version_num')::int / 10000 AS version, pg_is_in_recovery()
     within: failover
     expect:
-      - first > old_version
-      - rows[0][1] == 'f'
+      - holds: first > old_version
+        ru: версия PostgreSQL выше {{ old_version }}
+        en: the version of PostgreSQL is higher than {{ old_version }}
+      - holds: rows[0][1] == 'f'
+        ru: "{{ leader }} работает как primary"
+        en: "{{ leader }} runs as a primary"
     hint:
       ru: агент не запустил обновлённый кластер
       en: the agent has not started the upgraded cluster
@@ -307,7 +328,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.in_place.direct.acked >= acks_then + 20
+      - holds: workload.in_place.direct.acked >= acks_then + 20
+        ru: новых подтверждённых записей напрямую не меньше 20
+        en: at least 20 more direct writes are acknowledged
+        now: workload.in_place.direct.acked - acks_then
 
   - id: judge
     title:
@@ -334,8 +358,12 @@ steps:
     dcs: {get: initialize}
     within: 15s
     expect:
-      - exists
-      - value != old_id
+      - holds: exists
+        ru: в DCS есть идентификатор кластера
+        en: the DCS has the cluster's identifier
+      - holds: value != old_id
+        ru: идентификатор кластера больше не {{ old_id }}
+        en: the cluster's identifier is no longer {{ old_id }}
 
   - id: statistics
     title:
@@ -353,7 +381,9 @@ steps:
       on: "{{ leader }}"
       run: ANALYZE; SELECT count(*) AS columns FROM pg_stats WHERE tablename = 'labrun_orders'
     expect:
-      - first == 2
+      - holds: first == 2
+        ru: у планировщика есть статистика по обоим столбцам
+        en: the planner has statistics for both columns
 
   - id: start-standby
     title:
@@ -369,7 +399,9 @@ steps:
     within: rejoin
     stable_for: 1s
     expect:
-      - cluster.replicas == [standby]
+      - holds: cluster.replicas == [standby]
+        ru: "{{ standby }} — единственная реплика, которая получает WAL"
+        en: "{{ standby }} is the only streaming standby"
 
   - id: same
     title:
@@ -380,4 +412,7 @@ steps:
       run: SELECT count(*) AS orders, sum(hashtext(id || item)) AS checksum FROM labrun_orders
     within: replication
     expect:
-      - rows == orders
+      - holds: rows == orders
+        ru: все заказы ({{ orders[0][0] }}) на месте, контрольная сумма — {{ orders[0][1] }}
+        en: all {{ orders[0][0] }} orders are there, with the checksum {{ orders[0][1] }}
+        now: rows[0]

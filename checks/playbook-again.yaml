@@ -46,10 +46,14 @@ steps:
       recap: stdout | split('PLAY RECAP') | last | lines | select('startingwith', 'web-') | map('split') | list
       changed: recap | rejectattr(3, 'eq', 'changed=0') | map('first') | list
     require:
-      - recap | map('first') | list == ['web-1', 'web-2']
+      - holds: recap | map('first') | list == ['web-1', 'web-2']
+        ru: плейбук выполняется на web-1 и web-2
+        en: the playbook runs on web-1 and web-2
     expect:
       - code == 0
-      - changed == []
+      - holds: changed == []
+        ru: плейбук не меняет ни один сервер
+        en: the playbook changes no server
     hint:
       ru: какая-то задача не выполнилась или что-то меняет при каждом запуске; она видна в выводе плейбука
       en: a task failed, or changes something in every run; the playbook's output shows which
@@ -60,7 +64,10 @@ steps:
       en: web-1 has the same files and the same process
     exec: *state-1
     expect:
-      - stdout == before_1
+      - holds: stdout == before_1
+        ru: файлы и процесс Caddy на web-1 прежние
+        en: the files and Caddy's process on web-1 are unchanged
+        now: none
     hint:
       ru: плейбук записал файл или перезапустил Caddy, не сообщив об этом
       en: the playbook wrote a file or restarted Caddy without reporting it
@@ -71,7 +78,10 @@ steps:
       en: web-2 has the same files and the same process
     exec: *state-2
     expect:
-      - stdout == before_2
+      - holds: stdout == before_2
+        ru: файлы и процесс Caddy на web-2 прежние
+        en: the files and Caddy's process on web-2 are unchanged
+        now: none
     hint:
       ru: плейбук записал файл или перезапустил Caddy, не сообщив об этом
       en: the playbook wrote a file or restarted Caddy without reporting it

@@ -18,7 +18,9 @@ steps:
     capture:
       installed: body
     require:
-      - "'Release 1 on web-2' in body"
+      - holds: "'Release 1 on web-2' in body"
+        ru: на странице написано «Release 1 on web-2»
+        en: the page says "Release 1 on web-2"
 
   - id: edit
     title:
@@ -32,7 +34,9 @@ steps:
       en: The server serves the changed page
     http: {on: web-2, port: http, path: /}
     require:
-      - "'Edited by hand' in body"
+      - holds: "'Edited by hand' in body"
+        ru: web-2 отдаёт изменённую страницу
+        en: web-2 serves the changed page
 
   - id: playbook
     title:
@@ -45,10 +49,14 @@ steps:
       recap: stdout | split('PLAY RECAP') | last | lines | select('startingwith', 'web-') | map('split') | list
       changed: recap | rejectattr(3, 'eq', 'changed=0') | map('first') | list
     require:
-      - recap | map('first') | list == ['web-1', 'web-2']
+      - holds: recap | map('first') | list == ['web-1', 'web-2']
+        ru: плейбук выполняется на web-1 и web-2
+        en: the playbook runs on web-1 and web-2
     expect:
       - code == 0
-      - changed == ['web-2']
+      - holds: changed == ['web-2']
+        ru: плейбук меняет web-2, и только его
+        en: the playbook changes web-2 and no other server
     hint:
       ru: плейбук не исправил страницу или изменил и другой сервер
       en: the playbook did not correct the page, or also changed the other server
@@ -59,4 +67,6 @@ steps:
       en: The server serves the installed page again
     http: {on: web-2, port: http, path: /}
     expect:
-      - body == installed
+      - holds: body == installed
+        ru: web-2 отдаёт страницу, которую установил плейбук
+        en: web-2 serves the page that the playbook installed

@@ -28,7 +28,9 @@ steps:
       en: web-1 serves release 1
     http: {on: web-1, port: http, path: /}
     expect:
-      - "'Release 1 on web-1' in body"
+      - holds: "'Release 1 on web-1' in body"
+        ru: на странице написано «Release 1 on web-1»
+        en: the page says "Release 1 on web-1"
 
   - id: web-2
     title:
@@ -36,7 +38,9 @@ steps:
       en: web-2 serves release 1
     http: {on: web-2, port: http, path: /}
     expect:
-      - "'Release 1 on web-2' in body"
+      - holds: "'Release 1 on web-2' in body"
+        ru: на странице написано «Release 1 on web-2»
+        en: the page says "Release 1 on web-2"
 
   - id: proxy
     title:
@@ -45,4 +49,6 @@ steps:
     http: {on: haproxy, port: http, path: /}
     within: 5s
     expect:
-      - "'Release 1 on web-' in body"
+      - holds: "'Release 1 on web-' in body"
+        ru: HAProxy отдаёт первую версию
+        en: HAProxy serves release 1

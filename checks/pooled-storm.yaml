@@ -56,7 +56,9 @@ steps:
     cluster: {}
     within: 60s
     expect:
-      - workload.pooled.pooler.clients == 500
+      - holds: workload.pooled.pooler.clients == 500
+        ru: пишут все 500 клиентов
+        en: all 500 clients write
     hint:
       ru: "писать могут {{ workload.pooled.pooler.clients }} из 500 клиентов"
       en: "{{ workload.pooled.pooler.clients }} of 500 clients can write"
@@ -70,7 +72,9 @@ steps:
       run: SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND query LIKE 'INSERT INTO {{ params.table }} %'
     within: 30s
     expect:
-      - first > 0 and first <= 20
+      - holds: first > 0 and first <= 20
+        ru: на всех клиентов приходится от 1 до 20 соединений с лидером
+        en: the clients share 1 to 20 connections to the leader
 
   - id: stop
     title:
@@ -96,7 +100,9 @@ steps:
     cluster: {}
     within: 60s
     expect:
-      - workload.pooled.pooler.clients_back == 500
+      - holds: workload.pooled.pooler.clients_back == 500
+        ru: все 500 клиентов снова пишут
+        en: all 500 clients write again
     hint:
       ru: "снова писать могут {{ workload.pooled.pooler.clients_back }} из 500 клиентов"
       en: "{{ workload.pooled.pooler.clients_back }} of 500 clients can write again"

@@ -50,7 +50,10 @@ steps:
       session: client
       run: SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline
     require:
-      - count == 1
+      - holds: count == 1
+        ru: лидер отвечает через PgBouncer
+        en: the leader answers through PgBouncer
+        now: none
     capture:
       timeline: first
 
@@ -75,7 +78,9 @@ steps:
     within: 15s
     require:
       - workload.writers.proxy.acked >= params.acks
-      - workload.writers.pooler.acked >= params.acks
+      - holds: workload.writers.pooler.acked >= params.acks
+        ru: подтверждённых записей через PgBouncer не меньше {{ params.acks }}
+        en: at least {{ params.acks }} writes through PgBouncer are acknowledged
       - cluster.leader == leader
 
   - id: pause
@@ -130,9 +135,11 @@ steps:
         the clients of HAProxy have too few acknowledged writes:
           ru: у клиентов HAProxy пока слишком мало подтверждённых записей
           holds: workload.writers.proxy.acked >= proxy_then + params.acks
+          now: workload.writers.proxy.acked - proxy_then
         the clients of PgBouncer have too few acknowledged writes:
           ru: у клиентов PgBouncer пока слишком мало подтверждённых записей
           holds: workload.writers.pooler.acked >= pooler_then + params.acks
+          now: workload.writers.pooler.acked - pooler_then
     within: failover
 
   - id: same-session
@@ -144,7 +151,9 @@ steps:
       session: client
       run: SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline
     expect:
-      - first != timeline
+      - holds: first != timeline
+        ru: сеанс работает с сервером, линия времени которого отличается от {{ timeline }}
+        en: the session reaches a server on a timeline other than {{ timeline }}
 
   - id: judge
     title:
@@ -154,10 +163,14 @@ steps:
       stop: writers
     within: 30s
     require:
-      - paths.proxy.gap_closed and paths.pooler.gap_closed
+      - paths.proxy.gap_closed
+      - paths.pooler.gap_closed
       - paths.proxy.rejected + paths.proxy.indeterminate > 0
     expect:
-      - paths.pooler.rejected + paths.pooler.indeterminate == 0
+      - holds: paths.pooler.rejected + paths.pooler.indeterminate == 0
+        ru: ни одна запись через PgBouncer не завершается ошибкой
+        en: no write through PgBouncer fails
+        now: none
       - lost == []
       - unexpected == []
       - duplicated == []
@@ -184,4 +197,7 @@ finally:
       on: pooler:admin
       run: RESUME
     expect:
-      - error is none or 'not paused' in error
+      - holds: error is none or 'not paused' in error
+        ru: PgBouncer не на паузе
+        en: PgBouncer is not paused
+        now: error

@@ -62,8 +62,12 @@ steps:
     cluster: {}
     within: 15s
     require:
-      - workload.clients.proxy.acked >= params.answers
-      - workload.clients['proxy:read'].reads >= params.answers
+      - holds: workload.clients.proxy.acked >= params.answers
+        ru: подтверждённых записей через HAProxy не меньше {{ params.answers }}
+        en: at least {{ params.answers }} writes through HAProxy are acknowledged
+      - holds: workload.clients['proxy:read'].reads >= params.answers
+        ru: ответов на чтение через точку входа read не меньше {{ params.answers }}
+        en: at least {{ params.answers }} reads through the entry point read are answered
       - cluster.leader == leader
 
   - id: kill
@@ -88,6 +92,7 @@ steps:
         the new leader does not act as primary yet:
           ru: новый лидер ещё не действует как primary
           holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [cluster.leader]
+          now: none
     within: failover
     credit: 40
     capture:
@@ -101,7 +106,10 @@ steps:
     within: proxy
     expect:
       - up == [new_leader]
-      - ports.read.up != [] and new_leader not in ports.read.up and leader not in ports.read.up
+      - holds: ports.read.up != [] and new_leader not in ports.read.up and leader not in ports.read.up
+        ru: точка входа read ведёт на реплику, но не на {{ new_leader }} и не на {{ leader }}
+        en: the entry point read leads to a standby, and neither to {{ new_leader }} nor to {{ leader }}
+        now: ports.read.up
     credit: 20
     capture:
       acks_then: workload.clients.proxy.acked
@@ -116,9 +124,11 @@ steps:
         the writer has too few acknowledged writes:
           ru: пока подтверждено слишком мало записей
           holds: workload.clients.proxy.acked >= acks_then + params.answers
+          now: workload.clients.proxy.acked - acks_then
         the readers have too few answers:
           ru: пока слишком мало ответов на чтение
           holds: workload.clients['proxy:read'].reads >= reads_then + params.answers
+          now: workload.clients['proxy:read'].reads - reads_then
     within: failover
 
   - id: judge
@@ -130,14 +140,18 @@ steps:
     within: 30s
     require:
       - acked > 0
-      - standby_reads > 0
+      - holds: standby_reads > 0
+        ru: реплики отвечают хотя бы на одно чтение
+        en: the standbys answer at least one read
     expect:
       - lost == []
       - unexpected == []
       - duplicated == []
       - overlap == []
       - phantom_reads == []
-      - paths['proxy:read'].acked == 0
+      - holds: paths['proxy:read'].acked == 0
+        ru: через точку входа read не подтверждена ни одна запись
+        en: no write through the entry point read is acknowledged
 
   - id: heal
     title:
@@ -156,8 +170,8 @@ steps:
         the old leader does not stream from the new one yet:
           ru: старый лидер ещё не получает WAL от нового
           holds: (cluster.members | selectattr('node', 'equalto', leader) | first).state == 'streaming'
-        HAProxy does not send readers to it yet:
-          ru: HAProxy ещё не направляет на него чтение
+        HAProxy does not send readers to the old leader yet:
+          ru: HAProxy ещё не направляет чтение на старого лидера
           holds: leader in proxy.ports.read.up
     within: rejoin
 

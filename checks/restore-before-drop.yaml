@@ -46,7 +46,10 @@ steps:
       on: "{{ leader }}"
       argv: [pgbackrest, "--stanza={{ params.stanza }}", info]
     require:
-      - "'full backup:' in stdout"
+      - holds: "'full backup:' in stdout"
+        ru: в репозитории есть полная копия
+        en: the repository has a full backup
+        now: none
     hint:
       ru: без копии восстанавливать нечего
       en: without a backup, nothing can be restored
@@ -72,7 +75,9 @@ steps:
         CREATE TABLE labrun_visits (guest text, at timestamptz DEFAULT clock_timestamp());
         INSERT INTO labrun_visits (guest) VALUES ('Anna'), ('Boris') RETURNING guest
     require:
-      - count == 2
+      - holds: count == 2
+        ru: записаны два посещения
+        en: two visits are stored
     capture:
       visits_before: count
 
@@ -113,7 +118,9 @@ steps:
       run: SELECT to_regclass('{{ params.table }}') IS NULL AS is_gone
     within: replication
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: на {{ standby }} нет таблицы {{ params.table }}
+        en: the table {{ params.table }} is gone from {{ standby }}
 
   - id: visits-after
     title:
@@ -123,7 +130,9 @@ steps:
       on: "{{ leader }}"
       run: INSERT INTO labrun_visits (guest) VALUES ('Clara'), ('David'), ('Emma') RETURNING guest
     expect:
-      - count == 3
+      - holds: count == 3
+        ru: записаны ещё три посещения
+        en: three more visits are stored
     capture:
       visits_after: count
 
@@ -136,8 +145,13 @@ steps:
       on: "{{ leader }}"
       argv: [pg_waldump, "--path={{ data }}/pg_wal", --rmgr=Transaction, "--timeline={{ old_timeline }}", "--start={{ position }}"]
     expect:
-      - code in [0, 1]
-      - "'; rels: ' in stdout"
+      - holds: code in [0, 1]
+        ru: pg_waldump завершается с кодом 0 или 1
+        en: pg_waldump exits with code 0 or 1
+      - holds: "'; rels: ' in stdout"
+        ru: в WAL есть транзакция, которая удаляет таблицу
+        en: the WAL has a transaction that drops a table
+        now: none
     capture:
       dropped_by: stdout | split('; rels:') | first | split('tx:') | last | split(',') | first | trim
       dropped_at: stdout | split('; rels:') | first | split('COMMIT ') | last
@@ -155,7 +169,9 @@ steps:
     http: {on: "{{ leader }}", path: /patroni}
     within: 15s
     require:
-      - body.pause | default(false)
+      - holds: body.pause | default(false)
+        ru: агент {{ leader }} знает о паузе
+        en: the agent of {{ leader }} knows about the pause
     hint:
       ru: без паузы агент снова запустит PostgreSQL посреди восстановления
       en: without a pause, the agent starts PostgreSQL again in the middle of the restore
@@ -167,7 +183,9 @@ steps:
     http: {on: "{{ standby }}", path: /patroni}
     within: 15s
     require:
-      - body.pause | default(false)
+      - holds: body.pause | default(false)
+        ru: агент {{ standby }} знает о паузе
+        en: the agent of {{ standby }} knows about the pause
 
   # A clean stop also archives the last WAL, which is not full yet.
   - id: stop
@@ -225,7 +243,10 @@ steps:
       on: "{{ leader }}"
       argv: [grep, -E, "point-in-time|recovery stopping|last completed|new timeline", "{{ data }}.log"]
     expect:
-      - "'recovery stopping' in stdout"
+      - holds: "'recovery stopping' in stdout"
+        ru: в журнале видно, что восстановление остановилось в заданной точке
+        en: the log shows that the replay stopped at its target
+        now: none
 
   - id: table
     title:
@@ -235,7 +256,9 @@ steps:
       on: "{{ leader }}"
       run: SELECT to_regclass('{{ params.table }}') IS NOT NULL AS is_there
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: на {{ leader }} есть таблица {{ params.table }}
+        en: "{{ leader }} has the table {{ params.table }}"
     credit: 60
     hint:
       ru: кластер восстановлен на момент, когда таблицы уже не было
@@ -249,7 +272,10 @@ steps:
       on: "{{ leader }}"
       run: SELECT guest FROM labrun_visits ORDER BY at
     expect:
-      - rows == [['Anna'], ['Boris']]
+      - holds: rows == [['Anna'], ['Boris']]
+        ru: остаются только посещения Anna и Boris
+        en: only the visits of Anna and Boris remain
+        now: rows | map('first') | list
 
   # Otherwise they would apply again if this node becomes a standby.
   - id: settings
@@ -275,8 +301,8 @@ steps:
         the standby does not stream yet:
           ru: реплика ещё не получает WAL
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).state == 'streaming'
-        it is not on the leader's timeline:
-          ru: она не на линии времени лидера
+        the standby is not on the leader's timeline yet:
+          ru: реплика ещё не на линии времени лидера
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).timeline == cluster.timeline
     within: rejoin
 
@@ -289,7 +315,9 @@ steps:
       run: SELECT to_regclass('{{ params.table }}') IS NOT NULL AS is_there
     within: replication
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: на {{ standby }} есть таблица {{ params.table }}
+        en: "{{ standby }} has the table {{ params.table }}"
 
   - id: archiving
     title:

@@ -45,7 +45,9 @@ steps:
     require:
       - cluster.leader is not none
       - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 2
-      - cluster.sync_standbys | length >= 2
+      - holds: cluster.sync_standbys | length >= 2
+        ru: синхронных реплик не меньше двух
+        en: there are at least two synchronous standbys
       - cluster.disagreements == []
       - proxy.up == [cluster.leader]
     capture:
@@ -65,7 +67,10 @@ steps:
       on: "{{ leader }}"
       path: /patroni
     require:
-      - body.pending_restart is not defined
+      - holds: body.pending_restart is not defined
+        ru: агент сообщает, что перезапуск не нужен
+        en: the agent reports no pending restart
+        now: none
     hint:
       ru: "{{ leader }} уже ждёт перезапуска: предыдущее изменение не доведено до конца"
       en: "{{ leader }} is already waiting for a restart from an earlier change"
@@ -78,7 +83,9 @@ steps:
       on: "{{ leader }}"
       run: SELECT setting, context FROM pg_settings WHERE name = '{{ params.parameter }}'
     require:
-      - rows[0][1] == 'postmaster'
+      - holds: rows[0][1] == 'postmaster'
+        ru: "{{ params.parameter }} меняется только при перезапуске (контекст postmaster)"
+        en: "{{ params.parameter }} changes only with a restart (context postmaster)"
     capture:
       was: first
       wanted: first + params.by
@@ -104,8 +111,12 @@ steps:
     cluster: {}
     within: 15s
     require:
-      - workload.standbys.proxy.acked >= params.acks
-      - workload.standbys.direct.acked >= params.acks
+      - holds: workload.standbys.proxy.acked >= params.acks
+        ru: подтверждённых записей через HAProxy не меньше {{ params.acks }}
+        en: at least {{ params.acks }} writes through HAProxy are acknowledged
+      - holds: workload.standbys.direct.acked >= params.acks
+        ru: подтверждённых записей напрямую не меньше {{ params.acks }}
+        en: at least {{ params.acks }} direct writes are acknowledged
       - cluster.leader == leader
 
   - id: configure
@@ -129,7 +140,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is defined and body.pending_restart
+      - holds: body.pending_restart is defined and body.pending_restart
+        ru: агент сообщает, что нужен перезапуск
+        en: the agent reports a pending restart
+        now: none
 
   - id: pending-one
     title:
@@ -140,7 +154,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is defined and body.pending_restart
+      - holds: body.pending_restart is defined and body.pending_restart
+        ru: агент сообщает, что нужен перезапуск
+        en: the agent reports a pending restart
+        now: none
 
   - id: pending-other
     title:
@@ -151,7 +168,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is defined and body.pending_restart
+      - holds: body.pending_restart is defined and body.pending_restart
+        ru: агент сообщает, что нужен перезапуск
+        en: the agent reports a pending restart
+        now: none
 
   - id: not-live
     title:
@@ -161,7 +181,9 @@ steps:
       on: "{{ leader }}"
       run: SELECT setting FROM pg_settings WHERE name = '{{ params.parameter }}'
     expect:
-      - first == was
+      - holds: first == was
+        ru: "{{ params.parameter }} по-прежнему равен {{ was }}"
+        en: "{{ params.parameter }} is still {{ was }}"
 
   - id: one-acks
     title:
@@ -169,7 +191,9 @@ steps:
       en: "Writes are acknowledged before {{ one }} is restarted"
     cluster: {}
     require:
-      - (cluster.members | selectattr('node', 'equalto', one) | first).role != 'leader'
+      - holds: (cluster.members | selectattr('node', 'equalto', one) | first).role != 'leader'
+        ru: "{{ one }} — не лидер"
+        en: "{{ one }} is not the leader"
     capture:
       acks_then: workload.standbys.direct.acked
 
@@ -184,7 +208,10 @@ steps:
     require:
       - role != 'leader'
     expect:
-      - workload.standbys.direct.acked > acks_then
+      - holds: workload.standbys.direct.acked > acks_then
+        ru: во время перезапуска записи подтверждаются
+        en: writes are acknowledged during the restart
+        now: none
     hint:
       ru: "пока {{ one }} перезапускался, ни одна запись не подтверждена; агент ответил: {{ body }}"
       en: "no write was acknowledged while {{ one }} was restarting; the agent answered: {{ body }}"
@@ -212,7 +239,9 @@ steps:
       run: SELECT setting FROM pg_settings WHERE name = '{{ params.parameter }}'
     within: replication
     expect:
-      - first == wanted
+      - holds: first == wanted
+        ru: "{{ params.parameter }} имеет новое значение {{ wanted }}"
+        en: "{{ params.parameter }} has the new value {{ wanted }}"
 
   - id: one-settled
     title:
@@ -223,7 +252,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is not defined
+      - holds: body.pending_restart is not defined
+        ru: агент сообщает, что перезапуск не нужен
+        en: the agent reports no pending restart
+        now: none
 
   - id: other-acks
     title:
@@ -231,7 +263,9 @@ steps:
       en: "Writes are acknowledged before {{ other }} is restarted"
     cluster: {}
     require:
-      - (cluster.members | selectattr('node', 'equalto', other) | first).role != 'leader'
+      - holds: (cluster.members | selectattr('node', 'equalto', other) | first).role != 'leader'
+        ru: "{{ other }} — не лидер"
+        en: "{{ other }} is not the leader"
     capture:
       acks_then: workload.standbys.direct.acked
 
@@ -246,7 +280,10 @@ steps:
     require:
       - role != 'leader'
     expect:
-      - workload.standbys.direct.acked > acks_then
+      - holds: workload.standbys.direct.acked > acks_then
+        ru: во время перезапуска записи подтверждаются
+        en: writes are acknowledged during the restart
+        now: none
     hint:
       ru: "пока {{ other }} перезапускался, ни одна запись не подтверждена; агент ответил: {{ body }}"
       en: "no write was acknowledged while {{ other }} was restarting; the agent answered: {{ body }}"
@@ -274,7 +311,9 @@ steps:
       run: SELECT setting FROM pg_settings WHERE name = '{{ params.parameter }}'
     within: replication
     expect:
-      - first == wanted
+      - holds: first == wanted
+        ru: "{{ params.parameter }} имеет новое значение {{ wanted }}"
+        en: "{{ params.parameter }} has the new value {{ wanted }}"
 
   - id: other-settled
     title:
@@ -285,7 +324,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is not defined
+      - holds: body.pending_restart is not defined
+        ru: агент сообщает, что перезапуск не нужен
+        en: the agent reports no pending restart
+        now: none
 
   - id: judge-standbys
     title:
@@ -303,8 +345,15 @@ steps:
       - overlap == []
       - stale_reads == []
       # A client on the direct path first has to find the primary, so a standby may reject one of its writes.
-      - paths.proxy.rejected == 0 and paths.proxy.indeterminate == 0
-      - paths.direct.rejected_by | list in [[], ['25006']] and paths.direct.indeterminate == 0
+      - paths.proxy.rejected == 0
+      - paths.proxy.indeterminate == 0
+      - holds: paths.direct.rejected_by | list in [[], ['25006']]
+        ru: записи напрямую отклоняют только узлы, открытые для чтения (SQLSTATE 25006)
+        en: direct writes are rejected only by read-only nodes (SQLSTATE 25006)
+        now: paths.direct.rejected_by | list
+      - holds: paths.direct.indeterminate == 0
+        ru: нет записей напрямую с неизвестным исходом
+        en: no direct write has an unknown outcome
     credit: 40
     capture:
       standbys_acked: acked
@@ -329,8 +378,12 @@ steps:
     cluster: {}
     within: 15s
     require:
-      - workload.handover.proxy.acked >= params.acks
-      - workload.handover.direct.acked >= params.acks
+      - holds: workload.handover.proxy.acked >= params.acks
+        ru: подтверждённых записей через HAProxy не меньше {{ params.acks }}
+        en: at least {{ params.acks }} writes through HAProxy are acknowledged
+      - holds: workload.handover.direct.acked >= params.acks
+        ru: подтверждённых записей напрямую не меньше {{ params.acks }}
+        en: at least {{ params.acks }} direct writes are acknowledged
       - cluster.leader == leader
 
   - id: switchover
@@ -364,6 +417,7 @@ steps:
         the new leader does not act as primary yet:
           ru: новый лидер ещё не действует как primary
           holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [cluster.leader]
+          now: none
         the timeline has not increased yet:
           ru: линия времени ещё не сменилась
           holds: cluster.timeline is not none and cluster.timeline > timeline
@@ -379,7 +433,9 @@ steps:
     haproxy: {}
     within: proxy
     expect:
-      - up == [one]
+      - holds: up == [one]
+        ru: HAProxy считает живым только {{ one }}
+        en: HAProxy reports only {{ one }} as up
     capture:
       proxy_acks_then: workload.handover.proxy.acked
       direct_acks_then: workload.handover.direct.acked
@@ -393,8 +449,8 @@ steps:
         the old leader does not stream from the new one yet:
           ru: старый лидер ещё не получает WAL от нового
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).state == 'streaming'
-        it is not on the new leader's timeline yet:
-          ru: он ещё не на линии времени нового лидера
+        the old leader is not on the new leader's timeline yet:
+          ru: старый лидер ещё не на линии времени нового лидера
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).timeline == cluster.timeline
     within: rejoin
 
@@ -442,7 +498,9 @@ steps:
       run: SELECT setting FROM pg_settings WHERE name = '{{ params.parameter }}'
     within: replication
     expect:
-      - first == wanted
+      - holds: first == wanted
+        ru: "{{ params.parameter }} имеет новое значение {{ wanted }}"
+        en: "{{ params.parameter }} has the new value {{ wanted }}"
 
   - id: leader-settled
     title:
@@ -453,7 +511,10 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - body.pending_restart is not defined
+      - holds: body.pending_restart is not defined
+        ru: агент сообщает, что перезапуск не нужен
+        en: the agent reports no pending restart
+        now: none
 
   - id: acks-after
     title:
@@ -464,9 +525,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.handover.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.handover.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.handover.direct.acked >= direct_acks_then + params.acks
+          now: workload.handover.direct.acked - direct_acks_then
     within: failover
 
   - id: judge
@@ -490,9 +553,19 @@ steps:
       - reads_that_went_back == []
       - phantom_reads == []
       - linearizable
-      - paths.proxy.gap_closed and paths.direct.gap_closed
-      - paths.proxy.gap_to >= switched_at and paths.direct.gap_to >= switched_at
-      - one in paths.proxy.acked_by and one in paths.direct.acked_by
+      - paths.proxy.gap_closed
+      - paths.direct.gap_closed
+      - holds: paths.proxy.gap_to >= switched_at and paths.direct.gap_to >= switched_at
+        ru: самая долгая пауза на каждом пути заканчивается после запроса на переключение
+        en: the longest pause on each path ends after the switchover is requested
+      - holds: one in paths.proxy.acked_by
+        ru: "{{ one }} подтверждает записи через HAProxy"
+        en: "{{ one }} acknowledges writes through HAProxy"
+        now: paths.proxy.acked_by | list
+      - holds: one in paths.direct.acked_by
+        ru: "{{ one }} подтверждает записи напрямую"
+        en: "{{ one }} acknowledges direct writes"
+        now: paths.direct.acked_by | list
     capture:
       outage_proxy_ms: paths.proxy.gap_ms
       outage_direct_ms: paths.direct.gap_ms
@@ -508,4 +581,6 @@ steps:
       on: leader
       run: SELECT setting FROM pg_settings WHERE name = '{{ params.parameter }}'
     expect:
-      - first == wanted
+      - holds: first == wanted
+        ru: "{{ params.parameter }} имеет новое значение {{ wanted }}"
+        en: "{{ params.parameter }} has the new value {{ wanted }}"

@@ -33,7 +33,9 @@ steps:
     http: &site {on: haproxy, port: http, path: /}
     within: 10s
     require:
-      - workload.visitors.http.answers | sort == ['Release 1 on web-1', 'Release 1 on web-2']
+      - holds: workload.visitors.http.answers | sort == ['Release 1 on web-1', 'Release 1 on web-2']
+        ru: клиенты получают первую версию от обоих серверов, и только её
+        en: the clients get release 1 from both servers, and nothing else
 
   - id: playbook
     title:
@@ -54,9 +56,17 @@ steps:
     http: *site
     within: 10s
     expect:
-      - "'Release 2 on web-' in body"
-      - "'Release 2 on web-1' in workload.visitors.http.answers"
-      - "'Release 2 on web-2' in workload.visitors.http.answers"
+      - holds: "'Release 2 on web-' in body"
+        ru: HAProxy отдаёт вторую версию
+        en: HAProxy serves release 2
+      - holds: "'Release 2 on web-1' in workload.visitors.http.answers"
+        ru: клиенты получают вторую версию от web-1
+        en: the clients get release 2 from web-1
+        now: workload.visitors.http.answers | list
+      - holds: "'Release 2 on web-2' in workload.visitors.http.answers"
+        ru: клиенты получают вторую версию от web-2
+        en: the clients get release 2 from web-2
+        now: workload.visitors.http.answers | list
     hint:
       ru: Caddy не перечитал настройки, или сервер не вернулся в балансировку
       en: Caddy has not read its new configuration, or a server is not back in HAProxy
@@ -69,9 +79,14 @@ steps:
       stop: visitors
     require:
       # Caddy is away for about a second, which slow clients could miss.
-      - per_second >= 5
+      - holds: per_second >= 5
+        ru: клиенты отправляют не меньше 5 запросов в секунду
+        en: the clients send at least 5 requests per second
     expect:
-      - failed == 0
+      - holds: failed == 0
+        ru: ни один запрос не завершается ошибкой
+        en: no request fails
+        now: none
     hint:
       ru: "запросов с ошибкой: {{ failed }} из {{ requests }}; HAProxy направлял их на остановленный Caddy, или у него не осталось серверов"
       en: "{{ failed }} of {{ requests }} requests failed: HAProxy sent them to a stopped Caddy, or had no server left"

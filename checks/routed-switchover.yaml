@@ -55,7 +55,10 @@ steps:
       last: 1
     within: 15s
     expect:
-      - count > 0
+      - holds: count > 0
+        ru: labrun-agent route сообщает, что готов задержать клиентов
+        en: labrun-agent route reports that it is ready to hold the clients
+        now: none
     hint:
       ru: "рядом с этим PgBouncer не работает labrun-agent route: узлу нужен ключ `route: store`"
       en: "this PgBouncer runs without labrun-agent route: the node needs `route: store`"
@@ -69,7 +72,10 @@ steps:
       session: routed-client
       run: SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline
     require:
-      - count == 1
+      - holds: count == 1
+        ru: лидер отвечает через PgBouncer
+        en: the leader answers through PgBouncer
+        now: none
     capture:
       timeline: first
 
@@ -94,7 +100,9 @@ steps:
     within: 15s
     require:
       - workload.clients.proxy.acked >= params.acks
-      - workload.clients['pooler:routed'].acked >= params.acks
+      - holds: workload.clients['pooler:routed'].acked >= params.acks
+        ru: подтверждённых записей через PgBouncer не меньше {{ params.acks }}
+        en: at least {{ params.acks }} writes through PgBouncer are acknowledged
       - cluster.leader == leader
 
   - id: switchover
@@ -119,8 +127,12 @@ steps:
     cluster: {}
     within: failover
     expect:
-      - cluster.leader == candidate
-      - cluster.members | selectattr('primary') | map(attribute='node') | list == [candidate]
+      - holds: cluster.leader == candidate
+        ru: лидер — {{ candidate }}
+        en: the leader is {{ candidate }}
+      - holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [candidate]
+        ru: как primary действует только {{ candidate }}
+        en: only {{ candidate }} acts as primary
     capture:
       proxy_then: workload.clients.proxy.acked
       pooler_then: workload.clients['pooler:routed'].acked
@@ -134,9 +146,11 @@ steps:
         the clients of HAProxy have too few acknowledged writes:
           ru: у клиентов HAProxy пока слишком мало подтверждённых записей
           holds: workload.clients.proxy.acked >= proxy_then + params.acks
+          now: workload.clients.proxy.acked - proxy_then
         the clients of PgBouncer have too few acknowledged writes:
           ru: у клиентов PgBouncer пока слишком мало подтверждённых записей
           holds: workload.clients['pooler:routed'].acked >= pooler_then + params.acks
+          now: workload.clients['pooler:routed'].acked - pooler_then
     within: failover
 
   - id: same-session
@@ -148,7 +162,9 @@ steps:
       session: routed-client
       run: SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline
     expect:
-      - first != timeline
+      - holds: first != timeline
+        ru: сеанс работает с сервером, линия времени которого отличается от {{ timeline }}
+        en: the session reaches a server on a timeline other than {{ timeline }}
 
   - id: log
     title:
@@ -167,10 +183,16 @@ steps:
       stop: clients
     within: 30s
     require:
-      - paths.proxy.gap_closed and paths['pooler:routed'].gap_closed
+      - paths.proxy.gap_closed
+      - holds: paths['pooler:routed'].gap_closed
+        ru: запись через PgBouncer возобновляется
+        en: writes through PgBouncer resume
       - paths.proxy.rejected + paths.proxy.indeterminate > 0
     expect:
-      - errors == 0
+      - holds: errors == 0
+        ru: ни одна запись через PgBouncer не завершается ошибкой
+        en: no write through PgBouncer fails
+        now: none
       - lost == []
       - unexpected == []
       - duplicated == []
@@ -191,4 +213,6 @@ steps:
     within: rejoin
     expect:
       - (cluster.members | selectattr('node', 'equalto', leader) | first).state == 'streaming'
-      - proxy.up == [candidate]
+      - holds: proxy.up == [candidate]
+        ru: HAProxy считает живым только {{ candidate }}
+        en: HAProxy reports only {{ candidate }} as up

@@ -22,7 +22,10 @@ steps:
     cluster: {}
     within: rejoin
     require:
-      - cluster.members | selectattr('role', 'equalto', 'leader') | list | length == 1
+      - holds: cluster.members | selectattr('role', 'equalto', 'leader') | list | length == 1
+        ru: у основной площадки есть лидер, и она не резервный кластер
+        en: the main site has a leader and is not a standby cluster
+        now: cluster.members | map(attribute='role') | list
       - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 1
     capture:
       old_leader: cluster.leader
@@ -34,8 +37,12 @@ steps:
     cluster: {of: second}
     within: rejoin
     require:
-      - (cluster.members | first).role == 'standby_leader'
-      - (cluster.members | first).state == 'streaming'
+      - holds: (cluster.members | first).role == 'standby_leader'
+        ru: вторая площадка — резервный кластер, и у него есть лидер
+        en: the second site is a standby cluster with a leader
+      - holds: (cluster.members | first).state == 'streaming'
+        ru: вторая площадка получает WAL
+        en: the second site is streaming
     capture:
       new_leader: cluster.leader
       new_member: (cluster.members | first).member
@@ -62,7 +69,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.writers.proxy.acked >= 100
+      - holds: workload.writers.proxy.acked >= 100
+        ru: подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 writes through HAProxy are acknowledged
 
   - id: cut
     title:
@@ -82,7 +91,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.writers.proxy.acked >= acks_then + 100
+      - holds: workload.writers.proxy.acked >= acks_then + 100
+        ru: новых подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 more writes through HAProxy are acknowledged
+        now: workload.writers.proxy.acked - acks_then
       - cluster.leader == old_leader
 
   - id: own-key
@@ -91,7 +103,9 @@ steps:
       en: The second site has its own leader key
     dcs: {get: leader, of: second}
     expect:
-      - value == new_member
+      - holds: value == new_member
+        ru: в ключе лидера второй площадки записан {{ new_member }}
+        en: the leader key of the second site names {{ new_member }}
 
   - id: demote
     title:
@@ -117,6 +131,7 @@ steps:
         the main site still accepts writes, so promoting the second one would lead to two different databases:
           ru: основная площадка ещё принимает записи, и повышение второй дало бы две разные базы
           holds: cluster.members | selectattr('primary') | list == []
+          now: cluster.members | selectattr('primary') | map(attribute='node') | list
     within: failover
     credit: 25
 
@@ -153,7 +168,10 @@ steps:
     cluster: {of: second}
     within: failover
     expect:
-      - workload.writers.proxy.acked >= acks_moved + 100
+      - holds: workload.writers.proxy.acked >= acks_moved + 100
+        ru: новых подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 more writes through HAProxy are acknowledged
+        now: workload.writers.proxy.acked - acks_moved
 
   - id: judge
     title:
@@ -193,9 +211,13 @@ steps:
           holds: >-
             cluster.members | selectattr('role', 'equalto', 'standby_leader') | list | length == 1
             and cluster.members | rejectattr('state', 'equalto', 'streaming') | list == []
-        it is not on the new timeline yet:
-          ru: она ещё не на новой линии времени
+          now: >-
+            cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ')
+            | list
+        the old site is not on the new timeline yet:
+          ru: старая площадка ещё не на новой линии времени
           holds: cluster.members | rejectattr('timeline', 'equalto', new_timeline) | list == []
+          now: cluster.members | map(attribute='timeline') | list
     within: rejoin
 
   - id: rewound
@@ -207,7 +229,10 @@ steps:
       matches: running pg_rewind
       last: 3
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ old_leader }} виден запуск pg_rewind
+        en: the log of {{ old_leader }} shows a run of pg_rewind
+        now: none
 
 finally:
   - id: healed

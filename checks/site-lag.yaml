@@ -20,7 +20,10 @@ steps:
     cluster: {}
     within: rejoin
     require:
-      - cluster.members | selectattr('role', 'equalto', 'leader') | list | length == 1
+      - holds: cluster.members | selectattr('role', 'equalto', 'leader') | list | length == 1
+        ru: у основной площадки есть лидер, и она не резервный кластер
+        en: the main site has a leader and is not a standby cluster
+        now: cluster.members | map(attribute='role') | list
       - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 1
     capture:
       neighbour: (cluster.members | selectattr('state', 'equalto', 'streaming') | first).member
@@ -32,8 +35,12 @@ steps:
     cluster: {of: second}
     within: rejoin
     expect:
-      - (cluster.members | first).role == 'standby_leader'
-      - (cluster.members | first).state == 'streaming'
+      - holds: (cluster.members | first).role == 'standby_leader'
+        ru: вторая площадка — резервный кластер, и у него есть лидер
+        en: the second site is a standby cluster with a leader
+      - holds: (cluster.members | first).state == 'streaming'
+        ru: вторая площадка получает WAL
+        en: the second site is streaming
     capture:
       standby: (cluster.members | first).member
     hint:
@@ -81,10 +88,16 @@ steps:
         (extract(epoch FROM replay_lag) * 1000)::int AS ms_behind FROM pg_stat_replication ORDER BY application_name
     within: 20s
     require:
-      - workload.lag.proxy.acked >= 100
+      - holds: workload.lag.proxy.acked >= 100
+        ru: подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 writes through HAProxy are acknowledged
     expect:
-      - (rows | selectattr(0, 'equalto', standby) | first)[2] >= 50
-      - (rows | selectattr(0, 'equalto', standby) | first)[1] > 0
+      - holds: (rows | selectattr(0, 'equalto', standby) | first)[2] >= 50
+        ru: вторая площадка отстаёт не меньше чем на 50 мс
+        en: the second site is at least 50 ms behind
+      - holds: (rows | selectattr(0, 'equalto', standby) | first)[1] > 0
+        ru: вторая площадка отстаёт хотя бы на один байт
+        en: the second site is at least one byte behind
     capture:
       second_ms: (rows | selectattr(0, 'equalto', standby) | first)[2]
       second_bytes: (rows | selectattr(0, 'equalto', standby) | first)[1]

@@ -20,7 +20,9 @@ steps:
     cluster: {of: second}
     within: rejoin
     require:
-      - (cluster.members | first).primary
+      - holds: (cluster.members | first).primary
+        ru: вторая площадка принимает записи
+        en: the second site accepts writes
     capture:
       old_leader: cluster.leader
 
@@ -31,8 +33,16 @@ steps:
     cluster: {}
     within: rejoin
     require:
-      - cluster.members | selectattr('role', 'equalto', 'standby_leader') | list | length == 1
-      - cluster.members | rejectattr('state', 'equalto', 'streaming') | list == []
+      - holds: cluster.members | selectattr('role', 'equalto', 'standby_leader') | list | length == 1
+        ru: основная площадка — резервный кластер, и у него есть лидер
+        en: the main site is a standby cluster with a leader
+        now: cluster.members | map(attribute='role') | list
+      - holds: cluster.members | rejectattr('state', 'equalto', 'streaming') | list == []
+        ru: все узлы основной площадки получают WAL
+        en: every node of the main site is streaming
+        now: >-
+          cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ')
+          | list
     capture:
       main_hosts: cluster.members | map(attribute='connect') | join(',') | replace(':5432', '')
 
@@ -54,7 +64,9 @@ steps:
     cluster: {of: second}
     within: 20s
     require:
-      - workload.back.proxy.acked >= 100
+      - holds: workload.back.proxy.acked >= 100
+        ru: подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 writes through HAProxy are acknowledged
 
   - id: demote
     title:
@@ -81,6 +93,7 @@ steps:
         the second site still accepts writes:
           ru: вторая площадка ещё принимает записи
           holds: cluster.members | selectattr('role', 'equalto', 'standby_leader') | list | length == 1
+          now: (cluster.members | first).role
     within: failover
 
   - id: promote
@@ -102,6 +115,7 @@ steps:
         the main site does not accept writes yet:
           ru: основная площадка ещё не принимает записи
           holds: cluster.members | selectattr('primary') | list | length == 1
+          now: none
     within: failover
     credit: 50
     capture:
@@ -114,7 +128,10 @@ steps:
     cluster: {}
     within: failover
     expect:
-      - workload.back.proxy.acked >= acks_moved + 100
+      - holds: workload.back.proxy.acked >= acks_moved + 100
+        ru: новых подтверждённых записей через HAProxy не меньше 100
+        en: at least 100 more writes through HAProxy are acknowledged
+        now: workload.back.proxy.acked - acks_moved
 
   - id: judge
     title:
@@ -146,4 +163,5 @@ steps:
           holds: >-
             cluster.leader == old_leader and (cluster.members | first).role == 'standby_leader'
             and (cluster.members | first).state == 'streaming'
+          now: (cluster.members | first).state
     within: rejoin

@@ -50,7 +50,9 @@ steps:
       run: SELECT value FROM {{ params.table }}
     within: replication
     require:
-      - first == 'old'
+      - holds: first == 'old'
+        ru: "{{ slow }} возвращает старое значение"
+        en: "{{ slow }} returns the old value"
 
   - id: delay
     title:
@@ -69,7 +71,9 @@ steps:
       run: SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed, pg_reload_conf()
     within: replication
     require:
-      - first == 't'
+      - holds: first == 't'
+        ru: "{{ slow }} применяет WAL с задержкой"
+        en: "{{ slow }} replays the WAL with a delay"
 
   - id: new
     title:
@@ -79,7 +83,9 @@ steps:
       on: leader
       run: UPDATE {{ params.table }} SET value = 'new' RETURNING value
     expect:
-      - first == 'new'
+      - holds: first == 'new'
+        ru: лидер записывает новое значение
+        en: the leader stores the new value
 
   - id: stale
     title:
@@ -90,7 +96,10 @@ steps:
       run: SELECT value, pg_wal_lsn_diff(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) > 0 AS received FROM {{ params.table }}
     within: replication
     expect:
-      - rows == [['old', 't']]
+      - holds: rows == [['old', 't']]
+        ru: "{{ slow }} уже получил новый WAL, но возвращает старое значение"
+        en: "{{ slow }} has received newer WAL, but returns the old value"
+        now: first
 
   - id: sessions
     title:
@@ -102,7 +111,9 @@ steps:
       sessions: 10
     within: replication
     expect:
-      - rows | map('first') | unique | sort == ['new', 'old']
+      - holds: rows | map('first') | unique | sort == ['new', 'old']
+        ru: одни сеансы видят новое значение, другие — старое
+        en: some sessions see the new value and others the old one
 
   - id: no-delay
     title:
@@ -121,7 +132,9 @@ steps:
       run: SELECT value, pg_reload_conf() FROM {{ params.table }}
     within: replication
     expect:
-      - first == 'new'
+      - holds: first == 'new'
+        ru: "{{ slow }} возвращает новое значение"
+        en: "{{ slow }} returns the new value"
 
 finally:
   - id: reset

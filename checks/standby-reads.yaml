@@ -34,7 +34,10 @@ steps:
     haproxy: {}
     within: proxy
     expect:
-      - ports.read.up | sort == standbys
+      - holds: ports.read.up | sort == standbys
+        ru: точка входа read ведёт на все реплики, и только на них
+        en: the entry point read leads to all standbys and no other node
+        now: none
       - up == [leader]
     hint:
       ru: >-
@@ -52,9 +55,16 @@ steps:
       run: SELECT host(inet_server_addr()) AS address, inet_server_port() AS port, pg_is_in_recovery() AS standby
       sessions: 20
     expect:
-      - count == 20
-      - rows | map('last') | unique | list == ['t']
-      - rows | unique | list | length == standbys | length
+      - holds: count == 20
+        ru: все 20 сеансов получают ответ
+        en: all 20 sessions get an answer
+      - holds: rows | map('last') | unique | list == ['t']
+        ru: ни один сеанс не попадает на лидера
+        en: no session reaches the leader
+        now: rows | selectattr(2, 'equalto', 'f') | list | length
+      - holds: rows | unique | list | length == standbys | length
+        ru: сеансы попадают на все реплики ({{ standbys | length }})
+        en: the sessions reach all {{ standbys | length }} standbys
 
   - id: write
     title:

@@ -98,6 +98,7 @@ steps:
         the new leader does not act as primary yet:
           ru: новый лидер ещё не действует как primary
           holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [cluster.leader]
+          now: none
         the timeline has not increased yet:
           ru: линия времени ещё не сменилась
           holds: cluster.timeline is not none and cluster.timeline > timeline
@@ -127,9 +128,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: judge
@@ -153,9 +156,19 @@ steps:
       - reads_that_went_back == []
       - phantom_reads == []
       - linearizable
-      - paths.proxy.gap_closed and paths.direct.gap_closed
-      - paths.proxy.gap_to >= switched_at and paths.direct.gap_to >= switched_at
-      - candidate in paths.proxy.acked_by and candidate in paths.direct.acked_by
+      - paths.proxy.gap_closed
+      - paths.direct.gap_closed
+      - holds: paths.proxy.gap_to >= switched_at and paths.direct.gap_to >= switched_at
+        ru: самая долгая пауза на каждом пути заканчивается после запроса на переключение
+        en: the longest pause on each path ends after the switchover is requested
+      - holds: candidate in paths.proxy.acked_by
+        ru: "{{ candidate }} подтверждает записи через HAProxy"
+        en: "{{ candidate }} acknowledges writes through HAProxy"
+        now: paths.proxy.acked_by | list
+      - holds: candidate in paths.direct.acked_by
+        ru: "{{ candidate }} подтверждает записи напрямую"
+        en: "{{ candidate }} acknowledges direct writes"
+        now: paths.direct.acked_by | list
     capture:
       outage_proxy_ms: paths.proxy.gap_ms
       outage_direct_ms: paths.direct.gap_ms
@@ -172,8 +185,8 @@ steps:
         the old leader does not stream from the new one yet:
           ru: старый лидер ещё не получает WAL от нового
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).state == 'streaming'
-        it is not on the new leader's timeline yet:
-          ru: он ещё не на линии времени нового лидера
+        the old leader is not on the new leader's timeline yet:
+          ru: старый лидер ещё не на линии времени нового лидера
           holds: (cluster.members | selectattr('node', 'equalto', old_leader) | first).timeline == cluster.timeline
     within: rejoin
 
@@ -196,4 +209,7 @@ steps:
       run: SELECT count(*) AS rows, max(id) AS last FROM {{ params.table }}
     within: replication
     expect:
-      - rows[0] == workload_rows
+      - holds: rows[0] == workload_rows
+        ru: на реплике столько же строк, сколько на лидере ({{ workload_rows[0] }}), и та же последняя строка
+        en: the standby has the leader's {{ workload_rows[0] }} rows, with the same last row
+        now: first

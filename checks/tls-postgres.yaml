@@ -34,7 +34,9 @@ steps:
       on: "{{ leader }}"
       run: SELECT ssl, version, application_name, state FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)
     require:
-      - first == 'f'
+      - holds: first == 'f'
+        ru: реплика подключена без TLS
+        en: the standby is connected without TLS
     hint:
       ru: "TLS уже включён; чтобы повторить работу, сначала удалите кластер: labrun destroy"
       en: "TLS is already enabled; to repeat the lab, remove the cluster first: labrun destroy"
@@ -53,7 +55,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.plain.proxy.acked >= 20
+      - holds: workload.plain.proxy.acked >= 20
+        ru: подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 writes through HAProxy are acknowledged
 
   - id: edit-standby
     title:
@@ -105,7 +109,10 @@ steps:
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     within: 10s
     expect:
-      - "'TLSv1' in stdout"
+      - holds: "'TLSv1' in stdout"
+        ru: клиент подключается по TLS
+        en: the client connects with TLS
+        now: none
     credit: 30
     hint:
       ru: клиент не принимает сертификат
@@ -123,7 +130,10 @@ steps:
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     within: 10s
     expect:
-      - "'TLSv1' in stdout"
+      - holds: "'TLSv1' in stdout"
+        ru: клиент подключается по TLS
+        en: the client connects with TLS
+        now: none
 
   - id: edit-replication-standby
     title:
@@ -176,7 +186,15 @@ steps:
       run: SELECT ssl, version, application_name, state FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)
     within: 20s
     expect:
-      - count == 1 and first == 't' and rows[0][3] == 'streaming'
+      - holds: count == 1
+        ru: к лидеру подключена ровно одна реплика
+        en: exactly one standby is connected to the leader
+      - holds: first == 't'
+        ru: репликация зашифрована
+        en: replication is encrypted
+      - holds: rows[0][3] == 'streaming'
+        ru: реплика получает WAL
+        en: the standby is streaming
     credit: 30
 
   - id: mode
@@ -187,7 +205,9 @@ steps:
       on: "{{ standby }}"
       run: SELECT substring(conninfo FROM 'sslmode=([a-z-]+)') AS sslmode FROM pg_stat_wal_receiver
     expect:
-      - first == 'verify-full'
+      - holds: first == 'verify-full'
+        ru: реплика подключается с sslmode=verify-full
+        en: the standby connects with sslmode=verify-full
 
   - id: enforce
     title:
@@ -215,8 +235,12 @@ steps:
         - --command=SELECT version, cipher FROM pg_stat_ssl WHERE pid = pg_backend_pid()
     within: 10s
     expect:
-      - code == 2
-      - "'no pg_hba.conf entry' in stderr"
+      - holds: code == 2
+        ru: psql не может подключиться и завершается с кодом 2
+        en: psql cannot connect and exits with code 2
+      - holds: "'no pg_hba.conf entry' in stderr"
+        ru: pg_hba.conf запрещает это подключение
+        en: pg_hba.conf refuses the connection
     hint:
       ru: лидер по-прежнему принимает соединения без TLS
       en: the leader still accepts connections without TLS
@@ -239,7 +263,12 @@ steps:
         WHERE query LIKE 'INSERT INTO labrun%' GROUP BY ssl ORDER BY ssl
     within: 10s
     expect:
-      - rows == [['f', 2], ['t', 2]]
+      - holds: rows == [['f', 2], ['t', 2]]
+        ru: у клиентов два сеанса без TLS и два с TLS
+        en: the clients have two sessions without TLS and two with it
+        now: >-
+          [rows | selectattr(0, 'equalto', 'f') | map('last') | sum, rows | selectattr(0, 'equalto', 't') | map('last')
+          | sum]
     capture:
       acks_then: workload.plain.proxy.acked
 
@@ -250,7 +279,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.plain.proxy.acked >= acks_then + 20
+      - holds: workload.plain.proxy.acked >= acks_then + 20
+        ru: новых подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 more writes through HAProxy are acknowledged
+        now: workload.plain.proxy.acked - acks_then
 
   - id: judge
     title:
@@ -275,7 +307,12 @@ steps:
         WHERE query LIKE 'INSERT INTO labrun%' GROUP BY ssl ORDER BY ssl
     within: 10s
     expect:
-      - rows == [['t', 2]]
+      - holds: rows == [['t', 2]]
+        ru: у клиентов ни одного сеанса без TLS и два с TLS
+        en: the clients have no session without TLS and two with it
+        now: >-
+          [rows | selectattr(0, 'equalto', 'f') | map('last') | sum, rows | selectattr(0, 'equalto', 't') | map('last')
+          | sum]
 
   - id: judge-new
     title:
@@ -285,5 +322,7 @@ steps:
       stop: encrypted
     expect:
       - acked > 0
-      - paths.proxy.rejected + paths.proxy.indeterminate == 0
+      - holds: paths.proxy.rejected + paths.proxy.indeterminate == 0
+        ru: ни одна запись новых клиентов не завершается ошибкой
+        en: no write of the new clients fails
       - lost == []

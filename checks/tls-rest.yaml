@@ -38,7 +38,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.rest.proxy.acked >= 20
+      - holds: workload.rest.proxy.acked >= 20
+        ru: подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 writes through HAProxy are acknowledged
 
   - id: edit-standby
     title:
@@ -93,7 +95,10 @@ steps:
         - -CAfile={{ nodes[standby].certificates }}/ca.crt
     within: 10s
     expect:
-      - "'Verification: OK' in stderr"
+      - holds: "'Verification: OK' in stderr"
+        ru: openssl принимает сертификат
+        en: openssl accepts the certificate
+        now: stderr | lines | select('startingwith', 'Verification') | list
 
   - id: announced
     title:
@@ -102,7 +107,9 @@ steps:
     dcs: {get: "members/{{ standby }}"}
     within: 15s
     expect:
-      - "'https://' in value.api_url"
+      - holds: "'https://' in value.api_url"
+        ru: агент {{ standby }} объявляет адрес с https
+        en: the agent of {{ standby }} announces an address with https
 
   - id: proxy
     title:
@@ -111,7 +118,9 @@ steps:
     haproxy: {}
     within: 15s
     expect:
-      - servers | rejectattr('status', 'equalto', 'DOWN') | map(attribute='name') | list == [leader ~ '-tls']
+      - holds: servers | rejectattr('status', 'equalto', 'DOWN') | map(attribute='name') | list == [leader ~ '-tls']
+        ru: HAProxy считает живым только {{ leader }}-tls
+        en: HAProxy reports only {{ leader }}-tls as up
     credit: 40
     capture:
       acks_then: workload.rest.proxy.acked
@@ -126,7 +135,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.rest.proxy.acked >= acks_then + 20
+      - holds: workload.rest.proxy.acked >= acks_then + 20
+        ru: новых подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 more writes through HAProxy are acknowledged
+        now: workload.rest.proxy.acked - acks_then
 
   - id: judge
     title:
@@ -159,5 +171,9 @@ steps:
     cluster: {}
     within: rejoin
     expect:
-      - cluster.sync_standbys == [leader]
-      - proxy.up == [standby]
+      - holds: cluster.sync_standbys == [leader]
+        ru: "{{ leader }} — единственная синхронная реплика"
+        en: "{{ leader }} is the only synchronous standby"
+      - holds: proxy.up == [standby]
+        ru: HAProxy считает живым только {{ standby }}
+        en: HAProxy reports only {{ standby }} as up

@@ -39,7 +39,9 @@ steps:
     cluster: {}
     within: 20s
     require:
-      - workload.store.proxy.acked >= 20
+      - holds: workload.store.proxy.acked >= 20
+        ru: подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 writes through HAProxy are acknowledged
 
   - id: old-lease
     title:
@@ -47,7 +49,9 @@ steps:
       en: The lease of the leader
     dcs: {get: leader}
     require:
-      - exists
+      - holds: exists
+        ru: ключ лидера существует
+        en: the leader key exists
     capture:
       old_lease: owner
 
@@ -120,7 +124,10 @@ steps:
         - -CAfile={{ nodes[standby].certificates }}/ca.crt
     within: 10s
     expect:
-      - "'Verification: OK' in stderr"
+      - holds: "'Verification: OK' in stderr"
+        ru: openssl принимает сертификат
+        en: openssl accepts the certificate
+        now: stderr | lines | select('startingwith', 'Verification') | list
     credit: 40
 
   - id: new-lease
@@ -130,8 +137,13 @@ steps:
     dcs: {get: leader}
     within: 15s
     expect:
-      - value == leader
-      - owner != old_lease
+      - holds: value == leader
+        ru: в ключе лидера записан {{ leader }}
+        en: the leader key names {{ leader }}
+      - holds: owner != old_lease
+        ru: у ключа лидера новая аренда
+        en: the leader key has a new lease
+        now: none
     hint:
       ru: агент лидера не может подключиться к etcd
       en: the leader's agent cannot connect to etcd
@@ -143,7 +155,10 @@ steps:
     logs: {on: "{{ standby }}", matches: connected to the DCS with the new settings}
     within: 15s
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: агент {{ standby }} сообщает о подключении к etcd с новыми настройками
+        en: the agent of {{ standby }} reports a connection to etcd with the new settings
+        now: none
     capture:
       acks_then: workload.store.proxy.acked
 
@@ -154,7 +169,10 @@ steps:
     cluster: {}
     within: 20s
     expect:
-      - workload.store.proxy.acked >= acks_then + 20
+      - holds: workload.store.proxy.acked >= acks_then + 20
+        ru: новых подтверждённых записей через HAProxy не меньше 20
+        en: at least 20 more writes through HAProxy are acknowledged
+        now: workload.store.proxy.acked - acks_then
 
   - id: judge
     title:

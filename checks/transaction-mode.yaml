@@ -27,7 +27,10 @@ steps:
       en: The client other has this setting
     sql: {on: pooler, session: other, run: BEGIN; SHOW work_mem}
     expect:
-      - first == '77MB'
+      - holds: first == '77MB'
+        ru: у клиента other work_mem равен 77MB
+        en: work_mem is 77MB for the client other
+        now: none
     hint:
       ru: "у другого клиента work_mem = {{ first }}: каждому клиенту принадлежит своё соединение, или PgBouncer очищает его состояние"
       en: "the other client has work_mem = {{ first }}: each client has its own connection, or PgBouncer removes its state"
@@ -38,7 +41,9 @@ steps:
       en: The client shop no longer has it
     sql: {on: pooler, session: shop, run: SHOW work_mem}
     expect:
-      - first != '77MB'
+      - holds: first != '77MB'
+        ru: у клиента shop work_mem больше не равен 77MB
+        en: work_mem is no longer 77MB for the client shop
 
   - id: set-end
     title:
@@ -58,7 +63,9 @@ steps:
       en: The client other can run it
     sql: {on: pooler, session: other, run: BEGIN; EXECUTE answer}
     expect:
-      - first == 42
+      - holds: first == 42
+        ru: подготовленный запрос возвращает клиенту other 42
+        en: the prepared statement returns 42 to the client other
 
   - id: prepare-own
     title:
@@ -84,7 +91,9 @@ steps:
       en: The client other gets it, too
     sql: {on: pooler, session: other, run: BEGIN; SELECT pg_try_advisory_lock(42)}
     expect:
-      - first == 't'
+      - holds: first == 't'
+        ru: клиент other получает блокировку
+        en: the client other gets the lock
 
   - id: lock-own
     title:
@@ -92,7 +101,9 @@ steps:
       en: The client shop cannot release it
     sql: {on: pooler, session: shop, run: SELECT pg_advisory_unlock(42)}
     expect:
-      - first == 'f'
+      - holds: first == 'f'
+        ru: клиент shop не может снять блокировку
+        en: the client shop cannot release the lock
 
   - id: lock-end
     title:
@@ -106,7 +117,9 @@ steps:
       en: The lock stays with PgBouncer's connection, and no client knows about it
     sql: {on: leader, run: SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 42}
     expect:
-      - first == 1
+      - holds: first == 1
+        ru: одно соединение всё ещё держит блокировку
+        en: one connection still holds the lock
 
   - id: table
     title:
@@ -120,7 +133,9 @@ steps:
       en: The client other sees it
     sql: {on: pooler, session: other, run: BEGIN; SELECT count(*) FROM cart}
     expect:
-      - first == 0
+      - holds: first == 0
+        ru: клиент other видит временную таблицу, и в ней нет строк
+        en: the client other sees the temporary table, without rows
 
   - id: table-own
     title:
@@ -146,7 +161,9 @@ steps:
       en: The subscription belongs to the connection that the client other uses
     sql: {on: pooler, session: other, run: BEGIN; SELECT pg_listening_channels()}
     expect:
-      - first == 'orders'
+      - holds: first == 'orders'
+        ru: клиент other подписан на orders
+        en: the client other is subscribed to orders
 
   - id: listen-own
     title:
@@ -154,7 +171,9 @@ steps:
       en: The client shop has no subscription
     sql: {on: pooler, session: shop, run: SELECT count(*) FROM pg_listening_channels()}
     expect:
-      - first == 0
+      - holds: first == 0
+        ru: у клиента shop нет подписок
+        en: the client shop has no subscriptions
 
   - id: listen-end
     title:

@@ -35,7 +35,10 @@ steps:
     cluster: {}
     within: failover
     expect:
-      - cluster.members | selectattr('primary') | list | length == 2
+      - holds: cluster.members | selectattr('primary') | list | length == 2
+        ru: оба сервера действуют как primary
+        en: both servers act as primaries
+        now: cluster.members | selectattr('primary') | map(attribute='node') | list
     credit: 30
 
   - id: sold-old
@@ -46,7 +49,10 @@ steps:
       on: "{{ params.old }}"
       run: INSERT INTO labrun_seats VALUES (3, 'Clara') RETURNING seat, guest
     expect:
-      - count == 1
+      - holds: count == 1
+        ru: "{{ params.old }} продаёт место 3"
+        en: "{{ params.old }} sells seat 3"
+        now: none
 
   - id: sold-new
     title:
@@ -56,7 +62,10 @@ steps:
       on: "{{ params.new }}"
       run: INSERT INTO labrun_seats VALUES (3, 'Emma') RETURNING seat, guest
     expect:
-      - count == 1
+      - holds: count == 1
+        ru: "{{ params.new }} продаёт место 3"
+        en: "{{ params.new }} sells seat 3"
+        now: none
 
   - id: rows-old
     title:
@@ -66,7 +75,10 @@ steps:
       on: "{{ params.old }}"
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     expect:
-      - rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Clara']]
+      - holds: rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Clara']]
+        ru: на {{ params.old }} строки 1 Anna, 2 Boris и 3 Clara
+        en: "{{ params.old }} has the rows 1 Anna, 2 Boris and 3 Clara"
+        now: rows | map('join', ' ') | list
 
   - id: rows-new
     title:
@@ -76,7 +88,10 @@ steps:
       on: "{{ params.new }}"
       run: SELECT seat, guest FROM labrun_seats ORDER BY seat
     expect:
-      - rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Emma']]
+      - holds: rows == [[1, 'Anna'], [2, 'Boris'], [3, 'Emma']]
+        ru: на {{ params.new }} строки 1 Anna, 2 Boris и 3 Emma
+        en: "{{ params.new }} has the rows 1 Anna, 2 Boris and 3 Emma"
+        now: rows | map('join', ' ') | list
 
   - id: fence
     title:

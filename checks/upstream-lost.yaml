@@ -62,7 +62,9 @@ steps:
       run: SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'
     within: rejoin
     require:
-      - first == 1
+      - holds: first == 1
+        ru: ровно одна реплика получает WAL от {{ params.upstream }}
+        en: exactly one standby streams from {{ params.upstream }}
 
   - id: leader-address
     title:
@@ -72,7 +74,10 @@ steps:
       on: "{{ leader }}"
       run: SELECT host(inet_server_addr()) AS address, inet_server_port() AS port
     require:
-      - first is not none
+      - holds: first is not none
+        ru: "{{ leader }} сообщает свой IP-адрес"
+        en: "{{ leader }} reports its IP address"
+        now: none
     capture:
       leader_address: rows[0][0]
       leader_port: rows[0][1]
@@ -85,7 +90,10 @@ steps:
       on: "{{ params.upstream }}"
       run: SELECT host(inet_server_addr()) AS address, inet_server_port() AS port
     require:
-      - first is not none
+      - holds: first is not none
+        ru: "{{ params.upstream }} сообщает свой IP-адрес"
+        en: "{{ params.upstream }} reports its IP address"
+        now: none
     capture:
       upstream_address: rows[0][0]
       upstream_port: rows[0][1]
@@ -132,9 +140,17 @@ steps:
       run: SELECT status, sender_host, sender_port, received_tli, slot_name FROM pg_stat_wal_receiver
     within: failover
     expect:
-      - count == 1
-      - first == 'streaming'
-      - rows[0][1] in [leader_address, leader] and rows[0][2] == leader_port
+      - holds: count == 1
+        ru: у {{ params.cascade }} есть соединение репликации
+        en: "{{ params.cascade }} has a replication connection"
+        now: none
+      - holds: first == 'streaming'
+        ru: "{{ params.cascade }} получает WAL"
+        en: "{{ params.cascade }} is streaming"
+      - holds: rows[0][1] in [leader_address, leader] and rows[0][2] == leader_port
+        ru: "{{ params.cascade }} получает WAL от {{ leader }} ({{ leader_address }}:{{ leader_port }})"
+        en: "{{ params.cascade }} receives WAL from {{ leader }} ({{ leader_address }}:{{ leader_port }})"
+        now: rows[0][1] ~ ':' ~ rows[0][2]
     credit: 40
     hint:
       ru: без вышестоящего узла реплика должна подключиться к лидеру; почему этого не произошло, видно в журнале её агента
@@ -151,7 +167,9 @@ steps:
         FROM pg_stat_replication WHERE state = 'streaming' ORDER BY application_name
     within: replication
     expect:
-      - rows | map('first') | list == [cascade_member]
+      - holds: rows | map('first') | list == [cascade_member]
+        ru: от лидера получает WAL только {{ cascade_member }}
+        en: only {{ cascade_member }} streams from the leader
 
   - id: stays
     title:
@@ -160,7 +178,9 @@ steps:
     cluster: {}
     expect:
       - cluster.leader == leader
-      - cluster.timeline == timeline
+      - holds: cluster.timeline == timeline
+        ru: лидер по-прежнему на линии времени {{ timeline }}
+        en: the leader is still on timeline {{ timeline }}
     capture:
       proxy_acks_then: workload.writers.proxy.acked
       direct_acks_then: workload.writers.direct.acked
@@ -174,9 +194,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: judge
@@ -193,7 +215,8 @@ steps:
       - unexpected == []
       - duplicated == []
       - overlap == []
-      - paths.proxy.gap_closed and paths.direct.gap_closed
+      - paths.proxy.gap_closed
+      - paths.direct.gap_closed
     capture:
       outage_proxy_ms: paths.proxy.gap_ms
       outage_direct_ms: paths.direct.gap_ms
@@ -218,7 +241,10 @@ steps:
       run: SELECT count(*) AS rows, max(id) AS last FROM {{ params.table }}
     within: replication
     expect:
-      - rows[0] == workload_rows
+      - holds: rows[0] == workload_rows
+        ru: на реплике столько же строк, сколько на лидере ({{ workload_rows[0] }}), и та же последняя строка
+        en: the standby has the leader's {{ workload_rows[0] }} rows, with the same last row
+        now: first
 
   - id: start
     title:
@@ -248,9 +274,17 @@ steps:
       run: SELECT status, sender_host, sender_port, received_tli, slot_name FROM pg_stat_wal_receiver
     within: rejoin
     expect:
-      - count == 1
-      - first == 'streaming'
-      - rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
+      - holds: count == 1
+        ru: у {{ params.cascade }} есть соединение репликации
+        en: "{{ params.cascade }} has a replication connection"
+        now: none
+      - holds: first == 'streaming'
+        ru: "{{ params.cascade }} получает WAL"
+        en: "{{ params.cascade }} is streaming"
+      - holds: rows[0][1] in [upstream_address, params.upstream] and rows[0][2] == upstream_port
+        ru: "{{ params.cascade }} получает WAL от {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        en: "{{ params.cascade }} receives WAL from {{ params.upstream }} ({{ upstream_address }}:{{ upstream_port }})"
+        now: rows[0][1] ~ ':' ~ rows[0][2]
 
   - id: chain-again
     title:
@@ -263,7 +297,9 @@ steps:
         FROM pg_stat_replication WHERE state = 'streaming' ORDER BY application_name
     within: replication
     expect:
-      - rows | map('first') | list == [upstream_member]
+      - holds: rows | map('first') | list == [upstream_member]
+        ru: от лидера получает WAL только {{ upstream_member }}
+        en: only {{ upstream_member }} streams from the leader
 
 finally:
   - id: healed

@@ -74,7 +74,9 @@ steps:
       run: SELECT current_setting('max_slot_wal_keep_size')
     within: replication
     require:
-      - first == params.keep
+      - holds: first == params.keep
+        ru: max_slot_wal_keep_size равен {{ params.keep }}
+        en: max_slot_wal_keep_size is {{ params.keep }}
 
   - id: marker
     title:
@@ -88,7 +90,10 @@ steps:
         END $$;
         SELECT count(*) FROM pg_ls_dir('.') AS file WHERE file = 'labrun_marker'
     require:
-      - first == 1
+      - holds: first == 1
+        ru: в каталоге данных {{ standby }} есть файл-метка
+        en: the marker file is in the data directory of {{ standby }}
+        now: none
 
   - id: slot
     title:
@@ -99,7 +104,10 @@ steps:
       run: SELECT slot_name, active, wal_status FROM pg_replication_slots WHERE active AND slot_type = 'physical'
     within: replication
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: на лидере есть активный слот репликации
+        en: the leader has an active replication slot
+        now: none
     capture:
       slot: rows[0][0]
     hint:
@@ -149,9 +157,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: position
@@ -163,7 +173,10 @@ steps:
       run: >-
         SELECT restart_lsn, pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = '{{ slot }}'
     require:
-      - count == 1
+      - holds: count == 1
+        ru: на лидере есть слот {{ slot }}
+        en: the leader has the slot {{ slot }}
+        now: none
     capture:
       needed: rows[0][1]
 
@@ -185,7 +198,10 @@ steps:
         SELECT pg_walfile_name(pg_current_wal_lsn())
     within: 60s
     require:
-      - count == 1
+      - holds: count == 1
+        ru: лидер сообщает свой текущий сегмент WAL
+        en: the leader reports its current WAL segment
+        now: none
 
   - id: gone
     title:
@@ -198,7 +214,10 @@ steps:
         (SELECT wal_status FROM pg_replication_slots WHERE slot_name = '{{ slot }}') AS wal_status,
         (SELECT min(name) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$') AS oldest
     require:
-      - rows[0][1] == 0
+      - holds: rows[0][1] == 0
+        ru: на лидере больше нет сегмента WAL {{ needed }}
+        en: the leader no longer has the WAL segment {{ needed }}
+        now: none
     hint:
       ru: слот всё ещё удерживает нужный реплике WAL, поэтому её возвращение ничего не докажет
       en: the slot still retains the WAL that the standby needs, so its rejoining proves nothing
@@ -223,7 +242,10 @@ steps:
       last: 5
     within: rejoin
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: в журнале {{ standby }} есть сообщение, что нужного WAL больше нет
+        en: the log of {{ standby }} reports that the WAL it needs is gone
+        now: none
     credit: 30
 
   - id: stuck
@@ -235,7 +257,10 @@ steps:
       run: SELECT pg_wal_lsn_diff(pg_last_wal_replay_lsn(), '0/0')::bigint
     within: replication
     require:
-      - first is not none
+      - holds: first is not none
+        ru: "{{ standby }} сообщает, до какой позиции применён WAL"
+        en: "{{ standby }} reports how far it has replayed the WAL"
+        now: none
     capture:
       stuck_at: first
 
@@ -249,7 +274,9 @@ steps:
       run: SELECT pg_wal_lsn_diff(pg_last_wal_replay_lsn(), '0/0')::bigint
     during: 6s
     expect:
-      - first == stuck_at
+      - holds: first == stuck_at
+        ru: "{{ standby }} остаётся на байте {{ stuck_at }} в WAL"
+        en: "{{ standby }} stays at byte {{ stuck_at }} of the WAL"
 
   - id: reinitialize
     title:
@@ -276,11 +303,11 @@ steps:
         the standby does not stream yet:
           ru: реплика ещё не получает WAL
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).state == 'streaming'
-        it is still far behind:
-          ru: она ещё сильно отстаёт
+        the standby is still too many bytes behind:
+          ru: отставание реплики в байтах ещё слишком велико
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).lag < 16777216
-        it is not on the leader's timeline:
-          ru: она не на линии времени лидера
+        the standby is not on the leader's timeline yet:
+          ru: реплика ещё не на линии времени лидера
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).timeline == cluster.timeline
     within: rejoin
 
@@ -293,7 +320,10 @@ steps:
       run: SELECT count(*) FROM pg_ls_dir('.') AS file WHERE file = 'labrun_marker'
     within: replication
     expect:
-      - first == 0
+      - holds: first == 0
+        ru: в каталоге данных {{ standby }} больше нет файла-метки
+        en: the marker file is gone from the data directory of {{ standby }}
+        now: none
 
   - id: slot-again
     title:
@@ -304,9 +334,16 @@ steps:
       run: SELECT slot_name, active, wal_status FROM pg_replication_slots WHERE slot_name = '{{ slot }}'
     within: replication
     expect:
-      - count == 1
-      - rows[0][1] == 't'
-      - rows[0][2] in ['reserved', 'extended']
+      - holds: count == 1
+        ru: на лидере есть слот {{ slot }}
+        en: the leader has the slot {{ slot }}
+        now: none
+      - holds: rows[0][1] == 't'
+        ru: слот {{ slot }} используется
+        en: the slot {{ slot }} is in use
+      - holds: rows[0][2] in ['reserved', 'extended']
+        ru: слот {{ slot }} удерживает свой WAL
+        en: the slot {{ slot }} retains its WAL
 
   - id: judge
     title:
@@ -346,7 +383,10 @@ steps:
       run: SELECT count(*) AS rows, max(id) AS last FROM {{ params.table }}
     within: replication
     expect:
-      - rows[0] == workload_rows
+      - holds: rows[0] == workload_rows
+        ru: на реплике столько же строк, сколько на лидере ({{ workload_rows[0] }}), и та же последняя строка
+        en: the standby has the leader's {{ workload_rows[0] }} rows, with the same last row
+        now: first
 
 finally:
   - id: healed

@@ -59,7 +59,10 @@ steps:
         END $$;
         SELECT count(*) FROM pg_ls_dir('.') AS file WHERE file = 'labrun_marker'
     require:
-      - first == 1
+      - holds: first == 1
+        ru: в каталоге данных {{ standby }} есть файл-метка
+        en: the marker file is in the data directory of {{ standby }}
+        now: none
 
   - id: slot
     title:
@@ -70,7 +73,10 @@ steps:
       run: SELECT slot_name, active, wal_status FROM pg_replication_slots WHERE active AND slot_type = 'physical'
     within: replication
     expect:
-      - count >= 1
+      - holds: count >= 1
+        ru: на лидере есть активный слот репликации
+        en: the leader has an active replication slot
+        now: none
     capture:
       slot: rows[0][0]
     hint:
@@ -120,9 +126,11 @@ steps:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
+          now: workload.writers.proxy.acked - proxy_acks_then
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
+          now: workload.writers.direct.acked - direct_acks_then
     within: failover
 
   - id: position
@@ -134,7 +142,10 @@ steps:
       run: >-
         SELECT restart_lsn, pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = '{{ slot }}'
     require:
-      - count == 1
+      - holds: count == 1
+        ru: на лидере есть слот {{ slot }}
+        en: the leader has the slot {{ slot }}
+        now: none
     capture:
       needed: rows[0][1]
 
@@ -156,7 +167,10 @@ steps:
         SELECT pg_walfile_name(pg_current_wal_lsn())
     within: 60s
     require:
-      - count == 1
+      - holds: count == 1
+        ru: лидер сообщает свой текущий сегмент WAL
+        en: the leader reports its current WAL segment
+        now: none
 
   - id: kept
     title:
@@ -171,11 +185,23 @@ steps:
         FROM pg_replication_slots WHERE slot_name = '{{ slot }}'
     within: replication
     expect:
-      - count == 1
-      - rows[0][1] == 'f'
-      - rows[0][5] == 1
-      - rows[0][2] in ['reserved', 'extended']
-      - rows[0][4] >= params.segments
+      - holds: count == 1
+        ru: на лидере есть слот {{ slot }}
+        en: the leader has the slot {{ slot }}
+        now: none
+      - holds: rows[0][1] == 'f'
+        ru: слот {{ slot }} не используется
+        en: the slot {{ slot }} is not in use
+      - holds: rows[0][5] == 1
+        ru: на лидере ещё есть сегмент WAL {{ needed }}
+        en: the leader still has the WAL segment {{ needed }}
+        now: none
+      - holds: rows[0][2] in ['reserved', 'extended']
+        ru: слот {{ slot }} удерживает свой WAL
+        en: the slot {{ slot }} retains its WAL
+      - holds: rows[0][4] >= params.segments
+        ru: сегментов WAL, которые удерживает слот, не меньше {{ params.segments }}
+        en: the slot retains at least {{ params.segments }} WAL segments
     credit: 40
     capture:
       behind_segments: rows[0][4]
@@ -199,8 +225,8 @@ steps:
         the standby does not stream yet:
           ru: реплика ещё не получает WAL
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).state == 'streaming'
-        it is not on the leader's timeline:
-          ru: она не на линии времени лидера
+        the standby is not on the leader's timeline yet:
+          ru: реплика ещё не на линии времени лидера
           holds: (cluster.members | selectattr('node', 'equalto', standby) | first).timeline == cluster.timeline
     within: rejoin
 
@@ -213,7 +239,10 @@ steps:
       run: SELECT count(*) FROM pg_ls_dir('.') AS file WHERE file = 'labrun_marker'
     within: replication
     expect:
-      - first == 1
+      - holds: first == 1
+        ru: в каталоге данных {{ standby }} есть файл-метка
+        en: the marker file is in the data directory of {{ standby }}
+        now: none
 
   - id: log
     title:
@@ -223,7 +252,10 @@ steps:
       on: "{{ standby }}"
       matches: requested WAL segment .* has already been removed
     expect:
-      - count == 0
+      - holds: count == 0
+        ru: в журнале {{ standby }} нет сообщений об удалённом сегменте WAL
+        en: the log of {{ standby }} reports no removed WAL segment
+        now: lines | last
 
   - id: judge
     title:
@@ -263,7 +295,10 @@ steps:
       run: SELECT count(*) AS rows, max(id) AS last FROM {{ params.table }}
     within: replication
     expect:
-      - rows[0] == workload_rows
+      - holds: rows[0] == workload_rows
+        ru: на реплике столько же строк, сколько на лидере ({{ workload_rows[0] }}), и та же последняя строка
+        en: the standby has the leader's {{ workload_rows[0] }} rows, with the same last row
+        now: first
 
 finally:
   - id: healed

@@ -12,4 +12,4 @@ diagnosis:
   by: check
   check: async-loss
   verdict: inconclusive
-  says: is required
+  says: at least one standby is streaming

@@ -12,4 +12,4 @@ diagnosis:
   by: check
   check: cascade
   verdict: fail
-  says: "rows | map('first') | list == [upstream_member]"
+  says: streams from the leader

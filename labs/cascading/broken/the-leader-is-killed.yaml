@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: upstream-lost
   verdict: inconclusive
-  says: "role != 'leader'"
+  says: the affected node is not the leader

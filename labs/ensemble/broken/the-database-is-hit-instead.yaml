@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: ensemble-leader-lost
   verdict: fail
-  says: must never be true
+  says: "this must never happen: the leader is"

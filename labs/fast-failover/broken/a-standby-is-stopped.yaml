@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: fast-failover
   verdict: inconclusive
-  says: "role == 'leader'"
+  says: the affected node is the leader

@@ -12,4 +12,4 @@ diagnosis:
   by: check
   check: forked-timelines
   verdict: fail
-  says: "rows == [[4, 'David']]"
+  says: only David's seat 4 is restored

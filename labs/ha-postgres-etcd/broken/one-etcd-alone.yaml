@@ -14,4 +14,4 @@ diagnosis:
   by: check
   check: ensemble-leader-lost
   verdict: inconclusive
-  says: is required
+  says: the cluster has a leader

@@ -14,4 +14,4 @@ diagnosis:
   by: check
   check: failover
   verdict: fail
-  says: up == [new_leader]
+  says: "expected: HAProxy reports only"

@@ -11,4 +11,4 @@ diagnosis:
   by: check
   check: rejoin
   verdict: fail
-  says: count >= 1
+  says: has an active replication slot

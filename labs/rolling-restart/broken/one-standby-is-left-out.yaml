@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: rolling-restart
   verdict: fail
-  says: first == wanted
+  says: max_connections has the new value

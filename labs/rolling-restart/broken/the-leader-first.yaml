@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: rolling-restart
   verdict: inconclusive
-  says: "role != 'leader'"
+  says: the affected node is not the leader

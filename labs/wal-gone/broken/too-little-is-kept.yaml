@@ -12,4 +12,4 @@ diagnosis:
   by: check
   check: wal-kept
   verdict: fail
-  says: "rows[0][5] == 1"
+  says: the leader still has the WAL segment
