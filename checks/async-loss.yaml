@@ -109,6 +109,8 @@ steps:
     expect:
       - lost_count > 0
       - overlap == []
+      - unexpected == []
+      - duplicated == []
     capture:
       lost_count: lost_count
       acked: acked

@@ -141,3 +141,6 @@ steps:
       - holds: paths.direct.gap_ms < 5000
         ru: самая долгая пауза в записи короче 5000 мс
         en: the longest pause between writes is shorter than 5000 ms
+      - unexpected == []
+      - duplicated == []
+      - overlap == []

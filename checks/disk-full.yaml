@@ -251,7 +251,8 @@ steps:
           DO $$ BEGIN FOR n IN 1..1600 LOOP PERFORM pg_logical_emit_message(true, 'labrun', repeat('x', 250000)); COMMIT; END LOOP; END $$
     within: 60s
     expect:
-      - holds: code > 0
+      # If another process meets the full disk first, psql only loses its connection. The next step finds the cause.
+      - holds: code in [1, 2]
         ru: запись завершается ошибкой
         en: the writes end with an error
         now: none
@@ -436,6 +437,7 @@ steps:
       - lost == []
       - duplicated == []
       - overlap == []
+      - unexpected == []
     capture:
       outage_direct_ms: paths.direct.gap_ms
       acked: acked

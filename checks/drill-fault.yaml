@@ -102,7 +102,7 @@ steps:
         # A write that was given up while it waits for a standby keeps one of the server's connections.
         give_up: 5s
     require:
-      - holds: paths != []
+      - holds: routes != []
         ru: у клиентов есть путь к кластеру
         en: the clients have a path to the cluster
         now: none

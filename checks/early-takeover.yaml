@@ -261,7 +261,7 @@ finally:
     title:
       ru: У лидера снова есть синхронная реплика
       en: The leader has a synchronous standby again
-    when: old_mode is defined and old_mode == true
+    when: old_mode is defined and old_mode is true
     cluster: {}
     within: replication
     expect:

@@ -111,6 +111,8 @@ steps:
       - holds: acked_during_fault > 0
         ru: после сбоя подтверждена хотя бы одна запись
         en: at least one write is acknowledged after the fault
+      - unexpected == []
+      - duplicated == []
     capture:
       acked: acked
       outage_direct_ms: paths.direct.gap_ms

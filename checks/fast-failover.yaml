@@ -156,6 +156,10 @@ steps:
       last: 20
     # What HAProxy adds to the outage of the cluster itself.
     expect:
+      - holds: informed_ms < checked_ms
+        ru: перерыв короче через порт, который следит за ключом лидера
+        en: the outage is shorter through the port that follows the leader key
+        now: none
       - holds: (informed_ms - direct_ms) * 2 < checked_ms - direct_ms
         ru: порт, который следит за ключом лидера, добавляет к перерыву меньше половины того, что добавляет другой порт
         en: the port that follows the leader key adds less than half as much to the outage as the other port

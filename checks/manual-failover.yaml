@@ -99,6 +99,9 @@ steps:
       en: The outage is measured
     workload: {stop: writers}
     within: 10s
+    # Replication is asynchronous, so the last acknowledged writes may be lost.
     expect:
       - paths.direct.gap_closed
       - overlap == []
+      - unexpected == []
+      - duplicated == []

@@ -66,6 +66,9 @@ steps:
       en: No node accepts writes
     cluster: {}
     within: 10s
+    require:
+      # A node whose agent does not answer could be a primary.
+      - cluster.members | selectattr('role', 'equalto', 'down') | list == []
     expect:
       - cluster.members | selectattr('primary') | list == []
     hint:
@@ -78,6 +81,8 @@ steps:
       en: Nobody intervenes
     cluster: {}
     during: 10s
+    require:
+      - cluster.members | selectattr('role', 'equalto', 'down') | list == []
     expect:
       - cluster.members | selectattr('primary') | list == []
     hint:

@@ -90,6 +90,19 @@ steps:
     require:
       - workload.writers.direct.acked >= 50
 
+  - id: replicated
+    title:
+      ru: Таблица заказов есть и на реплике
+      en: The table of orders has reached the standby
+    sql:
+      on: "{{ standby }}"
+      run: SELECT to_regclass('{{ params.table }}') IS NOT NULL AS is_there
+    within: replication
+    require:
+      - holds: first == 't'
+        ru: на {{ standby }} есть таблица {{ params.table }}
+        en: "{{ standby }} has the table {{ params.table }}"
+
   - id: position
     title:
       ru: Позиция в WAL и каталог данных
@@ -232,7 +245,7 @@ steps:
       until:
         the restored node does not have the leader key yet:
           ru: у восстановленного узла ещё нет ключа лидера
-          holds: cluster.leader == leader and cluster.timeline > old_timeline
+          holds: cluster.leader == leader and cluster.timeline is not none and cluster.timeline > old_timeline
     within: 60s
 
   - id: recovery
@@ -340,6 +353,8 @@ steps:
     expect:
       - lost == []
       - duplicated == []
+      - unexpected == []
+      - overlap == []
     capture:
       outage_direct_ms: paths.direct.gap_ms
       acked: acked

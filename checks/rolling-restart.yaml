@@ -67,7 +67,7 @@ steps:
       on: "{{ leader }}"
       path: /patroni
     require:
-      - holds: body.pending_restart is not defined
+      - holds: body.state is defined and body.pending_restart is not defined
         ru: агент сообщает, что перезапуск не нужен
         en: the agent reports no pending restart
         now: none
@@ -252,7 +252,7 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - holds: body.pending_restart is not defined
+      - holds: body.state is defined and body.pending_restart is not defined
         ru: агент сообщает, что перезапуск не нужен
         en: the agent reports no pending restart
         now: none
@@ -324,7 +324,7 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - holds: body.pending_restart is not defined
+      - holds: body.state is defined and body.pending_restart is not defined
         ru: агент сообщает, что перезапуск не нужен
         en: the agent reports no pending restart
         now: none
@@ -338,6 +338,9 @@ steps:
     within: 30s
     require:
       - acked > 0
+      - holds: reads > 0
+        ru: получен ответ хотя бы на одно чтение
+        en: at least one read is answered
     expect:
       - lost == []
       - unexpected == []
@@ -511,7 +514,7 @@ steps:
       path: /patroni
     within: replication
     expect:
-      - holds: body.pending_restart is not defined
+      - holds: body.state is defined and body.pending_restart is not defined
         ru: агент сообщает, что перезапуск не нужен
         en: the agent reports no pending restart
         now: none

@@ -82,6 +82,7 @@ steps:
       - holds: per_second >= 5
         ru: клиенты отправляют не меньше 5 запросов в секунду
         en: the clients send at least 5 requests per second
+    # HTTP requests store nothing, so there are no lost writes or second writers to look for.
     expect:
       - holds: failed == 0
         ru: ни один запрос не завершается ошибкой

@@ -132,6 +132,9 @@ steps:
           ru: основная площадка ещё принимает записи, и повышение второй дало бы две разные базы
           holds: cluster.members | selectattr('primary') | list == []
           now: cluster.members | selectattr('primary') | map(attribute='node') | list
+        a node of the main site does not answer, so it could still accept writes:
+          ru: узел основной площадки не отвечает и, возможно, ещё принимает записи
+          holds: cluster.members | selectattr('role', 'equalto', 'down') | map(attribute='node') | list == []
     within: failover
     credit: 25
 

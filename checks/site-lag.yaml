@@ -111,6 +111,9 @@ steps:
     within: 10s
     expect:
       - lost == []
+      - unexpected == []
+      - duplicated == []
+      - overlap == []
 
 finally:
   - id: near

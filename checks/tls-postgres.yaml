@@ -295,6 +295,8 @@ steps:
       - paths.proxy.indeterminate == 0
       - lost == []
       - duplicated == []
+      - unexpected == []
+      - overlap == []
 
   - id: all-encrypted
     title:
@@ -326,3 +328,6 @@ steps:
         ru: ни одна запись новых клиентов не завершается ошибкой
         en: no write of the new clients fails
       - lost == []
+      - unexpected == []
+      - duplicated == []
+      - overlap == []

@@ -151,6 +151,8 @@ steps:
       - paths.proxy.indeterminate == 0
       - lost == []
       - duplicated == []
+      - unexpected == []
+      - overlap == []
     hint:
       ru: HAProxy закрыл сеансы, когда перестала проходить проверка без TLS
       en: HAProxy closed the sessions when the health check without TLS failed

@@ -140,7 +140,7 @@ steps:
       - holds: value == leader
         ru: в ключе лидера записан {{ leader }}
         en: the leader key names {{ leader }}
-      - holds: owner != old_lease
+      - holds: owner not in [0, old_lease]
         ru: у ключа лидера новая аренда
         en: the leader key has a new lease
         now: none
@@ -185,3 +185,5 @@ steps:
       - paths.proxy.indeterminate == 0
       - lost == []
       - duplicated == []
+      - unexpected == []
+      - overlap == []

@@ -74,7 +74,8 @@ steps:
       run: SELECT current_setting('max_slot_wal_keep_size')
     within: replication
     require:
-      - holds: first == params.keep
+      # Without a limit, the setting is the number -1.
+      - holds: first | string == params.keep | string
         ru: max_slot_wal_keep_size равен {{ params.keep }}
         en: max_slot_wal_keep_size is {{ params.keep }}
 
@@ -176,6 +177,10 @@ steps:
       - holds: count == 1
         ru: на лидере есть слот {{ slot }}
         en: the leader has the slot {{ slot }}
+        now: none
+      - holds: rows[0][1] is not none
+        ru: слот {{ slot }} ещё удерживает WAL
+        en: the slot {{ slot }} still retains WAL
         now: none
     capture:
       needed: rows[0][1]

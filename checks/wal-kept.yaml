@@ -244,6 +244,22 @@ steps:
         en: the marker file is in the data directory of {{ standby }}
         now: none
 
+  # Without PostgreSQL's messages in the log, the next step would prove nothing.
+  - id: log-streaming
+    title:
+      ru: В журнале реплики видно, что она снова получает WAL
+      en: The standby's log shows that it streams again
+    logs:
+      on: "{{ standby }}"
+      matches: started streaming WAL
+      last: 1
+    within: 10s
+    require:
+      - holds: count >= 1
+        ru: в журнале {{ standby }} видно начало получения WAL
+        en: the log of {{ standby }} shows the start of streaming
+        now: none
+
   - id: log
     title:
       ru: В журнале реплики нет сообщений об удалённом сегменте

@@ -45,6 +45,10 @@ cluster:
   - holds: cluster.members | selectattr('primary') | map(attribute='node') | list == [cluster.leader]
     ru: как primary действует лидер, и только он
     en: the leader is the only node that acts as primary
+  - holds: cluster.members | selectattr('role', 'equalto', 'down') | list == []
+    ru: все узлы отвечают
+    en: every node answers
+    now: cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ') | list
   - holds: cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 1
     ru: хотя бы одна реплика получает WAL
     en: at least one standby is streaming
