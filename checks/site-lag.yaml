@@ -104,8 +104,8 @@ steps:
 
   - id: stop
     title:
-      ru: Клиенты её не ждут
-      en: Clients do not wait for it
+      ru: Ни одна подтверждённая запись не потеряна
+      en: No acknowledged write is lost
     workload:
       stop: lag
     within: 10s

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use labrun_lab::diagnostic::LabError;
-use labrun_lab::model::{Condition, FaultKind, Step, StepAction, WorkloadStep};
+use labrun_lab::model::{Condition, FaultKind, Step, StepAction, StepCondition, WorkloadStep};
 use labrun_lab::{Loaded, load_text};
 
 /// The only table that a drill writes to. It is recreated for each fault.
@@ -166,13 +166,17 @@ fn part(round: &Round, earlier: Option<&str>, limits: Limits) -> Value {
 /// Gives the workload the name of its part, by which reports find the outages of a fault.
 fn name_workload(step: &mut Step, name: &str) {
     let rename = |text: &mut String| *text = text.replace("workload.drill", &format!("workload.{name}"));
-    step.require.iter_mut().chain(&mut step.expect).chain(step.capture.values_mut()).for_each(rename);
+    step.capture.values_mut().for_each(rename);
+    step.require.iter_mut().chain(&mut step.expect).for_each(|condition| match condition {
+        StepCondition::Plain(holds) => rename(holds),
+        StepCondition::Described(described) => described.now.iter_mut().chain([&mut described.holds]).for_each(rename),
+    });
     match &mut step.action {
         StepAction::Workload(WorkloadStep::Start(start)) => name.clone_into(&mut start.name),
         StepAction::Workload(WorkloadStep::Stop(stopped)) => name.clone_into(stopped),
         StepAction::Wait(wait) => wait.until.values_mut().for_each(|condition| match condition {
             Condition::Plain(holds) => rename(holds),
-            Condition::Explained(explained) => rename(&mut explained.holds),
+            Condition::Explained(explained) => explained.now.iter_mut().chain([&mut explained.holds]).for_each(rename),
         }),
         _ => {}
     }

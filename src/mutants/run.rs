@@ -225,7 +225,17 @@ impl Mutant {
         let reason = check.reason.as_ref().map(|reason| reason.get(Lang::En).to_owned()).unwrap_or_default();
         match check.verdict {
             Verdict::InfraError => Fate::NotTried { why: reason },
-            verdict => self.stopped(&check.id, Some(verdict), &reason),
+            verdict => {
+                // A diagnosis can also quote the expression behind a condition's text.
+                let conditions = check.steps.iter().flat_map(|step| &step.condition);
+                let mut fates = conditions.map(|it| self.stopped(&check.id, Some(verdict), it.get(Lang::En)));
+                match self.stopped(&check.id, Some(verdict), &reason) {
+                    Fate::Misdiagnosed(killed) if fates.any(|fate| matches!(fate, Fate::Killed(_))) => {
+                        Fate::Killed(killed)
+                    }
+                    fate => fate,
+                }
+            }
         }
     }
 }

@@ -18,6 +18,9 @@ static INCLUDED: LazyLock<BTreeMap<&str, OnceLock<Option<CheckFile>>>> =
 pub fn stored(step: &Step) -> Option<Value> {
     let mut step = step.clone();
     step.action.mask();
+    for condition in step.require.iter_mut().chain(&mut step.expect).chain(&mut step.never) {
+        *condition = condition.as_str().into();
+    }
     let Ok(Value::Object(mut keys)) = serde_json::to_value(step) else { return None };
     let is_unused = |value: &Value| match value {
         Value::Array(items) => items.is_empty(),
@@ -59,7 +62,8 @@ mod tests {
             for step in file.steps.iter().chain(&file.finally) {
                 let read = Step::deserialize(stored(step).unwrap()).unwrap_or_else(|error| panic!("{path}: {error}"));
                 assert_eq!(json!(read.action), json!(step.action), "{path}");
-                assert_eq!((&read.expect, &read.capture, read.within), (&step.expect, &step.capture, step.within));
+                assert_eq!(json!(read.expect), json!(step.expect.iter().map(|it| it.as_str()).collect::<Vec<_>>()));
+                assert_eq!((&read.capture, read.within), (&step.capture, step.within));
             }
         }
     }

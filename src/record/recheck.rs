@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::history::stored::{self, BadHistory, Recorded};
 use super::{CheckResult, Fact, Judgement, Run, Source, StepResult, Verdict, definition};
+use labrun_lab::expr::Purpose;
 use labrun_lab::model::Step;
 use labrun_lab::{RESERVED, expr, localized};
 
@@ -203,7 +204,7 @@ fn evaluate(step: &Step, recorded: &StepResult, values: &Map<String, Value>) -> 
     let mut without_value = None;
     // The counts of running clients and the layout of the nodes are not stored. The history has no effect on them.
     for (condition, wanted, otherwise) in conditions(step).filter(|(it, ..)| !uses(it, &["workload", "nodes"])) {
-        match expr::holds(condition, values) {
+        match expr::holds(condition, values, if wanted { Purpose::Expect } else { Purpose::Never }) {
             Ok(truth) if truth.holds == wanted => {}
             Ok(_) => return (otherwise, Some(condition.to_owned())),
             Err(_) => without_value = without_value.or(Some(condition.to_owned())),

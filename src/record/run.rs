@@ -179,6 +179,9 @@ pub struct StepResult {
     /// The step's hint, if it did not pass. It is also a part of the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<Text>,
+    /// The expression that decided against it, with its values, unless the reason already has them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<Text>,
     /// Its deadline, in ms, and how it was derived.
     pub deadline: Option<(u64, String)>,
     /// The ids of its facts.

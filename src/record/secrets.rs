@@ -134,7 +134,7 @@ fn mask_fact(fact: &mut Fact, mask: Mask<'_>) {
 fn mask_check(check: &mut CheckResult, mask: Mask<'_>) {
     let steps = check.steps.iter_mut().flat_map(|step| {
         let earlier = step.earlier.iter_mut().flat_map(|earlier| &mut earlier.reason);
-        earlier.chain([&mut step.title]).chain(&mut step.reason).chain(&mut step.hint)
+        earlier.chain([&mut step.title]).chain(&mut step.reason).chain(&mut step.hint).chain(&mut step.condition)
     });
     steps.chain(&mut check.reason).chain([&mut check.proves]).for_each(|text| mask_text(text, mask));
     check.params.values_mut().chain(check.captures.values_mut()).for_each(|value| mask_value(value, mask));

@@ -78,19 +78,6 @@ pub fn brief(reason: &Text) -> Text {
     })
 }
 
-/// An expectation that is not met, with the observed value.
-pub fn expected(expression: &str, observed: &str) -> Text {
-    both(format!("ожидалось `{expression}`, но {observed}"), format!("expected `{expression}`, but {observed}"))
-}
-
-/// A `never` condition that was true.
-pub fn never(expression: &str, observed: &str) -> Text {
-    both(
-        format!("`{expression}` не должно выполняться никогда, но {observed}"),
-        format!("`{expression}` must never be true, but {observed}"),
-    )
-}
-
 /// When a condition for the whole time became false.
 pub fn broke_after(ms: u64, allowed: &str) -> Text {
     let seconds = seconds(ms);
@@ -116,14 +103,6 @@ pub fn too_few_observations(count: usize, allowed: &str) -> Text {
             with_local_times(allowed, Lang::Ru)
         ),
         format!("{NOTHING_PROVED}only {count} observations were possible in {allowed}"),
-    )
-}
-
-/// A requirement that is not met.
-pub fn required(expression: &str, observed: &str) -> Text {
-    both(
-        format!("{NOTHING_PROVED_RU}нужно `{expression}`, но {observed}"),
-        format!("{NOTHING_PROVED}`{expression}` is required, but {observed}"),
     )
 }
 

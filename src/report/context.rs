@@ -189,6 +189,7 @@ impl Layout<'_> {
             "action": step.action,
             "verdict": self.verdict(step.verdict),
             "reason": step.reason.as_ref().map(|reason| self.text(reason)),
+            "condition": step.condition.as_ref().map(|condition| self.text(condition)),
             "took_ms": step.span_ms.1.saturating_sub(step.span_ms.0),
             "deadline_ms": step.deadline.as_ref().map(|(ms, _)| ms),
             "derivation": step.deadline.as_ref().map(|(_, derivation)| self.words().derivation(derivation, self.lang)),

@@ -30,19 +30,20 @@ pub struct Withheld {
 pub type WithheldList = Arc<Mutex<Vec<Withheld>>>;
 
 /// The environment for a report's templates. It is strict and has limits, and it escapes every inserted value for Markdown
-/// unless a filter or a function has already produced Markdown. Templates that are not well-formed are left out; their
-/// error is reported where they are used.
+/// unless a filter or a function has already produced Markdown. A template is compiled when it is first used.
 pub fn environment(templates: &Templates, lang: Lang) -> Environment<'static> {
-    let mut env = expr::environment();
+    let mut env = expr::report_environment();
     env.set_auto_escape_callback(|_| AutoEscape::Custom("markdown".into()));
     env.set_formatter(write_value);
-    env.set_syntax(expr::page_syntax());
     add_filters(&mut env, lang);
-    for (name, source) in templates.all() {
-        let source =
-            if required::has_sentences(name) { required::allow_empty_literals(source) } else { source.to_owned() };
-        let _ = env.add_template_owned(name.to_owned(), source);
-    }
+    let sources: BTreeMap<String, String> =
+        templates.all().map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
+    env.set_loader(move |name| {
+        Ok(sources.get(name).map(|source| match required::has_sentences(name) {
+            true => expr::strict_page(&required::allow_empty_literals(source)),
+            false => expr::strict_page(source),
+        }))
+    });
     env
 }
 

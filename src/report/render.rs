@@ -228,11 +228,7 @@ impl<'p> Page<'p> {
     }
 
     fn render(&self, name: &str, values: Value) -> Result<String, ReportError> {
-        let template = self.env.get_template(name).or_else(|missing| match self.templates.get(name) {
-            // A template that is not well-formed was left out. Compile it again for its error.
-            Some(source) => self.env.template_from_named_str(name, source),
-            None => Err(missing),
-        });
+        let template = self.env.get_template(name);
         template.and_then(|template| template.render(values)).map_err(|error| ReportError::template(name, &error))
     }
 }

@@ -7,6 +7,7 @@
 pub mod cancel;
 mod capabilities;
 pub mod chaos;
+mod conditions;
 pub mod control;
 pub mod deadlines;
 pub(crate) mod entry;

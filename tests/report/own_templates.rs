@@ -106,3 +106,14 @@ fn an_empty_value_in_an_answer_is_an_error() {
     let [note] = &changed(&report)[..] else { panic!("{:#?}", changed(&report)) };
     assert!(note.contains("line 1: the value is empty"), "{note}");
 }
+
+#[test]
+fn an_answer_compares_values_as_a_check_does() {
+    let answer = |lag: &str| {
+        let source = format!("{{% set lag = {lag} %}}\nThe lag is {{{{ 'small' if lag < 100 else 'large' }}}}.");
+        changed(&with(Lang::En, "questions/restart.en.md.j2", &source)).join("\n")
+    };
+    assert_eq!(answer("'1.5'"), "The lag is small.");
+    let unknown = answer("none");
+    assert!(unknown.contains("line 2") && unknown.contains("cannot be compared"), "{unknown}");
+}

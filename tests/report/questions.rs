@@ -154,6 +154,7 @@ fn with_experiment(run: &mut Run, question: &str, experiment: Experiment) {
         let id = format!("F9{place}");
         tried.steps.push(StepResult {
             hint: None,
+            condition: None,
             id: act.id().into(),
             title: act.title(edit.as_ref()),
             action: "try".into(),

@@ -68,7 +68,7 @@ fn an_agent_that_promotes_without_the_lease_causes_a_detected_split_brain() {
 fn an_agent_that_never_demotes_causes_a_detected_split_brain() {
     let sandbox = Sandbox::new();
     let result = run_with(&sandbox, Some(&faulty_agent(&sandbox, "never-demotes")), "one-writer").ends(1);
-    assert_split_brain(&sandbox, &result, "expected `overlap == []`");
+    assert_split_brain(&sandbox, &result, "expected: no two nodes acknowledge writes");
 }
 
 #[test]
@@ -78,6 +78,6 @@ fn an_agent_that_acknowledges_without_its_standby_causes_detected_losses() {
     let result = run_with(&sandbox, Some(&agent), "acknowledged").ends(1);
     let (history, verdict) = judged(&sandbox, "acknowledged");
     assert_eq!(verdict, Verdict::Fail);
-    assert!(result.out.contains("expected `lost == []`"), "{}", result.out);
+    assert!(result.out.contains("expected: no acknowledged write is lost"), "{}", result.out);
     assert!(!history["lost"].as_array().unwrap().is_empty(), "{history:#}");
 }

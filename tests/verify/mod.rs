@@ -7,6 +7,7 @@ mod bad_agents;
 mod broken;
 mod builtin;
 mod changes;
+mod conditions;
 mod elections;
 mod encrypted;
 mod entry_points;

@@ -13,4 +13,4 @@ diagnosis:
   by: check
   check: ensemble-leader-lost
   verdict: fail
-  says: "this must never happen: the leader is"
+  says: must never be true

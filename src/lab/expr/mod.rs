@@ -7,15 +7,23 @@
 //! - a *template* (everything else) is text that can contain `{{ expressions }}`. A template that consists of exactly one
 //!   `{{ expression }}` keeps the value's type; any other becomes text.
 
-mod explain;
+mod builtins;
+mod compare;
+#[cfg(test)]
+mod compare_tests;
 pub mod infer;
-mod kinds;
-mod same;
+mod mismatch;
+mod number;
+mod plain;
 mod strict;
+#[cfg(test)]
+mod strict_tests;
 mod syntax;
+mod truth;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::LazyLock;
 
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::Serde;
@@ -23,9 +31,11 @@ use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
 use serde::Serialize;
 use serde_json::Value;
 
-pub use explain::{Part, Truth};
 use infer::{Scope, Unknown};
+use mismatch::Mismatch;
+pub use plain::brief;
 use strict::Strict;
+pub use truth::{Purpose, Truth, subject};
 
 use crate::localized;
 use crate::types::Type;
@@ -60,9 +70,33 @@ pub struct ExprError {
     /// A help text, if there is one.
     #[help]
     pub help: Option<String>,
+    /// Whether its values have the wrong types, which only the author can correct.
+    pub has_wrong_types: bool,
 }
 
-/// Creates the environment for rendering whole pages. Callers add templates, filters and functions.
+/// Creates the environment for reports, whose templates come from [`strict_page`].
+pub fn report_environment() -> Environment<'static> {
+    let mut env = strict_environment();
+    env.set_fuel(Some(PAGE_FUEL));
+    env.set_syntax(page_syntax());
+    env
+}
+
+/// A template of a report that compares values as checks do.
+pub fn strict_page(template: &str) -> String {
+    Strict::page(template).template(page_syntax())
+}
+
+fn strict_environment() -> Environment<'static> {
+    static STRICT: LazyLock<Environment<'static>> = LazyLock::new(|| {
+        let mut env = bounded();
+        builtins::install(&mut env);
+        env
+    });
+    STRICT.clone()
+}
+
+/// Creates the environment for configuration files. Callers add templates, filters and functions.
 pub fn environment<'source>() -> Environment<'source> {
     let mut env = bounded();
     env.set_fuel(Some(PAGE_FUEL));
@@ -81,18 +115,17 @@ fn bounded<'source>() -> Environment<'source> {
 
 /// Evaluates an expression.
 pub fn value(expr: &str, ctx: &impl Serialize) -> Result<Value, ExprError> {
-    let (strict, mut env) = (Strict::expression(expr), bounded());
-    strict.prepare(&mut env);
-    let compiled = env.compile_expression(&strict.text).map_err(|error| explained(expr, &error, true))?;
-    let value = compiled.eval(minijinja::Value::from(Serde(ctx))).map_err(|error| explained(expr, &error, true))?;
-    if value.is_undefined() {
-        return Err(undefined(expr));
-    }
+    let evaluated = || {
+        let strict = Strict::new(expr).defined(&minijinja::machinery::parse_expr(expr)?);
+        strict_environment().compile_expression_owned(strict)?.eval(minijinja::Value::from(Serde(ctx)))
+    };
+    let value = evaluated().map_err(|error| explained(expr, &error, true))?;
     serde_json::to_value(&value).map_err(|error| ExprError {
         source_text: expr.to_owned(),
         message: localized!("значение нельзя преобразовать: {error}", "its value cannot be converted: {error}"),
         range: None,
         help: None,
+        has_wrong_types: false,
     })
 }
 
@@ -121,17 +154,34 @@ pub fn render(template: &str, ctx: &impl Serialize) -> Result<String, ExprError>
     if !is_template(template) {
         return Ok(template.to_owned());
     }
-    let (strict, mut env) = (Strict::template(template), bounded());
-    strict.prepare(&mut env);
-    env.render_str(&strict.text, Serde(ctx)).map_err(|error| explained(template, &error, false))
+    rendered(&strict_environment(), template, ctx)
+}
+
+fn rendered(env: &Environment<'_>, template: &str, ctx: &impl Serialize) -> Result<String, ExprError> {
+    let strict = Strict::new(template).template(SyntaxConfig::default());
+    env.render_str(&strict, Serde(ctx)).map_err(|error| explained(template, &error, false))
+}
+
+/// Renders a template as a message for people, with its values as in [`plain_text`].
+pub fn message(template: &str, ctx: &impl Serialize) -> Result<String, ExprError> {
+    let mut env = strict_environment();
+    env.set_formatter(|out, _, value| {
+        let text = value.as_str().map_or_else(|| plain::text(value), str::to_owned);
+        std::fmt::Write::write_str(out, if value.is_undefined() { "" } else { &text }).map_err(Error::from)
+    });
+    rendered(&env, template, ctx)
+}
+
+/// A value as a short part of a sentence, without JSON.
+pub fn plain_text(value: &Value) -> String {
+    plain::text(&minijinja::Value::from(Serde(value)))
 }
 
 /// Renders a template as a statement for readers: a value that is `none` or empty is an error.
 pub fn statement(template: &str, ctx: &impl Serialize) -> Result<String, ExprError> {
-    let (strict, mut env) = (Strict::template(template), bounded());
-    strict.prepare(&mut env);
+    let mut env = strict_environment();
     env.set_formatter(|out, _, value| std::fmt::Write::write_str(out, &present(value)?).map_err(Error::from));
-    env.render_str(&strict.text, Serde(ctx)).map_err(|error| explained(template, &error, false))
+    rendered(&env, template, ctx)
 }
 
 /// The text of a value in a sentence, or an error if it would leave a gap there.
@@ -145,16 +195,8 @@ pub fn present(value: &minijinja::Value) -> Result<String, Error> {
 }
 
 /// Evaluates an expression as a condition, with the values of its parts.
-pub fn holds(expr: &str, ctx: &impl Serialize) -> Result<Truth, ExprError> {
-    let (strict, mut env) = (Strict::expression(expr), bounded());
-    strict.prepare(&mut env);
-    let ctx = minijinja::Value::from(Serde(ctx));
-    let compiled = env.compile_expression(&strict.text).map_err(|error| explained(expr, &error, true))?;
-    let value = compiled.eval(ctx.clone()).map_err(|error| explained(expr, &error, true))?;
-    // PostgreSQL's `false` is the text `f`, which would be true because it is not empty.
-    let holds = value.is_true() && value.as_str() != Some("f");
-    let mismatch = kinds::mismatch(&env, expr, &ctx, holds);
-    Ok(Truth { expr: expr.to_owned(), holds, parts: explain::parts(&env, expr, &ctx), mismatch })
+pub fn holds(expr: &str, ctx: &impl Serialize, purpose: Purpose) -> Result<Truth, ExprError> {
+    truth::evaluate(expr, minijinja::Value::from(Serde(ctx)), purpose).map_err(|error| explained(expr, &error, true))
 }
 
 /// Checks the syntax of an expression, and returns the names that it uses.
@@ -213,13 +255,8 @@ fn is_global(env: &Environment<'_>, path: &str) -> bool {
     env.globals().any(|(name, _)| name == root)
 }
 
-fn undefined(expr: &str) -> ExprError {
-    ExprError {
-        source_text: expr.to_owned(),
-        message: localized!("`{}` не определено", "`{}` is undefined", expr.trim()),
-        range: None,
-        help: Some(optional()),
-    }
+fn mismatch_of(error: &Error) -> Option<&Mismatch> {
+    std::error::Error::source(error)?.downcast_ref()
 }
 
 /// The expression, if the template is exactly one `{{ expression }}`.
@@ -246,14 +283,19 @@ fn explained(source: &str, error: &Error, bare: bool) -> ExprError {
     ExprError {
         source_text: source.to_owned(),
         message,
-        range: error.range().and_then(|range| whole_characters(source, range)),
+        // Other errors have their location in the strict text.
+        range: error
+            .range()
+            .filter(|_| error.kind() == ErrorKind::SyntaxError)
+            .and_then(|range| whole_characters(source, range)),
+        has_wrong_types: mismatch_of(error).is_some_and(|mismatch| !mismatch.is_about_none()),
         help: match error.kind() {
             _ if wrapped => Some(localized!(
                 "напишите выражение без `{{{{` и `}}}}`",
                 "write the expression without `{{{{` and `}}}}`"
             )),
             ErrorKind::UndefinedError => Some(optional()),
-            _ => None,
+            _ => mismatch_of(error).map(Mismatch::remedy),
         },
     }
 }
@@ -315,7 +357,7 @@ mod tests {
 
     #[test]
     fn the_help_explains_braces_around_an_expression() {
-        let error = holds("{{ count == 3 }}", &ctx()).expect_err("braces");
+        let error = holds("{{ count == 3 }}", &ctx(), Purpose::Expect).expect_err("braces");
         assert_eq!(error.help.as_deref(), Some("write the expression without `{{` and `}}`"));
     }
 

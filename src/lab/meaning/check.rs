@@ -10,7 +10,7 @@ use super::scope::{Captures, ParamScope, RESERVED, StepScope, Surroundings};
 use crate::diagnostic::{Code, File};
 use crate::expr;
 use crate::localized;
-use crate::model::{CheckFile, Param, Step, WorkloadStart};
+use crate::model::{CheckFile, Param, Step, StepAction, StepCondition, WorkloadStart};
 use crate::types::{Field, Type, workload};
 use crate::yaml::Node;
 
@@ -121,13 +121,18 @@ impl Meaning<'_> {
             let place = self.value(&[&action[..], &keys].concat());
             self.expression(condition, place, &shared.scope(captures, Some(&result)));
         }
+        if let StepAction::Wait(wait) = &step.action {
+            for (key, now) in wait.until.iter().filter_map(|(key, condition)| Some((key, condition.now()?))) {
+                let place = self.value(&[&action[..], &["until", key, "now"]].concat());
+                self.expression(now, place, &shared.scope(captures, Some(&result)));
+            }
+        }
         self.captures(shared, step, path, &result, captures);
         self.modes(step, path);
         let after = shared.scope(captures, Some(&result));
-        for (list, expressions) in [("require", &step.require), ("expect", &step.expect), ("never", &step.never)] {
-            for (index, expression) in expressions.iter().enumerate() {
-                let place = self.value(&[path, &[list, &index.to_string()]].concat());
-                self.expression(expression, place, &after);
+        for (list, conditions) in [("require", &step.require), ("expect", &step.expect), ("never", &step.never)] {
+            for (index, condition) in conditions.iter().enumerate() {
+                self.condition(condition, &[path, &[list, &index.to_string()]].concat(), &after);
             }
         }
         if let Some(hint) = &step.hint {
@@ -145,6 +150,23 @@ impl Meaning<'_> {
                     "добавьте в шаг `expect` или уберите `proves`",
                     "add an `expect` to the step, or remove `proves`"
                 ));
+            }
+        }
+    }
+
+    fn condition(&mut self, condition: &StepCondition, path: &[&str], scope: &StepScope<'_>) {
+        let StepCondition::Described(described) = condition else {
+            self.expression(condition.as_str(), self.value(path), scope);
+            return;
+        };
+        for (key, expression) in [("holds", Some(&described.holds)), ("now", described.now.as_ref())] {
+            if let Some(expression) = expression {
+                self.expression(expression, self.value(&[path, &[key]].concat()), scope);
+            }
+        }
+        for (key, text) in [("ru", &described.ru), ("en", &described.en)] {
+            if let Some(text) = text {
+                self.template(text, self.value(&[path, &[key]].concat()), scope);
             }
         }
     }

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Deadline, StepAction, Text};
+use super::{Deadline, StepAction, StepCondition, Text};
 
 /// A file of `checks/`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -70,13 +70,13 @@ pub struct Step {
     pub capture: IndexMap<String, String>,
     /// Preconditions: expressions that must hold. Otherwise the verdict is `inconclusive`.
     #[serde(default)]
-    pub require: Vec<String>,
+    pub require: Vec<StepCondition>,
     /// Expressions that must hold. Otherwise the verdict is `fail`.
     #[serde(default)]
-    pub expect: Vec<String>,
+    pub expect: Vec<StepCondition>,
     /// Expressions that must not hold at any time during `during`. Otherwise the verdict is `fail`.
     #[serde(default)]
-    pub never: Vec<String>,
+    pub never: Vec<StepCondition>,
     /// The percentage of the check's points that this step earns if a later step does not pass.
     #[serde(default)]
     pub credit: Option<u32>,

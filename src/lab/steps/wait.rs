@@ -35,6 +35,9 @@ pub struct ExplainedCondition {
     pub holds: String,
     /// The message in Russian that says what is missing.
     pub ru: String,
+    /// An expression for the value that messages show, or `none` [default: the value that is compared].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub now: Option<String>,
 }
 
 impl Condition {
@@ -43,6 +46,14 @@ impl Condition {
         match self {
             Condition::Plain(holds) => holds,
             Condition::Explained(explained) => &explained.holds,
+        }
+    }
+
+    /// The expression for the value that messages show, if it has one.
+    pub fn now(&self) -> Option<&str> {
+        match self {
+            Condition::Plain(_) => None,
+            Condition::Explained(explained) => explained.now.as_deref(),
         }
     }
 

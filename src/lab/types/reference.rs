@@ -18,7 +18,7 @@ options of steps, `title`, `hint`, `with` in a lab, the files in `templates/` |
 
 `labrun validate` reports names that do not exist, in all of these texts. When a check runs, an undefined value never counts
 as true, equal or empty: the step is `inconclusive`, and its reason names the value. For a value that can be missing, use
-`NAME is defined` or `NAME | default(…)`.
+`NAME is defined` or `NAME | default(…)`. [Conditions](conditions.md) says how values are compared.
 
 In the tables, `list[0].name` is a field of each item of `list`, and `KEY` is any key.
 

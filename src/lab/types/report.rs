@@ -202,6 +202,7 @@ fn step() -> Type {
         field("id", Type::Text, "its name"),
         field("title", Type::Text, "its title"),
         field("action", Type::Text, "its action"),
+        or_none("condition", Type::Text, "the expression that decided against it, with its values"),
         field("verdict", verdict(), "its verdict"),
         or_none("reason", Type::Text, "the reason, unless it passed"),
         field("took_ms", Type::Number, "its duration"),

@@ -81,7 +81,7 @@ impl Done<'_> {
 
     /// The conditions that were true.
     fn conditions(&self) -> Vec<&str> {
-        let mut all: Vec<&str> = self.step.require.iter().chain(&self.step.expect).map(String::as_str).collect();
+        let mut all: Vec<&str> = self.step.require.iter().chain(&self.step.expect).map(|it| it.as_str()).collect();
         all.extend(self.step.action.conditions().into_iter().map(|(_, holds)| holds));
         all.retain(|_| self.has_passed());
         all

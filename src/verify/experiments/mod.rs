@@ -181,6 +181,7 @@ impl Experiments<'_> {
             verdict,
             reason,
             hint: None,
+            condition: None,
             deadline: None,
             facts,
             earlier: Vec::new(),

@@ -49,6 +49,7 @@ impl ActiveRun<'_> {
             verdict,
             reason: reason.clone(),
             hint: None,
+            condition: None,
             deadline: None,
             facts: state.map(|fact| fact.id.clone()).into_iter().collect(),
             span_ms,

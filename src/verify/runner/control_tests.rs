@@ -45,7 +45,7 @@ fn wrong() -> Loaded {
     let mut loaded = reference();
     let check = &mut loaded.lab.parts[1].checks[0];
     let steps = &mut Arc::make_mut(&mut check.check).steps;
-    steps[WRONG].expect = vec!["count == 77".to_owned()];
+    steps[WRONG].expect = vec!["count == 77".into()];
     steps[WRONG].capture.insert("of_this_try".to_owned(), "count".to_owned());
     loaded
 }
@@ -115,7 +115,7 @@ async fn a_completed_check_can_be_restarted_which_gives_a_note() {
 async fn a_step_edited_before_it_runs_uses_the_new_text() {
     let loaded = reference();
     let mut check = loaded.lab.parts[1].checks[0].clone();
-    Arc::make_mut(&mut check.check).steps[3].expect = vec!["count == 99".to_owned()];
+    Arc::make_mut(&mut check.check).steps[3].expect = vec!["count == 99".into()];
     let control = Scripted::default();
     control.before.lock().unwrap().extend([("read", BeforeStep::Edited(Box::new(check)))]);
     let run = run(&loaded, &control).await;

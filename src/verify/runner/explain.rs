@@ -91,7 +91,9 @@ async fn explain(step: &Step, info: &StepInfo<'_>, scope: &Scope, workload: &Val
         let allowed = allowed(deadline, timing);
         Limit { during: step.during.is_some(), ms: millis(allowed.time), derivation: allowed.derivation }
     });
-    let (expect, preview) = ([step.action.expectations(), step.expect.clone()].concat(), step.action.preview(&fill));
+    let [require, expect, never] = [&step.require, &step.expect, &step.never]
+        .map(|all| all.iter().map(|it| it.as_str().to_owned()).collect::<Vec<_>>());
+    let (expect, preview) = ([step.action.expectations(), expect].concat(), step.action.preview(&fill));
     Explained {
         scope: info.name.clone(),
         place: (info.at + 1, info.check.check.steps.len() + info.check.check.finally.len()),
@@ -103,10 +105,10 @@ async fn explain(step: &Step, info: &StepInfo<'_>, scope: &Scope, workload: &Val
         summary: preview.summary,
         code: preview.code,
         targets,
-        known: known(step.require.iter().chain(&expect).chain(&step.never), &context),
-        require: step.require.clone(),
+        known: known(require.iter().chain(&expect).chain(&never), &context),
+        require,
         expect,
-        never: step.never.clone(),
+        never,
         limit,
         stable_for: step.stable_for.map(|stable| allowed(stable, timing).derivation),
         workloads: Vec::new(),

@@ -3,11 +3,10 @@
 use indexmap::IndexMap;
 use serde_json::Value;
 
+use crate::conditions::{self, Assertion, Clause, UnmetCondition, first_unmet};
 use crate::scope::Scope;
-use crate::steps::{Attempt, Trouble, truncated};
+use crate::steps::{Attempt, Trouble};
 use labrun_lab::expr;
-use labrun_lab::expr::Truth;
-use labrun_lab::locale;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep};
 use labrun_record::{Verdict, texts};
 
@@ -20,6 +19,8 @@ pub struct Ruling {
     pub reason: Option<Text>,
     /// The step's hint.
     pub hint: Option<Text>,
+    /// The expression that decided against it, with its values.
+    pub condition: Option<Text>,
     /// A short reason, shown while the step is waiting.
     pub words: Text,
     /// The captured values, as far as they exist.
@@ -30,18 +31,40 @@ pub struct Ruling {
 pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> Ruling {
     let mut captures = IndexMap::new();
     let judged = weigh(step, attempt, scope, workload, &mut captures);
-    let Err((verdict, reason)) = judged else {
-        return Ruling { verdict: Verdict::Pass, reason: None, hint: None, words: Text::default(), captures };
+    let Err(Objection { verdict, reason, condition }) = judged else {
+        return Ruling {
+            verdict: Verdict::Pass,
+            reason: None,
+            hint: None,
+            condition: None,
+            words: Text::default(),
+            captures,
+        };
     };
-    let words = words(attempt, &reason);
+    let (words, condition) = condition.map_or_else(|| (texts::brief(&reason), None), |it| (it.waiting, it.evidence));
     let hint = hint(step, attempt, scope, workload, &captures);
-    Ruling { verdict, reason: Some(reason), hint, words, captures }
+    Ruling { verdict, reason: Some(reason), hint, condition, words, captures }
 }
 
-/// The condition that is not met yet, in a few words.
-fn words(attempt: &Attempt, reason: &Text) -> Text {
-    let unmet = attempt.as_ref().ok().and_then(|seen| seen.unmet.as_ref());
-    unmet.map_or_else(|| texts::brief(reason), |unmet| unmet.words.clone())
+/// Why an attempt does not pass.
+struct Objection {
+    verdict: Verdict,
+    reason: Text,
+    condition: Option<Box<UnmetCondition>>,
+}
+
+impl Objection {
+    fn new(verdict: Verdict, reason: Text) -> Objection {
+        let reason = if verdict == Verdict::Inconclusive { texts::unproved(reason) } else { reason };
+        Objection { verdict, reason, condition: None }
+    }
+
+    /// `verdict` applies if the condition has a value.
+    fn of(condition: UnmetCondition, verdict: Verdict) -> Objection {
+        let verdict = if condition.is_unknown { Verdict::Inconclusive } else { verdict };
+        let objection = Objection::new(verdict, condition.reason.clone());
+        Objection { condition: Some(Box::new(condition)), ..objection }
+    }
 }
 
 fn weigh(
@@ -50,89 +73,36 @@ fn weigh(
     scope: &Scope,
     workload: &Value,
     captures: &mut IndexMap<String, Value>,
-) -> Result<(), (Verdict, Text)> {
+) -> Result<(), Objection> {
+    // A step with requirements but no expectations is only a precondition, so it cannot fail.
+    let is_precondition = !step.require.is_empty() && !step.expects_something();
+    let if_unmet = if is_precondition { Verdict::Inconclusive } else { Verdict::Fail };
     let seen = attempt.as_ref().map_err(|trouble| match trouble {
-        Trouble::NotThere(words) => unmet(step, words.clone()),
-        Trouble::NoValue(words) => (Verdict::Inconclusive, texts::no_value(words)),
-        Trouble::Infra(words) => (Verdict::InfraError, texts::infra(words)),
+        Trouble::NotThere(words) => Objection::new(if_unmet, words.clone()),
+        Trouble::NoValue(words) => Objection::new(Verdict::Inconclusive, texts::displayed(words)),
+        Trouble::Infra(words) => Objection::new(Verdict::InfraError, texts::infra(words)),
     })?;
-    let captured = capture(step, &seen.observation.value, scope, workload, captures);
-    match &seen.unmet {
-        Some(words) if words.is_undefined => return Err((Verdict::Inconclusive, texts::unproved(words.text()))),
-        Some(words) => return Err(unmet(step, words.text())),
-        None => {}
+    let not_captured = capture(step, &seen.observation.value, scope, workload, captures);
+    if let Some(unmet) = &seen.unmet {
+        let verdict = if unmet.is_undefined { Verdict::Inconclusive } else { if_unmet };
+        return Err(Objection {
+            condition: unmet.condition.clone().map(Box::new),
+            ..Objection::new(verdict, unmet.text())
+        });
     }
     let context = own_context(step, scope, captures, workload, &seen.observation.value);
-    // Conditions are evaluated even if a captured value is missing: a condition that is not met says more about the
-    // system than the missing value that it causes.
-    all_hold(&step.require, &context, (Verdict::Inconclusive, texts::required), &captured)?;
-    all_hold(&step.expect, &context, (Verdict::Fail, texts::expected), &captured)?;
-    none_holds(&step.never, &context)?;
-    captured.map_err(|error| (Verdict::Inconclusive, texts::no_value(&error)))
-}
-
-/// The first expression that is true decides; otherwise, an expression without a value makes the result inconclusive.
-fn none_holds(expressions: &[String], context: &Value) -> Result<(), (Verdict, Text)> {
-    let mut without_value = None;
-    for expression in expressions {
-        match holds(expression, context) {
-            Ok(truth) if truth.holds => return Err((Verdict::Fail, observed(texts::never, expression, &truth))),
-            Ok(_) => {}
-            Err(error) => without_value = without_value.or(Some(error)),
+    for (clause, conditions, verdict) in [
+        (Clause::Require, &step.require, Verdict::Inconclusive),
+        (Clause::Expect, &step.expect, Verdict::Fail),
+        (Clause::Never, &step.never, Verdict::Fail),
+    ] {
+        let assertions = conditions.iter().map(|condition| Assertion::of(clause, condition, step.action.kind()));
+        if let Some(unmet) = first_unmet(assertions, &context) {
+            // A false condition says more about the system than the missing captured value that it causes.
+            return Err(Objection::of(not_captured.filter(|_| unmet.is_unknown).unwrap_or(unmet), verdict));
         }
     }
-    without_value.map_or(Ok(()), |error| Err((Verdict::Inconclusive, texts::no_value(&error))))
-}
-
-/// Whether an expression holds. It has no value if it uses a part of the step's result that was not kept.
-fn holds(expression: &str, context: &Value) -> Result<Truth, String> {
-    let judged = truncated::judged(expression, &context["result"])?;
-    expr::holds(&judged, context).map_err(|error| error.to_string())
-}
-
-/// If an action did not get its expected result, the step fails. If the step is only a precondition (it has
-/// requirements but no expectations), the result is inconclusive.
-fn unmet(step: &Step, words: Text) -> (Verdict, Text) {
-    if !step.require.is_empty() && !step.expects_something() {
-        (Verdict::Inconclusive, texts::unproved(words))
-    } else {
-        (Verdict::Fail, words)
-    }
-}
-
-/// Creates the reason from an expression and the observed values.
-type Words = fn(&str, &str) -> Text;
-
-/// Creates the reason from an expression, the observed values, and a possible mistake in the expression.
-fn observed(words: Words, expression: &str, truth: &Truth) -> Text {
-    let reason = texts::each(|lang| {
-        let values = locale::within(lang, || truth.to_string());
-        words(expression, &values).get(lang).to_owned()
-    });
-    match &truth.mismatch {
-        Some(mismatch) => texts::and(reason, "; ", mismatch),
-        None => reason,
-    }
-}
-
-/// The first expression that is not true decides; otherwise, an expression without a value makes the result
-/// inconclusive. If a captured value is missing, this is reported as the cause.
-fn all_hold(
-    expressions: &[String],
-    context: &Value,
-    (otherwise, words): (Verdict, Words),
-    captured: &Result<(), String>,
-) -> Result<(), (Verdict, Text)> {
-    let mut without_value = None;
-    for expression in expressions {
-        match holds(expression, context) {
-            Ok(truth) if truth.holds => {}
-            Ok(truth) => return Err((otherwise, observed(words, expression, &truth))),
-            Err(error) => without_value = without_value.or(Some(error)),
-        }
-    }
-    let cause = without_value.map(|error| captured.as_ref().err().cloned().unwrap_or(error));
-    cause.map_or(Ok(()), |cause| Err((Verdict::Inconclusive, texts::no_value(&cause))))
+    not_captured.map_or(Ok(()), |missing| Err(Objection::of(missing, Verdict::Inconclusive)))
 }
 
 /// Captures all values that exist, and returns the error of the first one that does not.
@@ -142,17 +112,15 @@ fn capture(
     scope: &Scope,
     workload: &Value,
     captures: &mut IndexMap<String, Value>,
-) -> Result<(), String> {
-    let mut failed = Ok(());
+) -> Option<UnmetCondition> {
+    let mut failed = None;
     for (name, expression) in &step.capture {
         let context = context(scope, captures, workload, result);
-        let judged = truncated::judged(expression, result);
-        match judged.and_then(|judged| expr::value(&judged, &context).map_err(|error| error.to_string())) {
+        match conditions::value(expression, &context) {
             Ok(value) => {
                 captures.insert(name.clone(), value);
             }
-            Err(error) if failed.is_ok() => failed = Err(error),
-            Err(_) => {}
+            Err(_) => failed = failed.or_else(|| Some(conditions::not_captured(name, expression, &context))),
         }
     }
     failed
@@ -194,7 +162,7 @@ fn hint(
     let nothing = Value::Object(serde_json::Map::new());
     let result = attempt.as_ref().ok().filter(|_| !lacks_statistics).map_or(&nothing, |seen| &seen.observation.value);
     let context = context(scope, captures, workload, result);
-    let rendered = |lang| expr::render(hint.get(lang), &context).ok();
+    let rendered = |lang| expr::message(hint.get(lang), &context).ok();
     Some(texts::both(rendered(Lang::Ru)?, rendered(Lang::En)?))
 }
 
@@ -212,7 +180,7 @@ mod tests {
 
     use super::*;
     use crate::Observation;
-    use crate::steps::ActionResult;
+    use crate::steps::{ActionResult, truncated};
     use labrun_record::Source;
 
     fn step(more: Value) -> Step {
@@ -289,7 +257,7 @@ mod tests {
         );
         let (verdict, reason) = ruled(&step(asked), &seen(json!({"rows": [], "alive": 2}), None));
         assert_eq!(verdict, Verdict::Inconclusive);
-        assert!(reason.contains("rows[0].id"), "{reason}");
+        assert!(reason.contains("the value `first` is not known"), "{reason}");
     }
 
     #[test]

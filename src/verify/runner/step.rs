@@ -9,6 +9,7 @@ use super::check::CheckRun;
 use super::judge::{Ruling, judged_workload, rule};
 use super::time::{Observations, Stability};
 use crate::Cancel;
+use crate::conditions::with_remedy;
 use crate::deadlines::{Allowed, allowed, millis};
 use crate::steps;
 use crate::steps::{Attempt, StepEnv, Trouble};
@@ -66,6 +67,7 @@ impl CheckRun<'_> {
             verdict: Verdict::Inconclusive,
             reason: left_out.clone(),
             hint: None,
+            condition: None,
             deadline: allowed.as_ref().map(|allowed| (millis(allowed.time), allowed.derivation.clone())),
             facts: Vec::new(),
             span_ms: (began_ms, began_ms),
@@ -99,7 +101,8 @@ impl CheckRun<'_> {
     pub(super) fn when(&self, step: &Step) -> Result<bool, Text> {
         let Some(when) = &step.when else { return Ok(true) };
         let context = self.scope.context(&self.run.workloads.counts());
-        expr::holds(when, &context).map(|truth| truth.holds).map_err(|error| texts::no_value(&error.to_string()))
+        let truth = expr::holds(when, &context, expr::Purpose::When);
+        truth.map(|truth| truth.holds).map_err(|error| texts::no_value(&with_remedy(&error)))
     }
 
     async fn carry_out(
@@ -151,7 +154,7 @@ impl CheckRun<'_> {
             Some(hint) => texts::explained(reason, hint),
             None => reason,
         });
-        result.hint = ruling.hint;
+        (result.hint, result.condition) = (ruling.hint, ruling.condition);
         (result.verdict, result.reason) = match end {
             End::Interrupted => (Verdict::Inconclusive, Some(texts::interrupted())),
             _ => (ruling.verdict, explained),

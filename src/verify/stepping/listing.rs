@@ -215,6 +215,7 @@ mod tests {
             verdict,
             reason,
             hint: None,
+            condition: None,
             deadline: None,
             facts: Vec::new(),
             span_ms: (0, 1),

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::conditions::UnmetCondition;
 use super::faults::Faults;
 use super::recorder::Recorder;
 use super::scope::Scope;
@@ -47,22 +48,25 @@ pub struct Unmet {
     pub words: Text,
     /// More information about the cause.
     pub detail: Option<Text>,
+    /// The condition of a `wait`, which has its own message for the end of the step.
+    pub condition: Option<UnmetCondition>,
     /// Whether the result is unknown because a condition has no value. This proves nothing about the system under test.
     pub is_undefined: bool,
 }
 
 impl From<Text> for Unmet {
     fn from(words: Text) -> Unmet {
-        Unmet { words, detail: None, is_undefined: false }
+        Unmet { words, detail: None, condition: None, is_undefined: false }
     }
 }
 
 impl Unmet {
-    /// The description with the cause.
+    /// The description at the end of the step.
     pub fn text(&self) -> Text {
+        let words = self.condition.as_ref().map_or(&self.words, |condition| &condition.reason);
         match &self.detail {
-            Some(detail) => texts::each(|lang| format!("{} ({})", self.words.get(lang), detail.get(lang))),
-            None => self.words.clone(),
+            Some(detail) => texts::each(|lang| format!("{} ({})", words.get(lang), detail.get(lang))),
+            None => words.clone(),
         }
     }
 }
@@ -141,7 +145,7 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: Duration) -> Attempt
 /// itself evaluates an error; otherwise an error is a failure.
 fn names_read(step: &Step) -> BTreeSet<String> {
     let expressions = step.require.iter().chain(&step.expect);
-    let names = expressions.filter_map(|expression| expr::check_expression(expression).ok()).flatten();
+    let names = expressions.filter_map(|expression| expr::check_expression(expression.as_str()).ok()).flatten();
     names.map(|name| name.strip_prefix("result.").unwrap_or(&name).to_owned()).collect()
 }
 

@@ -10,7 +10,8 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value, json};
 
-use labrun_lab::expr;
+use labrun_lab::expr::{self, ExprError};
+use labrun_lab::localized;
 
 /// The field of a result that describes its truncated fields.
 const PARTIAL: &str = "partial";
@@ -42,7 +43,7 @@ pub fn note(mut result: Value, field: &str, missing: Missing, kept: u64, all: u6
 
 /// The expression to evaluate instead of `expression`, or an error if it needs omitted data. Stored items and the
 /// length of a list are known.
-pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, String> {
+pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, ExprError> {
     let Some(notes) = result.get(PARTIAL).and_then(Value::as_object) else { return Ok(expression.into()) };
     let judged = with_lengths(expression, result, notes);
     // An invalid expression is reported when it is evaluated.
@@ -56,7 +57,22 @@ pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, S
         None => Ok(judged),
         Some((field, note)) => {
             let (kept, all, unit) = (&note["kept"], &note["of"], note["unit"].as_str().unwrap_or_default());
-            Err(format!("`{expression}` uses `{field}`, which is truncated ({kept} of {all} {unit})"))
+            let unit = if unit == "items" {
+                localized!("элементов", "items")
+            } else {
+                localized!("байт", "bytes")
+            };
+            let message = localized!(
+                "поле `{field}` обрезано ({unit}: {kept} из {all})",
+                "`{field}` is truncated ({kept} of {all} {unit})"
+            );
+            Err(ExprError {
+                source_text: expression.to_owned(),
+                message,
+                range: None,
+                help: None,
+                has_wrong_types: false,
+            })
         }
     }
 }
@@ -103,7 +119,7 @@ mod tests {
         }
         for unknown in ["rows[2] is defined", "rows[-1][0] == 2", "[3] not in result.rows", "result | length == 3"] {
             let why = judged(unknown, &result).expect_err(unknown);
-            assert!(why.ends_with("uses `rows`, which is truncated (2 of 9 items)"), "{why}");
+            assert_eq!(why.message, "`rows` is truncated (2 of 9 items)");
         }
     }
 

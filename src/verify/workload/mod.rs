@@ -258,7 +258,7 @@ impl Workloads {
             Err(Trouble::NotThere(words)) => {
                 let seen = self.judge(name, None)?;
                 let detail = self.lock().get(name).and_then(|workload| shown::split_brain(workload.judged.as_ref()?));
-                Ok(ActionResult { unmet: Some(Unmet { words, detail, is_undefined: false }), ..seen })
+                Ok(ActionResult { unmet: Some(Unmet { detail, ..words.into() }), ..seen })
             }
             Err(trouble) => Err(trouble),
         }

@@ -1,6 +1,6 @@
 //! The types of expressions.
 
-use minijinja::machinery::ast::{self, BinOpKind, CompareOpKind, Expr};
+use minijinja::machinery::ast::{self, BinOpKind, Expr};
 use minijinja::value::ValueKind;
 
 use super::{Infer, Local, syntax};
@@ -15,6 +15,9 @@ impl<'a, 't> Infer<'a, 't> {
             return Type::Any;
         }
         self.left -= 1;
+        if let Some(comparison) = syntax::comparison(expr) {
+            return self.comparison(expr, comparison);
+        }
         match expr {
             Expr::Var(var) => self.variable(var.id, syntax::located(var.span())),
             Expr::Const(value) => constant(&value.value),
@@ -31,18 +34,7 @@ impl<'a, 't> Infer<'a, 't> {
                 if matches!(op.op, ast::UnaryOpKind::Not) { Type::Bool } else { Type::Number }
             }
             Expr::BinOp(op) => self.operation(op),
-            Expr::Compare(compare) => {
-                let mut left = (&compare.expr, self.value(&compare.expr));
-                for op in &compare.ops {
-                    let right = (&op.expr, self.value(&op.expr));
-                    if matches!(op.op, CompareOpKind::Eq | CompareOpKind::Ne | CompareOpKind::In | CompareOpKind::NotIn)
-                    {
-                        self.words(&left, &right);
-                    }
-                    left = right;
-                }
-                Type::Bool
-            }
+            Expr::Compare(_) => Type::Bool,
             Expr::IfExpr(choice) => {
                 self.value(&choice.test_expr);
                 let first = self.value(&choice.true_expr);
@@ -88,16 +80,18 @@ impl<'a, 't> Infer<'a, 't> {
     }
 
     fn operation(&mut self, op: &'a ast::BinOp<'t>) -> Type {
-        let (left, right) = ((&op.left, self.value(&op.left)), (&op.right, self.value(&op.right)));
+        let (left, right) = (self.value(&op.left), self.value(&op.right));
         match op.op {
-            BinOpKind::Eq | BinOpKind::Ne | BinOpKind::In => {
-                self.words(&left, &right);
-                Type::Bool
-            }
-            BinOpKind::Lt | BinOpKind::Lte | BinOpKind::Gt | BinOpKind::Gte => Type::Bool,
-            BinOpKind::ScAnd | BinOpKind::ScOr | BinOpKind::Add => left.1.or(right.1),
+            BinOpKind::Eq
+            | BinOpKind::Ne
+            | BinOpKind::In
+            | BinOpKind::Lt
+            | BinOpKind::Lte
+            | BinOpKind::Gt
+            | BinOpKind::Gte => Type::Bool,
+            BinOpKind::ScAnd | BinOpKind::ScOr | BinOpKind::Add => left.or(right),
             BinOpKind::Concat => Type::Text,
-            BinOpKind::Mul if (&left.1, &right.1) != (&Type::Number, &Type::Number) => Type::Any,
+            BinOpKind::Mul if (&left, &right) != (&Type::Number, &Type::Number) => Type::Any,
             BinOpKind::Sub
             | BinOpKind::Mul
             | BinOpKind::Div

@@ -32,7 +32,7 @@ impl<'a, 't> Infer<'a, 't> {
 
     /// `VALUE is NAME(…)`
     pub(super) fn test(&mut self, test: &'a ast::Test<'t>) -> Type {
-        let of = match test.name {
+        match test.name {
             "defined" | "undefined" => self.expected(&test.expr),
             _ => self.value(&test.expr),
         };
@@ -41,8 +41,6 @@ impl<'a, 't> Infer<'a, 't> {
             let at = self.name_after(Some(&test.expr), test.name);
             self.unknown_test(test.name, at);
         }
-        let source = self.source(&test.expr);
-        self.compared(&of, source, test.name, test.args.first());
         Type::Bool
     }
 

@@ -3,6 +3,7 @@
 //! If the type of a value is not known, its fields are not checked, so a correct text is never rejected.
 
 mod call;
+mod comparison;
 mod expression;
 mod field;
 mod filter;

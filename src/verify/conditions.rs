@@ -1,0 +1,225 @@
+//! Evaluates the conditions of a step, and says in plain words which one is not met.
+
+use serde_json::Value;
+
+use crate::steps::truncated;
+use labrun_lab::expr::{self, ExprError, Purpose, Truth};
+use labrun_lab::locale::{self, in_each};
+use labrun_lab::localized;
+use labrun_lab::model::{Condition, StepCondition, Text};
+
+/// The key under which a step lists a condition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Clause {
+    Require,
+    Expect,
+    Never,
+    Until,
+}
+
+/// A condition that is not met, or that has no value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnmetCondition {
+    /// Whether it has no value, which proves nothing about the system under test.
+    pub is_unknown: bool,
+    /// The message at the end of the step.
+    pub reason: Text,
+    /// The message while the step waits.
+    pub waiting: Text,
+    /// The expression with its values, unless the reason is the same.
+    pub evidence: Option<Text>,
+}
+
+/// A condition of any clause.
+pub struct Assertion<'a> {
+    clause: Clause,
+    expression: &'a str,
+    /// A template: for `until` what is missing, otherwise what the expression states.
+    text: Option<Text>,
+    now: Option<&'a str>,
+}
+
+/// The first condition that is not met. One without a value says less, so it counts only if there is no other.
+pub fn first_unmet<'a>(all: impl Iterator<Item = Assertion<'a>>, context: &Value) -> Option<UnmetCondition> {
+    let mut unknown = None;
+    for assertion in all {
+        match assertion.truth(context) {
+            Ok(truth) if truth.holds == (assertion.clause != Clause::Never) => {}
+            Ok(truth) => return Some(assertion.violated(&truth, context)),
+            Err(_) => unknown = unknown.or(Some(assertion)),
+        }
+    }
+    unknown.map(|assertion| assertion.unknown(context))
+}
+
+/// The value of an expression. It has none if it uses a part of the step's result that was not kept.
+pub fn value(expression: &str, context: &Value) -> Result<Value, ExprError> {
+    expr::value(&truncated::judged(expression, &context["result"])?, context)
+}
+
+/// The value `name` could not be captured.
+pub fn not_captured(name: &str, expression: &str, context: &Value) -> UnmetCondition {
+    let error = || value(expression, context).err();
+    let reason = in_each(|| {
+        let cause = error().as_ref().map(cause).unwrap_or_default();
+        localized!("не удалось получить значение `{name}`: {cause}", "the value `{name}` is not known: {cause}")
+    });
+    let evidence = Some(in_each(|| error().as_ref().map(with_remedy).unwrap_or_default()));
+    UnmetCondition { is_unknown: true, waiting: reason.clone(), reason, evidence }
+}
+
+/// An error for the author of the expression.
+pub fn with_remedy(error: &ExprError) -> String {
+    let remedy = error.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+    format!("`{}`: {}{remedy}", expr::brief(&error.source_text), error.message)
+}
+
+/// An error for the reader of a result. It can name a value, but does not quote a chain of filters.
+fn cause(error: &ExprError) -> String {
+    let quotes_filters = error.message.starts_with('`') && error.message.contains('|');
+    match &error.help {
+        _ if quotes_filters => localized!("нет нужных данных", "the data is missing"),
+        Some(remedy) if error.has_wrong_types => format!("{}; {remedy}", error.message),
+        _ => error.message.clone(),
+    }
+}
+
+impl<'a> Assertion<'a> {
+    /// A condition in a step of this kind.
+    pub fn of(clause: Clause, condition: &'a StepCondition, kind: &str) -> Self {
+        let description = condition.description(kind).filter(|found| found.text(locale::lang()).is_some());
+        let text = description.map(|found| in_each(|| found.text(locale::lang()).unwrap_or_default().to_owned()));
+        let now = description.and_then(|found| found.now.as_deref());
+        Assertion { clause, expression: condition.as_str(), text, now }
+    }
+
+    /// A condition of a `wait` step, with its key.
+    pub fn until((key, condition): (&String, &'a Condition)) -> Self {
+        let text = Some(condition.not_yet(key));
+        Assertion { clause: Clause::Until, expression: condition.holds(), text, now: condition.now() }
+    }
+
+    fn truth(&self, context: &Value) -> Result<Truth, ExprError> {
+        let purpose = if self.clause == Clause::Never { Purpose::Never } else { Purpose::Expect };
+        expr::holds(&truncated::judged(self.expression, &context["result"])?, context, purpose)
+    }
+
+    fn statement(&self, context: &Value) -> Option<String> {
+        expr::message(self.text.as_ref()?.get(locale::lang()), context).ok()
+    }
+
+    /// The observed value as the end of a message. A boolean would only repeat that the statement is false.
+    fn observed(&self, label: &str, context: &Value) -> String {
+        let shown = self.now.or_else(|| expr::subject(self.expression)).filter(|shown| *shown != "none");
+        let found = shown.and_then(|shown| value(shown, context).ok());
+        let found = found.filter(|value| !value.is_boolean() && value != "t" && value != "f");
+        // The text of `until` already says that something is missing.
+        let found = found.filter(|value| self.clause != Clause::Until || !value.is_null());
+        found.map(|value| format!("; {label}: {}", expr::plain_text(&value))).unwrap_or_default()
+    }
+
+    /// `values` explain a condition without a text.
+    fn waiting(&self, values: &str, context: &Value) -> String {
+        let now = localized!("сейчас", "now");
+        let state = match self.statement(context) {
+            Some(text) if self.clause == Clause::Until => return text + &self.observed(&now, context),
+            Some(text) => text + &self.observed(&now, context),
+            None => format!("`{}`; {now}: {values}", expr::brief(self.expression)),
+        };
+        localized!("ожидается: {state}", "waiting until {state}")
+    }
+
+    fn with_values(&self, expression: &str, values: &Truth) -> String {
+        match self.clause {
+            Clause::Require => {
+                localized!("нужно `{expression}`, но {values}", "`{expression}` is required, but {values}")
+            }
+            Clause::Expect | Clause::Until => {
+                localized!("ожидалось `{expression}`, но {values}", "expected `{expression}`, but {values}")
+            }
+            Clause::Never => localized!(
+                "`{expression}` не должно выполняться никогда, но {values}",
+                "`{expression}` must never be true, but {values}"
+            ),
+        }
+    }
+
+    fn violated(&self, truth: &Truth, context: &Value) -> UnmetCondition {
+        let reason = in_each(|| {
+            let Some(text) = self.statement(context) else {
+                return self.with_values(&expr::brief(self.expression), truth);
+            };
+            let start = match self.clause {
+                Clause::Require => localized!("не выполнено условие «{text}»", "the check requires that {text}"),
+                Clause::Expect => localized!("ожидалось: {text}", "expected: {text}"),
+                Clause::Never => localized!("этого не должно происходить: {text}", "this must never happen: {text}"),
+                Clause::Until => text,
+            };
+            start + &self.observed(&localized!("получено", "observed"), context)
+        });
+        let evidence = Some(in_each(|| self.with_values(self.expression, truth))).filter(|full| *full != reason);
+        let waiting = in_each(|| self.waiting(&truth.to_string(), context));
+        UnmetCondition { is_unknown: false, reason, waiting, evidence }
+    }
+
+    fn unknown(&self, context: &Value) -> UnmetCondition {
+        // An error has its message in the language in which it was created.
+        let error = |words: fn(&ExprError) -> String| self.truth(context).err().as_ref().map(words).unwrap_or_default();
+        let reason = in_each(|| match self.statement(context) {
+            Some(text) => {
+                localized!("неизвестно, верно ли, что {text}: {}", "it is not known whether {text}: {}", error(cause))
+            }
+            None => error(with_remedy),
+        });
+        let evidence = Some(in_each(|| error(with_remedy))).filter(|full| *full != reason);
+        UnmetCondition { is_unknown: true, reason, waiting: in_each(|| self.waiting(&error(cause), context)), evidence }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use labrun_lab::model::Lang;
+
+    fn unmet(condition: Value, kind: &str) -> UnmetCondition {
+        let context = json!({"up": ["pg-master"], "new": "pg-slave", "first": null, "lost": [7, 8], "count": 2});
+        let condition = serde_json::from_value(condition).unwrap();
+        first_unmet([Assertion::of(Clause::Expect, &condition, kind)].into_iter(), &context).unwrap()
+    }
+
+    #[test]
+    fn a_condition_with_a_text_says_what_it_waits_for_and_what_it_sees() {
+        let found =
+            unmet(json!({"holds": "up == [new]", "en": "only {{ new }} is up", "ru": "жив только {{ new }}"}), "");
+        assert_eq!(found.waiting.get(Lang::En), "waiting until only pg-slave is up; now: pg-master");
+        assert_eq!(found.reason.get(Lang::En), "expected: only pg-slave is up; observed: pg-master");
+        assert_eq!(found.reason.get(Lang::Ru), "ожидалось: жив только pg-slave; получено: pg-master");
+        assert!(found.evidence.unwrap().get(Lang::En).starts_with(r#"expected `up == [new]`, but up = ["pg-master"]"#));
+        for (now, reason) in [("lost", "ожидалось: few; получено: 7, 8"), ("none", "ожидалось: few")]
+        {
+            assert_eq!(unmet(json!({"holds": "count < 1", "en": "few", "now": now}), "").reason.get(Lang::Ru), reason);
+        }
+    }
+
+    #[test]
+    fn a_common_condition_has_its_text_only_in_its_kind_of_step() {
+        assert!(unmet(json!("lost  == []"), "workload").reason.get(Lang::En).starts_with("expected: no acknowledged"));
+        let other = unmet(json!("lost == []"), "sql");
+        assert_eq!((other.reason.get(Lang::En), &other.evidence), ("expected `lost == []`, but lost = [7,8]", &None));
+    }
+
+    #[test]
+    fn a_condition_without_a_value_names_the_cause_in_each_language() {
+        let found = unmet(json!("first < 1000"), "sql");
+        let reason = found.reason.get(Lang::En);
+        assert!(
+            reason.starts_with("`first < 1000`: none (NULL) cannot be compared with a number (1000); wait"),
+            "{reason}"
+        );
+        assert!(found.is_unknown && found.reason.get(Lang::Ru).contains("несравнимы"));
+        let found = unmet(json!({"holds": "(up | select('eq', new) | first).lag < 1", "en": "the lag is small"}), "");
+        assert_eq!(found.reason.get(Lang::En), "it is not known whether the lag is small: the data is missing");
+    }
+}
