@@ -17,6 +17,7 @@ pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
 pub use backends::log::{LogPart, LogSink};
+pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::{
     Backend, ExecOutput, LinkFault, NetworkRule, NodeAction, NodeStatus, ProcessGroup, ProcessSignal, Processes, local,
     whole_node,

@@ -1,16 +1,21 @@
 //! The command that reproduces a fact, with labrun or with a tool that sends the same request.
 
-use labrun_lab::kinds::Layer;
+use serde_json::Value;
+
+use labrun_lab::expr;
 use labrun_lab::model::DcsKind;
 use labrun_record::{Fact, Run, Source};
 
 /// The command that shows the state of the cluster.
 pub const STATUS: &str = "labrun status";
 
+/// A statement that took longer may need more than the default time limit of `labrun sql`.
+const SLOW_MS: u64 = 15_000;
+
 /// The command that reproduces the output of a fact.
 pub fn of(fact: &Fact, run: &Run) -> Option<String> {
     Some(match &fact.source {
-        Source::Sql { statement, via } => format!("labrun sql --on {} {}", quoted(via), quoted(&one_block(statement))),
+        Source::Sql { statement, via } => sql(statement, via, fact, run),
         Source::Http { method, url, curl: more } => curl(method, url, more),
         Source::Haproxy { url } => format!("curl -s {}", curl_url(url)),
         Source::Dcs { path, tls } => key_command(run, "get", path, *tls)?,
@@ -19,15 +24,13 @@ pub fn of(fact: &Fact, run: &Run) -> Option<String> {
         Source::Cluster => STATUS.to_owned(),
         Source::Exec { argv } => {
             let words = argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
-            // The program of a service, or of PostgreSQL without an agent, needs its folder and its variables.
-            let node = run.nodes.iter().find(|node| Some(&node.name) == fact.node.as_ref());
-            match node.filter(|node| node.service.layer() == Layer::Service || node.service.is_plain()) {
-                Some(node) => format!("labrun exec {} -- {words}", quoted(&node.name)),
+            match &fact.node {
+                Some(node) => format!("labrun exec {} -- {words}", quoted(node)),
                 None => words,
             }
         }
         Source::Logs { path } => match &fact.node {
-            Some(node) => format!("labrun logs {}", quoted(node)),
+            Some(node) => logs(node, fact, run),
             None => format!("cat {}", quoted(path)),
         },
         Source::Fault { command, .. } | Source::Tried { command } => command.clone(),
@@ -37,6 +40,47 @@ pub fn of(fact: &Fact, run: &Run) -> Option<String> {
         Source::Step { command, .. } => command.clone()?,
         Source::Workload { .. } => return None,
     })
+}
+
+/// An option of the step that recorded the fact, by its JSON pointer.
+fn option<'r>(fact: &Fact, run: &'r Run, pointer: &str) -> Option<&'r Value> {
+    let mut steps = run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps);
+    steps.find(|step| step.facts.contains(&fact.id))?.definition.as_ref()?.pointer(pointer)
+}
+
+/// `labrun sql` for the named session of a statement, if it has one.
+pub fn in_session(fact: &Fact, run: &Run) -> Option<String> {
+    let Source::Sql { via, .. } = &fact.source else { return None };
+    let name = option(fact, run, "/sql/session")?.as_str()?;
+    Some(format!("labrun sql --on {} --session {}", quoted(via), quoted(name)))
+}
+
+fn sql(statement: &str, via: &str, fact: &Fact, run: &Run) -> String {
+    let mut command = in_session(fact, run).unwrap_or_else(|| format!("labrun sql --on {}", quoted(via)));
+    if fact.took_ms > SLOW_MS && fact.value["error"].is_null() {
+        command += &format!(" --timeout {}", fact.took_ms.div_ceil(1000) * 2);
+    }
+    // A comment at its start would be taken for an option.
+    let end_of_options = if statement.starts_with('-') { " --" } else { "" };
+    let command = format!("{command}{end_of_options} {}", quoted(&one_block(statement)));
+    match option(fact, run, "/sql/sessions").and_then(Value::as_u64) {
+        Some(count @ 2..) => format!("for n in $(seq {count}); do {command}; done"),
+        _ => command,
+    }
+}
+
+/// A run does not store the value of a pattern that is a template, so then the command prints the whole log.
+fn logs(node: &str, fact: &Fact, run: &Run) -> String {
+    let command = format!("labrun logs {}", quoted(node));
+    let search = match option(fact, run, "/logs/matches") {
+        Some(Value::Null) => String::new(),
+        Some(Value::String(pattern)) if !expr::is_template(pattern) => format!(" | grep -Pe {}", quoted(pattern)),
+        _ => return command,
+    };
+    match fact.value["lines"].as_array().map_or(0, Vec::len) {
+        0 => command + &search,
+        lines => format!("{command}{search} | tail -n {lines}"),
+    }
 }
 
 /// The command of the DCS's shell that deletes a key.

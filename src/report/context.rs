@@ -209,9 +209,12 @@ impl Layout<'_> {
     /// The commands of a check, in order.
     fn commands(&self, part: &str, check: &CheckResult) -> Value {
         let facts = check.steps.iter().filter_map(|step| self.evidence.fact(step.facts.last()?));
-        let mut labrun: Vec<String> = facts.filter_map(|fact| commands::of(fact, self.run())).collect();
+        let mut labrun: Vec<String> = facts.clone().filter_map(|fact| commands::of(fact, self.run())).collect();
         // Any other command can change something, also when it is repeated.
         labrun.dedup_by(|next, last| next == last && last == commands::STATUS);
+        let sessions =
+            std::collections::BTreeSet::from_iter(facts.filter_map(|fact| commands::in_session(fact, self.run())));
+        labrun.extend(sessions.into_iter().map(|session| format!("{session} --close")));
         let by_hand = self.evidence.by_hand(self.lang).get(&(part.to_owned(), check.id.clone())).cloned();
         let Commands { preparation, steps, clean_up } = by_hand.unwrap_or_default();
         json!({ "labrun": labrun, "preparation": preparation, "by_hand": steps, "clean_up": clean_up })

@@ -132,8 +132,12 @@ fn commands_control_the_nodes(sandbox: &Sandbox) {
         };
         let result = run("psql -Atc 'select 7' postgres; id -un; echo oops >&2; exit 3", 60_000).await.unwrap();
         assert_eq!((result.code, result.stdout.as_str(), result.stderr.as_str()), (Some(3), "7\npostgres\n", "oops\n"));
-        let late = run("sleep 5", 100).await.unwrap_err().to_string();
+        let late = run("sleep 600 & sleep 600", 100).await.unwrap_err().to_string();
         assert!(late.contains("did not end within 100 ms"), "{late}");
+        let left = run("cat /proc/[0-9]*/comm", 60_000).await.unwrap().stdout;
+        assert!(left.contains("postgres") && !left.contains("sleep"), "{left}");
+        let missing = backend.exec("pg-slave", &["./nothing".to_owned()], Duration::from_secs(60)).await.unwrap();
+        assert!(missing.start_error().is_some(), "{missing:?}");
         // labrun-agent is the first process of the container. It must reap orphaned processes.
         let orphan = "tr '\\0' ' ' < /proc/1/cmdline; (sleep 0.2 & echo $!)";
         let result = run(orphan, 60_000).await.unwrap().stdout;

@@ -3,6 +3,7 @@
 //!
 //! `labrun` finds `labrun-agent` in its own folder, so build the whole workspace first.
 
+mod actions;
 mod bad_agents;
 mod broken;
 mod builtin;
@@ -15,6 +16,7 @@ mod faults;
 mod hidden;
 mod interrupted;
 mod mistakes;
+mod one_check;
 mod passes;
 mod plain;
 mod requests;

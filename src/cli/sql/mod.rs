@@ -1,6 +1,7 @@
 //! `labrun sql`: a simple SQL client, so that psql is not needed.
 
 mod json;
+mod session;
 mod text;
 mod unavailable;
 
@@ -24,7 +25,8 @@ const HELD_BACK: usize = 1 << 20;
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// One or more statements, run as one transaction; `-` reads them from stdin.
-    statements: String,
+    #[arg(required_unless_present_any = ["close", "serve"])]
+    statements: Option<String>,
     /// Where to run them: proxy, proxy:NAME (another entry point), pooler, pooler:admin (the console of PgBouncer), leader,
     /// sync_standby, replica, a role in another cluster (leader@CLUSTER), or a node [default: the proxy, or the leader if there is no proxy]
     #[arg(long, value_name = "WHERE")]
@@ -32,6 +34,16 @@ pub struct Args {
     /// Timeout in seconds, for connecting and then for the statements.
     #[arg(long, value_name = "S", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: u64,
+    /// Use a session that stays open, with its settings and its transaction, for further commands with this name and target. It ends
+    /// after 10 minutes without a command.
+    #[arg(long, value_name = "NAME")]
+    session: Option<String>,
+    /// Close that session.
+    #[arg(long, requires = "session", conflicts_with = "statements")]
+    close: bool,
+    /// Be the process that keeps a session open.
+    #[arg(long, hide = true, value_name = "SOCKET")]
+    serve: Option<String>,
 }
 
 impl Args {
@@ -41,8 +53,11 @@ impl Args {
         if !deployment.has_postgres() {
             return Err(CliError::NoPostgres { what: "labrun sql".to_owned(), deployment: deployment.name });
         }
-        let statements = match self.statements.as_str() {
-            "-" => from_stdin()?,
+        if let Some(socket) = &self.serve {
+            return session::serve(globals, &deployment, socket).await.map(|()| exit::OK);
+        }
+        let statements = match self.statements.as_deref() {
+            Some("-") => Some(from_stdin()?),
             _ => self.statements,
         };
         let usual = if deployment.proxy().is_some() { "proxy" } else { "leader" };
@@ -50,14 +65,20 @@ impl Args {
         let (node, address) = target(&deployment, on).await?;
         let database = if is_console(&deployment, on) { CONSOLE_DATABASE } else { DATABASE };
         let limit = Duration::from_secs(self.timeout);
-        let session = match Sql::connect_to((address, database), deployment.credentials(), limit).await {
-            Ok(session) => session,
-            Err(error) => return Err(unavailable::explain(&deployment, &node, error, Sent::No).await),
+        let request = session::Request { address, database: database.to_owned(), statements, limit };
+        let run = async |take: Take<'_>| {
+            if let Some(name) = &self.session {
+                return session::ask((globals, &deployment), name, &request, take);
+            }
+            match Sql::connect_to((address, database), deployment.credentials(), limit).await {
+                Ok(session) => session.each(request.statements.as_deref().unwrap_or_default(), take).await,
+                Err(error) => Err(unavailable::explain(&deployment, &node, error, Sent::No).await),
+            }
         };
         let out = BufWriter::with_capacity(HELD_BACK, std::io::stdout());
         let printed = match globals.json {
-            true => print(&session, &statements, json::Results::new(out, &node, address).map_err(unwritten)?).await,
-            false => print(&session, &statements, text::Results::new(out)).await,
+            true => print(run, json::Results::new(out, &node, address).map_err(unwritten)?).await,
+            false => print(run, text::Results::new(out)).await,
         };
         match printed {
             Ok(()) => Ok(exit::OK),
@@ -77,8 +98,14 @@ trait Results {
     fn into_out(self) -> BufWriter<Stdout>;
 }
 
-async fn print(session: &Sql, statements: &str, mut results: impl Results) -> Result<(), CliError> {
-    let printed = session.each(statements, |piece| results.piece(piece).map_err(unwritten)).await;
+/// Takes the pieces of a result.
+type Take<'a> = &'a mut dyn FnMut(Piece) -> Result<(), CliError>;
+
+async fn print(
+    run: impl AsyncFnOnce(Take<'_>) -> Result<(), CliError>,
+    mut results: impl Results,
+) -> Result<(), CliError> {
+    let printed = run(&mut |piece| results.piece(piece).map_err(unwritten)).await;
     let printed = printed.and_then(|()| results.end().map_err(unwritten));
     let mut out = results.into_out();
     match printed {

@@ -9,6 +9,7 @@ pub(crate) mod attached;
 pub(crate) mod containers;
 pub mod local;
 pub mod log;
+pub(crate) mod program;
 mod tail;
 
 use std::ops::ControlFlow;
@@ -23,6 +24,7 @@ use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
 use labrun_operation::progress::Progress;
 use log::LastLines;
+use program::{GiveUp, ProgramEnd};
 
 /// The status of a node's service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ impl NodeStatus {
 }
 
 /// The result of a program on a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExecOutput {
     /// Its exit code; `None` if a signal ended it.
     pub code: Option<i32>,
@@ -180,8 +182,22 @@ pub trait Backend: Send + Sync {
     async fn network_rules(&self) -> Result<Vec<NetworkRule>, DeployError>;
     /// Returns the status of the node's service.
     async fn status(&self, node: &str) -> Result<NodeStatus, DeployError>;
-    /// Runs a program on a node, with a time limit.
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError>;
+    /// Runs a program on a node, without a time limit, and with `mark` as the variable by which its processes are found.
+    async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError>;
+    /// Runs a program on a node. When `give_up` completes, it is killed with the processes that it has started.
+    async fn exec_until(&self, node: &str, argv: &[String], give_up: GiveUp<'_>) -> Result<ProgramEnd, DeployError> {
+        program::run_until(self, node, argv, give_up).await
+    }
+    /// The same with a time limit, which it is an error to reach.
+    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
+        match self.exec_until(node, argv, Box::pin(tokio::time::sleep(limit))).await? {
+            ProgramEnd::Exited(output) => Ok(output),
+            ProgramEnd::Killed(_) | ProgramEnd::Lost => Err(DeployError::process(
+                localized!("выполнить {} на {node}", "run {} on {node}", argv.first().map_or("", String::as_str)),
+                localized!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis()),
+            )),
+        }
+    }
     /// Reads a node's configuration file, even if the node is stopped. `file` is its name in the plan.
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {
         Err(no_file(node, file))

@@ -87,7 +87,7 @@ pub struct Properties {
     pub needs: Needs,
     /// Whether it changes something, so that it must not be repeated until its conditions hold.
     pub runs_once: bool,
-    /// Whether one attempt may take all of its time, and can be interrupted.
+    /// Whether an attempt can take long, so that it is interrupted even if it runs only once.
     pub is_long: bool,
     /// Whether it may take as long as a failover if the step has no time limit.
     pub waits: bool,

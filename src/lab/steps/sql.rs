@@ -22,11 +22,14 @@ pub struct SqlStep {
     /// that settings, locks and transactions remain [default: a new session for each step].
     #[serde(default)]
     pub session: Option<String>,
+    /// Whether it runs only once, even if it fails. `within` is then only its time limit [default: false].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub once: bool,
 }
 
 impl Action for SqlStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on"], templates: &["run"], ..default() }
+        Properties { targets: &["on"], templates: &["run"], runs_once: self.once, is_long: true, ..default() }
     }
 
     fn result_type() -> Type {

@@ -2,6 +2,7 @@
 //!
 //! Results are read piece by piece and kept only up to a limit, so memory use does not depend on their size.
 
+mod cancel;
 mod frames;
 mod greeting;
 mod kept;
@@ -10,12 +11,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryFutureExt};
+use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
 use super::access::{self, Known};
 use super::certificate;
 use super::tls::{self, Stream};
+pub use cancel::GivenUp;
 use frames::{Limited, Refused};
 pub use greeting::greet;
 use kept::Collector;
@@ -41,7 +44,7 @@ pub struct Sql {
 }
 
 /// A piece of the statements' results, in the order of arrival.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Piece {
     /// The column names. Rows can follow.
     Columns(Vec<String>),
@@ -52,7 +55,7 @@ pub enum Piece {
 }
 
 /// Why a statement failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum SqlError {
     /// PostgreSQL rejected it. The SQLSTATE's class determines whether the session is still usable.
     #[error("{message} (SQLSTATE {sqlstate})")]
@@ -167,6 +170,12 @@ impl Sql {
         Ok(Sql { address, client, driver, refused, limit })
     }
 
+    /// The same session with another time limit for each call.
+    pub fn with_limit(mut self, limit: Duration) -> Sql {
+        self.limit = limit;
+        self
+    }
+
     /// Runs `statements` and returns the complete result of the last one. Only for statements with small results.
     pub async fn run(&self, statements: &str) -> Result<SqlOutput, SqlError> {
         self.run_within(statements, Room::ALL).await
@@ -175,7 +184,7 @@ impl Sql {
     /// Runs `statements` and returns the result of the last one, with the rows that fit the limit.
     pub async fn run_within(&self, statements: &str, room: Room) -> Result<SqlOutput, SqlError> {
         let mut collector = Collector::new(room);
-        self.messages(statements, |message| -> Result<(), SqlError> {
+        self.messages(statements, self.limit, |message| -> Result<(), SqlError> {
             collector.take(message);
             Ok(())
         })
@@ -190,7 +199,7 @@ impl Sql {
         statements: &str,
         mut take: impl FnMut(Piece) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.messages(statements, |message| match message {
+        self.messages(statements, self.limit, |message| match message {
             SimpleQueryMessage::RowDescription(columns) => {
                 take(Piece::Columns(columns.iter().map(|column| column.name().to_owned()).collect()))
             }
@@ -205,10 +214,11 @@ impl Sql {
     async fn messages<E: From<SqlError>>(
         &self,
         statements: &str,
+        limit: Duration,
         mut take: impl FnMut(SimpleQueryMessage) -> Result<(), E>,
     ) -> Result<(), E> {
-        let late = || timed_out(self.address, self.limit);
-        let mut patience = Patience::new(self.limit);
+        let late = || timed_out(self.address, limit);
+        let mut patience = Patience::new(limit);
         let asked = self.client.simple_query_raw(statements).map_err(|error| self.failed(&error));
         let mut answers = std::pin::pin!(patience.wait(asked).await.ok_or_else(late)??);
         while let Some(message) = patience.wait(answers.next()).await.ok_or_else(late)? {
@@ -288,6 +298,11 @@ fn timed_out(address: SocketAddr, limit: Duration) -> SqlError {
 
 fn explain(address: SocketAddr, error: &tokio_postgres::Error) -> SqlError {
     let Some(refusal) = error.as_db_error() else {
+        if error.is_closed() {
+            return SqlError::Broken {
+                address, why: localized!("соединение закрыто", "connection closed")
+            };
+        }
         let cause = std::error::Error::source(error).map(|cause| format!(": {cause}")).unwrap_or_default();
         return SqlError::Broken { address, why: format!("{error}{cause}") };
     };

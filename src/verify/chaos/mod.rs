@@ -49,6 +49,7 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
     let output = format!("seed {seed}: {} faults planned\n{}", planned.len(), results.lines.join("\n"));
     let count = results.injected.len();
     Ok(ActionResult {
+        caveat: None,
         observation: Observation {
             node: None,
             role: None,

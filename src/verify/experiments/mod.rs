@@ -151,8 +151,18 @@ impl Experiments<'_> {
         let mut answers = Vec::new();
         for port in &plan.ports {
             let argv = plan.argv(port);
-            match self.world.exec(&plan.asker, &argv, ASK_LIMIT).await {
-                Ok(output) => answers.push(ports::answer(port.kind, output.stdout.as_bytes())),
+            match self.world.exec(&plan.asker, &argv, Box::pin(tokio::time::sleep(ASK_LIMIT))).await {
+                Ok(labrun_deploy::ProgramEnd::Exited(output)) => {
+                    answers.push(ports::answer(port.kind, output.stdout.as_bytes()))
+                }
+                Ok(_) => {
+                    let why = labrun_lab::localized!(
+                        "программа не завершилась за {} с",
+                        "the program did not end within {} s",
+                        ASK_LIMIT.as_secs()
+                    );
+                    return self.end(tried, "container", scope, began_ms, Err(why));
+                }
                 Err(error) => return self.end(tried, "container", scope, began_ms, Err(error.to_string())),
             }
         }

@@ -6,8 +6,11 @@ use super::journal::{Entry, FaultSpec};
 use super::rules::rules;
 use crate::world::World;
 use labrun_deploy::{DeployError, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal};
-use labrun_lab::model::FaultKind;
+use labrun_lab::locale;
+use labrun_lab::localized;
+use labrun_lab::model::{FaultKind, Text};
 use labrun_operation::wait::{Answer, Unmet, until};
+use labrun_record::texts::{both, displayed};
 
 /// How long a fault, or its undoing, may take to have an effect.
 const EFFECT_LIMIT: Duration = Duration::from_secs(60);
@@ -38,7 +41,7 @@ async fn keep_shape(others: &[Entry], world: &dyn World) -> Result<(), Failed> {
 #[derive(Debug)]
 pub enum Failed {
     /// The target does not exist: the system under test is not in the expected state.
-    NotThere(String),
+    NotThere(Text),
     /// It was injected, but its effect was not observed.
     NotSeen(String),
     /// Injecting it failed.
@@ -48,8 +51,10 @@ pub enum Failed {
 impl Failed {
     /// The message.
     pub fn words(self) -> String {
-        let (Failed::NotThere(words) | Failed::NotSeen(words) | Failed::NotDone(words)) = self;
-        words
+        match self {
+            Failed::NotThere(words) => words.get(locale::lang()).to_owned(),
+            Failed::NotSeen(words) | Failed::NotDone(words) => words,
+        }
     }
 }
 
@@ -57,7 +62,7 @@ impl From<DeployError> for Failed {
     fn from(error: DeployError) -> Failed {
         match error {
             // The cluster lacks this possibility; nothing failed.
-            DeployError::NoCommand { .. } => Failed::NotThere(error.to_string()),
+            DeployError::NoCommand { .. } => Failed::NotThere(displayed(error)),
             _ => Failed::NotDone(error.to_string()),
         }
     }
@@ -87,27 +92,43 @@ async fn runs(node: &str, wanted: bool, world: &dyn World) -> Result<(), String>
         match world.status(node).await {
             Ok(NodeStatus::Running { .. }) if wanted => Answer::Done(()),
             Ok(NodeStatus::Stopped) if !wanted => Answer::Done(()),
-            Ok(NodeStatus::Running { pid, .. }) => Answer::NotYet(format!("{node} is still running (pid {pid})")),
-            Ok(NodeStatus::Stopped) => Answer::NotYet(format!("{node} is not running yet")),
-            Ok(NodeStatus::Frozen) => Answer::NotYet(format!("{node} is suspended")),
-            Ok(NodeStatus::Failing { last_exit, .. }) => Answer::NotYet(format!("{node} keeps failing: {last_exit}")),
+            Ok(NodeStatus::Running { pid, .. }) => {
+                Answer::NotYet(localized!("{node} ещё работает (pid {pid})", "{node} is still running (pid {pid})"))
+            }
+            Ok(NodeStatus::Stopped) => {
+                Answer::NotYet(localized!("{node} ещё не работает", "{node} is not running yet"))
+            }
+            Ok(NodeStatus::Frozen) => Answer::NotYet(localized!("{node} приостановлен", "{node} is suspended")),
+            Ok(NodeStatus::Failing { last_exit, .. }) => Answer::NotYet(localized!(
+                "{node} не может запуститься: {last_exit}",
+                "{node} keeps failing: {last_exit}"
+            )),
             Err(error) => Answer::Never(error.to_string()),
         }
     })
     .await
 }
 
+fn not_running(node: &str, group: ProcessGroup) -> Failed {
+    let (ru, en) = match group {
+        ProcessGroup::Postmaster | ProcessGroup::Postgres => ("не работает PostgreSQL", "PostgreSQL is not running"),
+        ProcessGroup::Agent => ("не работает агент", "the agent is not running"),
+        ProcessGroup::Node => ("ничего не работает", "nothing is running"),
+    };
+    Failed::NotThere(both(format!("на {node} {ru}"), format!("{en} on {node}")))
+}
+
 async fn crash(node: &str, world: &dyn World) -> Result<(), Failed> {
     let before = world.processes(node, ProcessGroup::Postmaster).await?.pids;
     if before.is_empty() {
-        return Err(Failed::NotThere(format!("PostgreSQL is not running on {node}")));
+        return Err(not_running(node, ProcessGroup::Postmaster));
     }
     world.signal_processes(node, ProcessGroup::Postmaster, ProcessSignal::Kill).await?;
     // The agent may already have started a new postmaster.
     let gone = seen(|| async {
         match world.processes(node, ProcessGroup::Postmaster).await {
             Ok(now) if !now.pids.iter().any(|pid| before.contains(pid)) => Answer::Done(()),
-            Ok(_) => Answer::NotYet(format!("postmaster {before:?} is still running")),
+            Ok(_) => Answer::NotYet(localized!("postmaster ещё работает", "the postmaster is still running")),
             Err(error) => Answer::Never(error.to_string()),
         }
     });
@@ -117,7 +138,7 @@ async fn crash(node: &str, world: &dyn World) -> Result<(), Failed> {
 /// Suspends all processes of a group, repeatedly, because one may fork in the meantime.
 async fn hold(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(), Failed> {
     if world.processes(node, group).await?.pids.is_empty() {
-        return Err(Failed::NotThere(format!("no {group:?} process is running on {node}").to_lowercase()));
+        return Err(not_running(node, group));
     }
     let held = seen(|| async {
         if let Err(error) = world.signal_processes(node, group, ProcessSignal::Stop).await {
@@ -125,7 +146,12 @@ async fn hold(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(), 
         }
         match world.processes(node, group).await {
             Ok(now) if now.stopped == now.pids.len() => Answer::Done(()),
-            Ok(now) => Answer::NotYet(format!("{} of {} processes are suspended", now.stopped, now.pids.len())),
+            Ok(now) => Answer::NotYet(localized!(
+                "приостановлено процессов: {} из {}",
+                "{} of {} processes are suspended",
+                now.stopped,
+                now.pids.len()
+            )),
             Err(error) => Answer::Never(error.to_string()),
         }
     });
@@ -140,7 +166,12 @@ async fn release(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(
         }
         match world.processes(node, group).await {
             Ok(now) if now.stopped == 0 => Answer::Done(()),
-            Ok(now) => Answer::NotYet(format!("{} of {} processes are still suspended", now.stopped, now.pids.len())),
+            Ok(now) => Answer::NotYet(localized!(
+                "ещё приостановлено процессов: {} из {}",
+                "{} of {} processes are still suspended",
+                now.stopped,
+                now.pids.len()
+            )),
             Err(error) => Answer::Never(error.to_string()),
         }
     })
@@ -154,7 +185,12 @@ async fn set_network_rules<'a>(specs: impl Iterator<Item = &'a FaultSpec>, world
     let in_force = seen(|| async {
         match world.network_rules().await {
             Ok(now) if now == wanted => Answer::Done(()),
-            Ok(now) => Answer::NotYet(format!("the network has {} rules instead of {}", now.len(), wanted.len())),
+            Ok(now) => Answer::NotYet(localized!(
+                "правил в сети: {} вместо {}",
+                "the network has {} rules instead of {}",
+                now.len(),
+                wanted.len()
+            )),
             Err(error) => Answer::Never(error.to_string()),
         }
     });
@@ -190,7 +226,11 @@ where
     Fut: Future<Output = Answer<(), String>>,
 {
     until(EFFECT_LIMIT, |_, _| (), look).await.map_err(|unmet| match unmet {
-        Unmet::TimedOut { last, .. } => format!("it did not take effect within {} s: {last}", EFFECT_LIMIT.as_secs()),
+        Unmet::TimedOut { last, .. } => localized!(
+            "нет результата за {} с: {last}",
+            "it did not take effect within {} s: {last}",
+            EFFECT_LIMIT.as_secs()
+        ),
         Unmet::Never(error) => error,
     })
 }

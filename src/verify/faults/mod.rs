@@ -24,7 +24,7 @@ use super::world::World;
 use labrun_lab::expr;
 use labrun_lab::model::{FaultKind, FaultStep, Text};
 use labrun_observe::ClusterView;
-use labrun_record::texts::{both, displayed};
+use labrun_record::texts::{and, both, displayed};
 
 /// The faults of one run.
 pub struct Faults {
@@ -93,12 +93,12 @@ impl Faults {
             // If a started node fails, the system under test is at fault; if a node cannot be stopped, it is the
             // infrastructure.
             Err(Failed::NotSeen(why)) if step.kind.is_start() => Some(why),
-            Err(Failed::NotThere(why)) => return Err(Trouble::NotThere(displayed(format!("{words}: {why}")))),
+            Err(Failed::NotThere(why)) => return Err(Trouble::NotThere(and(displayed(words), ": ", &why))),
             Err(failed) => return Err(Trouble::Infra(format!("{words}: {}", failed.words()))),
         };
         let took_ms = (env.recorder.now_us() - fault.at_us) / 1000;
         let observation = shown::observation(&fault, took_ms, unmet.as_deref());
-        Ok(ActionResult { observation, unmet: unmet.map(|why| displayed(why).into()) })
+        Ok(ActionResult { caveat: None, observation, unmet: unmet.map(|why| displayed(why).into()) })
     }
 
     /// Undoes all active faults that affect one of the nodes.
@@ -127,7 +127,7 @@ impl Faults {
         }
         let took_ms = (env.recorder.now_us() - at_us) / 1000;
         let observation = shown::healed(spec, &target, &undone, at_us, took_ms);
-        Ok(ActionResult { observation, unmet: None })
+        Ok(ActionResult { caveat: None, observation, unmet: None })
     }
 
     fn plan(&self, spec: FaultSpec, target: Target, env: &StepEnv<'_>) -> io::Result<Injected> {

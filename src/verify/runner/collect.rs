@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::ActiveRun;
+use crate::Cancel;
 use crate::scope::Scope;
 use crate::steps;
 use crate::steps::StepEnv;
+use crate::steps::limit::Limit;
 use crate::steps::sessions::KeptSessions;
 use labrun_deploy::DeployedNode;
 use labrun_lab::model::{AgentKind, ClusterStep, DcsStep, HaproxyStep, LogsStep, SqlStep, Step, StepAction, Text};
@@ -62,7 +64,7 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
         };
         let began_ms = run.recorder.now_ms();
         // Queries that fail are ignored, because the check already has its verdict.
-        if let Ok(seen) = steps::attempt(&question(action), &env, LIMIT).await {
+        if let Ok(seen) = steps::attempt(&question(action), &env, &Limit::new(LIMIT, &Cancel::never())).await {
             run.recorder.observed(&scope_name, began_ms, seen.observation);
         }
     }
@@ -81,6 +83,7 @@ fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
                 expect_error: None,
                 sessions: None,
                 session: None,
+                once: false,
             };
             questions.push((format!("replication-{name}"), StepAction::Sql(sql)));
         }
@@ -90,7 +93,8 @@ fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
         Service::Pgbouncer { .. } => {
             for (id, run) in [("pools", "SHOW POOLS"), ("servers", "SHOW SERVERS")] {
                 let on = format!("{name}:{CONSOLE}");
-                let sql = SqlStep { on, run: run.to_owned(), expect_error: None, sessions: None, session: None };
+                let sql =
+                    SqlStep { on, run: run.to_owned(), expect_error: None, sessions: None, session: None, once: false };
                 questions.push((format!("{id}-{name}"), StepAction::Sql(sql)));
             }
         }

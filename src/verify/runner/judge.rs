@@ -191,7 +191,7 @@ mod tests {
 
     fn seen(value: Value, unmet: Option<&str>) -> Attempt {
         let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
-        Ok(ActionResult { observation, unmet: unmet.map(|words| texts::displayed(words).into()) })
+        Ok(ActionResult { caveat: None, observation, unmet: unmet.map(|words| texts::displayed(words).into()) })
     }
 
     fn ruled(step: &Step, attempt: &Attempt) -> (Verdict, String) {
@@ -298,6 +298,7 @@ mod tests {
     fn an_expression_that_needs_a_truncated_part_is_inconclusive() {
         let result = json!({"rows": [[1], [2]], "count": 9});
         let part = Ok(ActionResult {
+            caveat: None,
             unmet: None,
             observation: Observation {
                 node: None,

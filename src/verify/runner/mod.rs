@@ -24,6 +24,7 @@ mod tests;
 mod time;
 #[cfg(test)]
 mod types_tests;
+mod unobserved;
 
 pub use self::blocked::Blocked;
 pub use self::explain::first;

@@ -3,25 +3,29 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::check::CheckRun;
 use super::judge::{Ruling, judged_workload, rule};
 use super::time::{Observations, Stability};
-use crate::Cancel;
-use crate::conditions::with_remedy;
+use super::unobserved;
+use crate::conditions::{Assertion, first_unmet, with_remedy};
 use crate::deadlines::{Allowed, allowed, millis};
+use crate::scope::Scope;
 use crate::steps;
-use crate::steps::{Attempt, StepEnv, Trouble};
+use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
+use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
+use crate::{Cancel, cancellation};
 use labrun_lab::expr;
-use labrun_lab::model::{Budget, Deadline, Lang, Step, Text};
+use labrun_lab::model::{Budget, Deadline, Lang, Step, StepAction, Text};
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_record::{Event, StepResult, Verdict, definition, texts};
 
-/// The time limit of an attempt, unless the step's own limit is shorter.
-pub(super) const TRY_LIMIT: Duration = Duration::from_secs(10);
 /// The minimum time for an attempt, even if less is left.
 pub(super) const LEAST_TRY: Duration = Duration::from_secs(1);
+/// More time than an attempt needs to end what it has started.
+const STOP_LIMIT: Duration = Duration::from_secs(60);
 /// The time between two messages about the condition that is not met yet.
 pub(super) const MESSAGE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -30,6 +34,16 @@ pub(super) struct Try {
     began_ms: u64,
     attempt: Attempt,
     pub(super) ruling: Ruling,
+    /// Whether its conditions were met only by values that were not observed.
+    pub(super) is_unobserved: bool,
+    /// The number of earlier attempts that were started but got no result.
+    unanswered: usize,
+}
+
+impl Try {
+    fn has(&self, caveat: Caveat) -> bool {
+        self.attempt.as_ref().is_ok_and(|seen| seen.caveat == Some(caveat))
+    }
 }
 
 /// How the attempts of a step ended.
@@ -118,14 +132,19 @@ impl CheckRun<'_> {
         let Some(last) = last else {
             (result.verdict, result.reason) = match end {
                 End::Interrupted => (Verdict::Inconclusive, Some(texts::interrupted())),
-                _ => (
-                    Verdict::Fail,
-                    Some(texts::both("ответа в срок не было", "there was no answer within the time limit")),
-                ),
+                _ => (Verdict::Fail, Some(no_answer())),
             };
             return;
         };
-        let Try { began_ms, attempt, mut ruling } = last;
+        let is_unanswered_write = last.has(Caveat::UnansweredWrite);
+        let Try { began_ms, attempt, mut ruling, unanswered, .. } = last;
+        if is_unanswered_write && matches!(end, End::Decided) {
+            let note = texts::both(
+                "запись могла выполниться, поэтому она не повторяется",
+                "the write may have taken effect, so it is not repeated",
+            );
+            ruling.reason = ruling.reason.map(|reason| texts::and(reason, "; ", &note));
+        }
         if let (End::Late, Verdict::Pass, Some(stable)) = (&end, ruling.verdict, self.stable_for(step)) {
             (ruling.verdict, ruling.reason) = (Verdict::Fail, Some(texts::unstable(&stable.derivation)));
         }
@@ -134,7 +153,10 @@ impl CheckRun<'_> {
             during.1 = observations.describe(&during.1);
             (ruling.verdict, ruling.reason) = observations.rule(ruling.verdict, ruling.reason, started.elapsed());
         }
-        if let Ok(seen) = attempt {
+        if let Ok(mut seen) = attempt {
+            if unanswered > 0 {
+                seen.observation.output += &format!("\n(earlier attempts without a result: {unanswered})");
+            }
             let fact = self.run.recorder.observed(name, began_ms, seen.observation);
             if let Some(workload) = judged_workload(step) {
                 self.run.workloads.attach_fact(workload, &fact);
@@ -165,25 +187,37 @@ impl CheckRun<'_> {
     /// Repeats attempts until one decides the step, and returns the last one.
     async fn tries(&self, step: &Step, name: &str, allowed: Option<&Allowed>, cancel: &Cancel) -> (Option<Try>, End) {
         let last: Mutex<Option<Try>> = Mutex::new(None);
-        let end = match allowed {
-            None => {
-                let tried = self.attempt(step, name, TRY_LIMIT);
-                self.unless_interrupted(step, cancel, async { (keep(&last, tried.await), End::Decided).1 }).await
-            }
-            Some(allowed) if step.during.is_some() => {
-                let watching = self.watch(step, name, allowed, &last);
-                self.unless_interrupted(step, cancel, watching).await
-            }
-            Some(allowed) => {
-                let waiting = async {
-                    tokio::select! {
-                        biased;
-                        end = self.wait(step, name, allowed, &last) => end,
-                        cause = self.run.world.settled(), if self.can_settle(step) => End::Settled(cause),
+        let (stopper, stop) = cancellation();
+        let end = {
+            let mut attempts = Box::pin(async {
+                match allowed {
+                    Some(allowed) if step.during.is_some() => self.watch(step, name, allowed, &last, &stop).await,
+                    Some(allowed) => self.wait(step, name, allowed, &last, &stop).await,
+                    None => {
+                        keep(&last, self.attempt(step, name, TRY_LIMIT, &stop).await, &stop);
+                        End::Decided
                     }
-                };
-                self.unless_interrupted(step, cancel, waiting).await
+                }
+            });
+            let within = allowed.filter(|_| step.during.is_none()).map(|allowed| allowed.time);
+            // A change to the deployment is always completed, so that it is known what has to be undone.
+            let may_interrupt = step.action.can_be_broken_off();
+            let is_broken = self.run.recorder.broken().is_some();
+            let (end, is_running) = tokio::select! {
+                biased;
+                () = cancel.cancelled(), if may_interrupt => (End::Interrupted, true),
+                // After an abort, the `finally` steps still run.
+                () = self.run.recorder.aborted(), if may_interrupt && !is_broken => (End::Interrupted, true),
+                () = tokio::time::sleep(within.unwrap_or_default()), if within.is_some() => (End::Late, true),
+                end = &mut attempts => (end, false),
+                cause = self.run.world.settled(), if self.can_settle(step) => (End::Settled(cause), true),
+            };
+            if is_running {
+                // The attempt cancels its statement or kills its program before anything else runs.
+                stopper.cancel();
+                attempts.await;
             }
+            end
         };
         (last.into_inner().unwrap_or_else(PoisonError::into_inner), end)
     }
@@ -192,21 +226,6 @@ impl CheckRun<'_> {
     fn can_settle(&self, step: &Step) -> bool {
         let budgets = [Budget::Ready, Budget::Rejoin].map(|budget| Some(Deadline::Budget(budget)));
         budgets.contains(&step.within) && self.run.faults.in_effect().is_empty()
-    }
-
-    /// A change to the deployment is always completed, so that it is known what has to be undone.
-    async fn unless_interrupted(&self, step: &Step, cancel: &Cancel, tries: impl Future<Output = End>) -> End {
-        if !step.action.can_be_broken_off() {
-            return tries.await;
-        }
-        let is_broken = self.run.recorder.broken().is_some();
-        tokio::select! {
-            biased;
-            () = cancel.cancelled() => End::Interrupted,
-            // After an abort, the `finally` steps still run.
-            () = self.run.recorder.aborted(), if !is_broken => End::Interrupted,
-            end = tries => end,
-        }
     }
 
     pub(super) fn allowed(&self, deadline: Deadline) -> Allowed {
@@ -218,7 +237,7 @@ impl CheckRun<'_> {
         step.stable_for.map(|stable| self.allowed(stable))
     }
 
-    async fn wait(&self, step: &Step, name: &str, allowed: &Allowed, last: &Mutex<Option<Try>>) -> End {
+    async fn wait(&self, step: &Step, name: &str, allowed: &Allowed, last: &Mutex<Option<Try>>, stop: &Cancel) -> End {
         let ends = Instant::now() + allowed.time;
         let mut last_message: Option<Instant> = None;
         let stability = Mutex::new(self.stable_for(step).map(Stability::new));
@@ -233,20 +252,17 @@ impl CheckRun<'_> {
                 });
             }
         };
-        let waited = until(allowed.time, report, || async {
+        // The caller ends the wait with `stop`, because `until` would drop an attempt that is still running.
+        let waited = until(allowed.time + STOP_LIMIT, report, || async {
             let left = ends.saturating_duration_since(Instant::now());
-            // A single attempt may use all the time; a query that hangs must leave time for another one.
-            // A program on a node, such as a backup, may need all of it.
-            let is_short = step.action.is_repeatable() && !step.action.properties().is_long;
-            let most = if is_short { TRY_LIMIT } else { allowed.time };
-            let tried = self.attempt(step, name, most.min(left.max(LEAST_TRY))).await;
+            let tried = self.attempt(step, name, left.max(LEAST_TRY), stop).await;
             let answer = match (answer(step, &tried), stability.lock().unwrap_or_else(PoisonError::into_inner).as_mut())
             {
                 (answer, Some(stability)) => stability.judge(answer),
                 (answer, None) => answer,
             };
-            keep(last, tried);
-            answer
+            keep(last, tried, stop);
+            if stop.is_cancelled() { Answer::Never(()) } else { answer }
         })
         .await;
         match waited {
@@ -255,7 +271,7 @@ impl CheckRun<'_> {
         }
     }
 
-    pub(super) async fn attempt(&self, step: &Step, name: &str, limit: Duration) -> Try {
+    pub(super) async fn attempt(&self, step: &Step, name: &str, time: Duration, stop: &Cancel) -> Try {
         let loaded = self.run.lab.get();
         let env = StepEnv {
             world: self.run.world,
@@ -269,9 +285,23 @@ impl CheckRun<'_> {
             library: Some(loaded.report_library()),
         };
         let began_ms = self.run.recorder.now_ms();
-        let attempt = steps::attempt(step, &env, limit).await;
-        let ruling = rule(step, &attempt, &self.scope, &self.run.workloads.counts());
-        Try { began_ms, attempt, ruling }
+        let attempt = Box::pin(steps::attempt(step, &env, &Limit::new(time, stop))).await;
+        let (counts, has_store) = (self.run.workloads.counts(), !self.run.world.deployment().is_plain());
+        let mut ruling = rule(step, &attempt, &self.scope, &counts);
+        let passed = attempt.as_ref().ok().filter(|_| ruling.verdict == Verdict::Pass);
+        let unobserved = passed.and_then(|seen| {
+            unobserved::why(step, seen, has_store, |value| passes_with(step, seen, value, &self.scope, &counts))
+        });
+        let is_unobserved = unobserved.is_some();
+        if let Some(words) = unobserved {
+            ruling = Ruling {
+                verdict: Verdict::Inconclusive,
+                reason: Some(texts::unproved(words.clone())),
+                words,
+                ..ruling
+            };
+        }
+        Try { began_ms, attempt, ruling, is_unobserved, unanswered: 0 }
     }
 }
 
@@ -288,8 +318,27 @@ fn words_of(last: &Mutex<Option<Try>>) -> Text {
     }
 }
 
-pub(super) fn keep(last: &Mutex<Option<Try>>, tried: Try) {
-    *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(tried);
+/// Whether the step would pass with another result.
+pub(super) fn passes_with(step: &Step, seen: &ActionResult, value: Value, scope: &Scope, workload: &Value) -> bool {
+    let context = scope.with_result(workload, &value);
+    let mut other = seen.clone();
+    other.observation.value = value;
+    let until = match &step.action {
+        StepAction::Wait(wait) => first_unmet(wait.until.iter().map(Assertion::until), &context),
+        _ => None,
+    };
+    until.is_none() && rule(step, &Ok(other), scope, workload).verdict == Verdict::Pass
+}
+
+/// Stores the last attempt. One that the end of the step has cut short says less than the one before it, unless it may have
+/// written something.
+pub(super) fn keep(last: &Mutex<Option<Try>>, mut tried: Try, stop: &Cancel) {
+    let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+    if stop.is_cancelled() && (tried.attempt.is_err() || (last.is_some() && !tried.has(Caveat::UnansweredWrite))) {
+        return;
+    }
+    tried.unanswered = last.as_ref().map_or(0, |last| last.unanswered + usize::from(last.has(Caveat::Unanswered)));
+    *last = Some(tried);
 }
 
 /// Whether an attempt decides its step: it passed, had an infrastructure error, or made a change that must not be repeated.
@@ -298,6 +347,7 @@ fn answer(step: &Step, tried: &Try) -> Answer<(), ()> {
     match (&tried.attempt, tried.ruling.verdict) {
         (_, Verdict::Pass) => Answer::Done(()),
         (Err(Trouble::Infra(_)), _) => Answer::Never(()),
+        _ if tried.has(Caveat::UnansweredWrite) => Answer::Never(()),
         _ if changed => Answer::Done(()),
         _ => Answer::NotYet(tried.ruling.words.get(Lang::En).to_owned()),
     }

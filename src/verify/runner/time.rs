@@ -10,8 +10,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::check::CheckRun;
-use super::step::{End, LEAST_TRY, MESSAGE_INTERVAL, TRY_LIMIT, Try, keep};
+use super::step::{End, LEAST_TRY, MESSAGE_INTERVAL, Try, keep};
+use crate::Cancel;
 use crate::deadlines::{Allowed, millis};
+use crate::steps::limit::TRY_LIMIT;
 use labrun_lab::model::{Step, Text};
 use labrun_operation::wait::Answer;
 use labrun_record::texts::exact_seconds;
@@ -55,21 +57,24 @@ impl Observations {
 pub(super) struct Stability {
     time: Duration,
     since: Option<Instant>,
+    /// The observations since then.
+    count: usize,
 }
 
 impl Stability {
     pub(super) fn new(allowed: Allowed) -> Stability {
-        Stability { time: allowed.time, since: None }
+        Stability { time: allowed.time, since: None, count: 0 }
     }
 
     /// A passed observation is accepted only after the condition has been true for the whole time.
     pub(super) fn judge(&mut self, look: Answer<(), ()>) -> Answer<(), ()> {
         let Answer::Done(()) = look else {
-            self.since = None;
+            (self.since, self.count) = (None, 0);
             return look;
         };
         let since = *self.since.get_or_insert_with(Instant::now);
-        if since.elapsed() >= self.time {
+        self.count += 1;
+        if since.elapsed() >= self.time && self.count >= FEWEST {
             return Answer::Done(());
         }
         Answer::NotYet(format!("it has been true for {}", exact_seconds(millis(since.elapsed()))))
@@ -78,20 +83,38 @@ impl Stability {
 
 impl CheckRun<'_> {
     /// Observes until the time is over or an observation does not pass.
-    pub(super) async fn watch(&self, step: &Step, name: &str, allowed: &Allowed, last: &Mutex<Option<Try>>) -> End {
+    pub(super) async fn watch(
+        &self,
+        step: &Step,
+        name: &str,
+        allowed: &Allowed,
+        last: &Mutex<Option<Try>>,
+        stop: &Cancel,
+    ) -> End {
         let began = Instant::now();
         let ends = began + allowed.time;
         let mut observations = Observations { allowed: allowed.derivation.clone(), ..Observations::default() };
         let (mut previous, mut last_message) = (began, None::<Instant>);
+        let mut unobserved = Duration::ZERO;
         loop {
             let left = ends.saturating_duration_since(Instant::now());
-            let tried = self.attempt(step, name, TRY_LIMIT.min(left.max(LEAST_TRY))).await;
-            observations.count += 1;
+            let started = Instant::now();
+            let tried = self.attempt(step, name, TRY_LIMIT.min(left.max(LEAST_TRY)), stop).await;
             observations.longest_gap = observations.longest_gap.max(previous.elapsed());
-            previous = Instant::now();
-            let passed = tried.ruling.verdict == Verdict::Pass;
-            keep(last, tried);
-            if !passed || Instant::now() >= ends {
+            if tried.is_unobserved {
+                unobserved += started.elapsed() + OBSERVATION_INTERVAL;
+            }
+            // An attempt that observed nothing, as during an election in the store, is only a gap, up to half of the time.
+            let is_gap = tried.is_unobserved && unobserved * 2 <= allowed.time;
+            let continues = is_gap || tried.ruling.verdict == Verdict::Pass;
+            if !tried.is_unobserved {
+                observations.count += 1;
+                previous = Instant::now();
+            }
+            if !is_gap || observations.count == 0 {
+                keep(last, tried, stop);
+            }
+            if !continues || Instant::now() >= ends {
                 return End::Watched(observations);
             }
             if last_message.is_none_or(|last_message| last_message.elapsed() >= MESSAGE_INTERVAL) {

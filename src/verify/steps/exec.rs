@@ -1,44 +1,79 @@
 //! Runs a program on a node, without a shell.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::evidence::mentions;
+use super::limit::{Limit, shown};
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet, bounded, target};
+use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded, target};
 use crate::Observation;
-use labrun_deploy::ExecOutput;
-use labrun_lab::expr;
-use labrun_lab::model::ExecStep;
+use labrun_deploy::{ExecOutput, ProgramEnd};
+use labrun_lab::locale::in_each;
+use labrun_lab::model::{ExecStep, Step, Text};
+use labrun_lab::{expr, localized};
 use labrun_record::Source;
-use labrun_record::texts::both;
+use labrun_record::texts::{and, both};
 
 /// The longest output in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
 
-pub(super) async fn run(step: &ExecStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: Duration) -> Attempt {
+pub(super) async fn run(
+    step: &ExecStep,
+    whole: &Step,
+    asked: &BTreeSet<String>,
+    env: &StepEnv<'_>,
+    limit: &Limit,
+) -> Attempt {
     let context = env.context();
     let selector = expr::render(&step.on, &context)?;
     let argv = step.argv.iter().map(|word| expr::render(word, &context)).collect::<Result<Vec<_>, _>>()?;
-    let target = target::resolve(&selector, env.world).await?;
-    let ran = env.world.exec(&target.node, &argv, limit).await;
-    let ran = ran.map_err(|error| Trouble::Infra(format!("{} on {}: {error}", argv.join(" "), target.node)))?;
-    let unmet = (ran.code != Some(0) && !asked.contains("code")).then(|| {
-        // If the program cannot be started, advice follows the error.
-        let last = ran.stderr.trim_end().lines().rfind(|line| !line.trim_start().starts_with("help: "));
-        let last = last.map(|line| format!(": {}", line.trim())).unwrap_or_default();
-        Unmet::from(match ran.code {
-            Some(code) => both(format!("код завершения {code}{last}"), format!("exit code {code}{last}")),
-            None => both(format!("завершён сигналом{last}"), format!("terminated by a signal{last}")),
-        })
+    let target = limit.unless_stopped(target::resolve(&selector, env.world)).await??;
+    let mut waited = limit.time;
+    let give_up = Box::pin(async {
+        limit.reached().await;
+        waited = limit.elapsed().min(limit.time);
     });
+    let end = env.world.exec(&target.node, &argv, give_up).await;
+    let end = end.map_err(|error| Trouble::Infra(format!("{} on {}: {error}", argv.join(" "), target.node)))?;
+    let (program, node) = (argv.first().map_or("", String::as_str), &target.node);
+    let late = |then: Text| {
+        let words = in_each(|| {
+            localized!("программа `{program}` не завершилась за {}", "`{program}` did not end within {}", shown(waited))
+        });
+        Some(Unmet::from(and(words, " ", &then)))
+    };
+    let (unmet, ran) = match end {
+        ProgramEnd::Killed(ran) => {
+            (late(both("и была остановлена", "and was killed")), ExecOutput { code: None, ..ran })
+        }
+        ProgramEnd::Lost => {
+            (late(both("и, возможно, ещё работает", "and may still be running")), ExecOutput::default())
+        }
+        // With `code == 127`, a step tests that a program is missing.
+        ProgramEnd::Exited(ran)
+            if ran.start_error().is_some() && !mentions(whole, "127") && !mentions(whole, "126") =>
+        {
+            let words = in_each(|| {
+                let why = ran.start_error().unwrap_or_default();
+                localized!(
+                    "команду `{program}` не удалось выполнить на {node}: {why}",
+                    "the command `{program}` could not be run on {node}: {why}"
+                )
+            });
+            (Some(Unmet { is_undefined: true, ..words.into() }), ran)
+        }
+        ProgramEnd::Exited(ran) => (failure(&ran).filter(|_| !asked.contains("code")).map(Unmet::from), ran),
+    };
+    let caveat = ran.code.is_none().then_some(Caveat::Unanswered);
     let output = [ran.stdout.trim_end(), ran.stderr.trim_end()]
         .iter()
         .filter(|text| !text.is_empty())
         .copied()
         .collect::<Vec<_>>();
     Ok(ActionResult {
+        caveat,
         unmet,
         observation: Observation {
             output: bounded(&output.join("\n"), MAX_OUTPUT) + &omitted(&ran),
@@ -48,6 +83,16 @@ pub(super) async fn run(step: &ExecStep, asked: &BTreeSet<String>, env: &StepEnv
             source: Source::Exec { argv },
         },
     })
+}
+
+/// How the program failed, with its last message.
+fn failure(ran: &ExecOutput) -> Option<Text> {
+    let last = ran.stderr.trim_end().lines().last().map(|line| format!(": {}", line.trim())).unwrap_or_default();
+    match ran.code {
+        Some(0) => None,
+        Some(code) => Some(both(format!("код завершения {code}{last}"), format!("exit code {code}{last}"))),
+        None => Some(both(format!("завершён сигналом{last}"), format!("terminated by a signal{last}"))),
+    }
 }
 
 /// The result, with a note if an output was truncated.

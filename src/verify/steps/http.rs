@@ -7,13 +7,14 @@ use std::time::Duration;
 use regex::Regex;
 use serde_json::{Value, json};
 
+use super::limit::{Limit, TRY_LIMIT};
 use super::target::{self, Target};
-use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet, bounded};
+use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded};
 use crate::Observation;
 use labrun_lab::localized;
 use labrun_lab::model::Text;
 use labrun_lab::steps::{HttpStep, HttpTls, secrets_in};
-use labrun_observe::http::{Answer, Call, Transport, basic_credentials};
+use labrun_observe::http::{Answer, Call, Failure, Transport, basic_credentials};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ObserveError, tls};
 use labrun_record::Source;
@@ -32,11 +33,17 @@ pub(crate) struct Prepared {
     curl: Vec<String>,
 }
 
-pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: Duration) -> Attempt {
-    let Prepared { target, call, pattern, curl } = prepare(step, env).await?;
-    // An agent or HAProxy answers a question at once, so a longer wait would only delay the next attempt.
-    let is_question = step.method.is_safe() && matches!(call.transport, Transport::Detected);
-    let answer = env.world.send(&target.node, &call, if is_question { QUESTION_LIMIT } else { limit }).await;
+pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
+    let Prepared { target, call, pattern, curl } = limit.unless_stopped(prepare(step, env)).await??;
+    let is_safe = step.method.is_safe();
+    // HTTP has no other way to cancel a request than to close its connection.
+    let answer = limit.unless_stopped(send(&call, is_safe, &target.node, env, limit.time)).await.unwrap_or_else(|_| {
+        let (what, ms) = (format!("{} {}", call.method, call.url()), limit.elapsed().min(limit.time).as_millis());
+        Err(Failure { error: ObserveError::TimedOut { what, ms }, was_connected: true })
+    });
+    let is_unanswered = answer.as_ref().is_err_and(|failure| failure.was_connected);
+    let caveat = (is_unanswered && !is_safe).then_some(Caveat::UnansweredWrite);
+    let answer = answer.map_err(|failure| failure.error);
     admitted(&answer)?;
     let mut value = value(&target.node, &answer);
     let response = answer.as_ref().ok();
@@ -47,6 +54,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     let missing = missing
         .map(|pattern| both(format!("в ответе нет `{pattern}`"), format!("the body does not match `{pattern}`")));
     Ok(ActionResult {
+        caveat,
         unmet: unmet(step.expect_status, asked, &answer).or(missing).map(Unmet::from),
         observation: Observation {
             // A secret that is cut in two would not be found later.
@@ -57,6 +65,27 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
             source: Source::Http { method: call.method.clone(), url: call.url(), curl },
         },
     })
+}
+
+/// Sends the request. A slow server cannot be told from a frozen one behind a load balancer, so a request that only reads is
+/// also sent on further connections, and the first response counts.
+async fn send(call: &Call, is_safe: bool, node: &str, env: &StepEnv<'_>, time: Duration) -> Result<Answer, Failure> {
+    // An agent or HAProxy answers a question at once, so a longer wait would only delay the next attempt.
+    let is_question = is_safe && matches!(call.transport, Transport::Detected);
+    let further = async {
+        let mut ticks = tokio::time::interval_at(tokio::time::Instant::now() + TRY_LIMIT, TRY_LIMIT);
+        loop {
+            ticks.tick().await;
+            if let Ok(answer) = env.world.send(node, call, TRY_LIMIT).await {
+                return answer;
+            }
+        }
+    };
+    tokio::select! {
+        biased;
+        answer = env.world.send(node, call, if is_question { QUESTION_LIMIT } else { time }) => answer,
+        answer = further, if is_safe => Ok(answer),
+    }
 }
 
 /// Fills the templates and resolves the target. From now on, the run hides the secrets of the request.

@@ -7,11 +7,11 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde_json::json;
 
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, StepEnv, Trouble, bounded, target};
+use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, bounded, target};
 use crate::Observation;
-use labrun_deploy::LogPart;
-use labrun_lab::expr;
+use labrun_deploy::{LogPart, NodeLocation};
 use labrun_lab::model::LogsStep;
+use labrun_lab::{expr, localized};
 use labrun_record::Source;
 
 /// The default for the maximum number of lines in a fact.
@@ -35,15 +35,31 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
     };
     let pattern = step.matches.as_deref().map(|pattern| expr::render(pattern, &context)).transpose()?;
     let mut lines = Lines::new(pattern.as_deref(), step.last.unwrap_or(LAST).min(MOST)).map_err(Trouble::NoValue)?;
+    let mut bytes = if let LogPart::After(mark) = part { mark } else { 0 };
     let mut take = |piece: &[u8]| {
+        bytes += piece.len() as u64;
         lines.push(piece);
         ControlFlow::Continue(())
     };
     let read = env.world.logs(&target.node, part, &mut take).await;
-    read.map_err(|error| Trouble::Infra(format!("cannot read the log of {}: {error}", target.node)))?;
+    let end = read.map_err(|error| {
+        Trouble::Infra(localized!(
+            "не удалось прочитать журнал {}: {error}",
+            "cannot read the log of {}: {error}",
+            target.node
+        ))
+    })?;
     let found = lines.end();
     let node = env.world.deployment().node(&target.node);
     let path = node.map(|node| node.log()).unwrap_or_default();
+    let is_missing = match node.map(|node| &node.location) {
+        // Rotation drops old lines.
+        Some(NodeLocation::Dir(_)) => bytes < end || (end == 0 && !std::path::Path::new(&path).exists()),
+        Some(NodeLocation::Container(_)) => false,
+        // There is no command for the log, or it has failed.
+        Some(NodeLocation::Elsewhere) | None => end == 0,
+    };
+    let caveat = is_missing.then_some(Caveat::MissingLog);
     let mut value = json!({ "lines": found.lines, "count": found.count, "node": target.node });
     if let Some((kept, all)) = found.cut {
         value = truncated::note(value, "lines", Missing::Text, kept, all);
@@ -52,6 +68,7 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
         value = truncated::note(value, "count", Missing::Items, found.count, found.count + found.unsearched);
     }
     Ok(ActionResult {
+        caveat,
         unmet: None,
         observation: Observation {
             output: found.lines.join("\n"),

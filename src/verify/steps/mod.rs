@@ -3,9 +3,11 @@
 mod cluster;
 mod dcs;
 mod edit;
+pub(crate) mod evidence;
 mod exec;
 mod haproxy;
 pub(crate) mod http;
+pub mod limit;
 mod logs;
 mod operate;
 pub mod sessions;
@@ -15,7 +17,6 @@ pub mod truncated;
 mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde_json::Value;
 
@@ -30,6 +31,7 @@ use labrun_lab::expr::ExprError;
 use labrun_lab::model::{Step, StepAction, Text, WorkloadStep};
 use labrun_lab::{Library, expr};
 use labrun_record::texts;
+use limit::Limit;
 use sessions::KeptSessions;
 
 /// The result of an attempt of an action.
@@ -39,6 +41,19 @@ pub struct ActionResult {
     pub observation: Observation,
     /// The expected result of the action itself that was not met (`expect_status`, `until`, or any answer).
     pub unmet: Option<Unmet>,
+    /// What the observation does not show.
+    pub caveat: Option<Caveat>,
+}
+
+/// What an observation does not show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Caveat {
+    /// The action was started but got no result. It may be repeated, which the step's fact then says.
+    Unanswered,
+    /// The same for a write, which may have taken effect and is never repeated.
+    UnansweredWrite,
+    /// The log, or a part of it, is not available.
+    MissingLog,
 }
 
 /// An expected result that was not met.
@@ -121,24 +136,28 @@ impl StepEnv<'_> {
 }
 
 /// Tries the step's action once, within `limit`.
-pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: Duration) -> Attempt {
+pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
     let asked = names_read(step);
-    match &step.action {
+    let mut seen = match &step.action {
         StepAction::Sql(sql) => sql::run(sql, &asked, env, limit).await,
         StepAction::Http(http) => http::run(http, &asked, env, limit).await,
-        StepAction::Dcs(dcs) => dcs::run(dcs, env).await,
-        StepAction::Haproxy(haproxy) => haproxy::run(haproxy, env).await,
-        StepAction::Cluster(step) => cluster::run(step, env).await,
-        StepAction::Exec(exec) => exec::run(exec, &asked, env, limit).await,
-        StepAction::Edit(edit) => edit::run(edit, env).await,
-        StepAction::Logs(logs) => logs::run(logs, env).await,
-        StepAction::Fault(fault) => env.faults.inject(fault, env).await,
-        StepAction::Operate(operate) => operate::run(operate, &asked, env, limit).await,
-        StepAction::Chaos(step) => Box::pin(chaos::run(step, env)).await,
-        StepAction::Wait(wait) => wait::run(wait, env).await,
-        StepAction::Workload(WorkloadStep::Start(start)) => env.workloads.start(start, env).await,
-        StepAction::Workload(WorkloadStep::Stop(name)) => env.workloads.stop(name, env).await,
-    }
+        StepAction::Exec(exec) => exec::run(exec, step, &asked, env, limit).await,
+        StepAction::Dcs(dcs) => limit.unless_stopped(dcs::run(dcs, env)).await?,
+        StepAction::Haproxy(haproxy) => limit.unless_stopped(haproxy::run(haproxy, env)).await?,
+        StepAction::Cluster(step) => limit.unless_stopped(cluster::run(step, env)).await?,
+        StepAction::Edit(edit) => limit.unless_stopped(edit::run(edit, env)).await?,
+        StepAction::Logs(logs) => limit.unless_stopped(logs::run(logs, env)).await?,
+        StepAction::Fault(fault) => limit.unless_stopped(env.faults.inject(fault, env)).await?,
+        StepAction::Operate(operate) => limit.unless_stopped(operate::run(operate, &asked, env, limit.time)).await?,
+        StepAction::Chaos(step) => limit.unless_stopped(Box::pin(chaos::run(step, env))).await?,
+        StepAction::Wait(wait) => limit.unless_stopped(wait::run(wait, env)).await?,
+        StepAction::Workload(WorkloadStep::Start(start)) => {
+            limit.unless_stopped(env.workloads.start(start, env)).await?
+        }
+        StepAction::Workload(WorkloadStep::Stop(name)) => limit.unless_stopped(env.workloads.stop(name, env)).await?,
+    }?;
+    seen.observation.output = evidence::completed(seen.observation.output, step, &seen.observation.value);
+    Ok(seen)
 }
 
 /// The names that the step's `require` and `expect` use. If they include `sqlstate`, `status` or `code`, the step

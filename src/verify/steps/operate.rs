@@ -58,6 +58,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
         value.extend(more);
     }
     Ok(ActionResult {
+        caveat: None,
         unmet: unmet(step.expect_status, asked, &answer).map(Unmet::from),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),

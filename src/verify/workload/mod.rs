@@ -140,7 +140,11 @@ impl Workloads {
         let value = json!({ "name": start.name, "table": table, "paths": paths });
         self.spawn(start, &table, resolved, env)?;
         let source = Source::Workload { name: start.name.clone() };
-        Ok(ActionResult { observation: Observation { node: None, role: None, source, output, value }, unmet: None })
+        Ok(ActionResult {
+            caveat: None,
+            observation: Observation { node: None, role: None, source, output, value },
+            unmet: None,
+        })
     }
 
     /// Starts clients that send an HTTP request to the current node of its target.
@@ -163,7 +167,7 @@ impl Workloads {
             (1..=start.clients).map(|number| tokio::spawn(Arc::clone(&requests).run(number, cancel.clone()))).collect()
         })?;
         let (node, role, source) = (Some(target.node), target.role, Source::Workload { name: start.name.clone() });
-        Ok(ActionResult { observation: Observation { node, role, source, output, value }, unmet: None })
+        Ok(ActionResult { caveat: None, observation: Observation { node, role, source, output, value }, unmet: None })
     }
 
     fn spawn(
@@ -389,7 +393,11 @@ impl Workloads {
         let cut_short = workload.cut_short;
         workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, fault_us, cut_short });
         let source = Source::Workload { name: name.to_owned() };
-        Ok(ActionResult { observation: Observation { node: None, role: None, source, output, value }, unmet: None })
+        Ok(ActionResult {
+            caveat: None,
+            observation: Observation { node: None, role: None, source, output, value },
+            unmet: None,
+        })
     }
 
     /// Stores the id of the fact with the evaluated history of `name`.

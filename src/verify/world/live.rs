@@ -12,8 +12,8 @@ use serde_json::Value;
 use super::{Dial, Session, World, entries};
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    Backend, DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup,
-    ProcessSignal, Processes, disk, until_stable,
+    Backend, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal,
+    Processes, ProgramEnd, disk, until_stable,
 };
 use labrun_lab::model::{FaultKind, Operation, Text};
 use labrun_lab::pooler::CONSOLE;
@@ -21,7 +21,7 @@ use labrun_observe::dcs::server;
 use labrun_observe::http;
 use labrun_observe::http::Answer;
 use labrun_observe::observer::QUESTION_LIMIT;
-use labrun_observe::sql::CONSOLE_DATABASE;
+use labrun_observe::sql::{CONSOLE_DATABASE, GivenUp};
 use labrun_observe::{ClusterView, DcsKey, ObserveError, Observer, ProxyView, Room, Sql, SqlError, SqlOutput, haproxy};
 use labrun_topology::Credentials;
 
@@ -57,7 +57,10 @@ impl<'a> Live<'a> {
 
     fn side(&self, node: &str) -> Result<SocketAddr, ObserveError> {
         let side = self.deployment.node(node).and_then(|node| node.side);
-        side.ok_or_else(|| ObserveError::Unreachable { what: node.to_owned(), why: "it has no HTTP port".to_owned() })
+        side.ok_or_else(|| ObserveError::Unreachable {
+            what: node.to_owned(),
+            why: labrun_lab::localized!("у него нет порта HTTP", "it has no HTTP port"),
+        })
     }
 }
 
@@ -126,8 +129,8 @@ impl World for Live<'_> {
         self.backend.write_config(node, file, text).await
     }
 
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
-        self.backend.exec(node, argv, limit).await
+    async fn exec(&self, node: &str, argv: &[String], give_up: GiveUp<'_>) -> Result<ProgramEnd, DeployError> {
+        self.backend.exec_until(node, argv, give_up).await
     }
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {
@@ -238,5 +241,14 @@ impl Dial for Sessions {
 impl Session for Sql {
     async fn run_within(&self, statements: &str, room: Room) -> Result<SqlOutput, SqlError> {
         Sql::run_within(self, statements, room).await
+    }
+
+    async fn run_until(
+        &self,
+        statements: &str,
+        room: Room,
+        give_up: GiveUp<'_>,
+    ) -> Result<Result<SqlOutput, SqlError>, GivenUp> {
+        Sql::run_until(self, statements, room, give_up).await
     }
 }

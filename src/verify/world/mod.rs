@@ -15,11 +15,12 @@ use serde_json::Value;
 
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal,
-    Processes,
+    DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal, Processes,
+    ProgramEnd,
 };
 use labrun_lab::model::{FaultKind, Operation, Text};
-use labrun_observe::http::{Answer, Call};
+use labrun_observe::http::{Answer, Call, Failure};
+use labrun_observe::sql::GivenUp;
 use labrun_observe::{ClusterView, DcsKey, ObserveError, ProxyView, Room, SqlError, SqlOutput};
 
 /// A session with a PostgreSQL server, directly or through a proxy.
@@ -31,6 +32,19 @@ pub trait Session: Send + Sync {
     }
     /// The same, but keeps only the rows that fit into `room`.
     async fn run_within(&self, statements: &str, room: Room) -> Result<SqlOutput, SqlError>;
+    /// The same until `give_up` completes. A session that can cancel its statements then does so.
+    async fn run_until(
+        &self,
+        statements: &str,
+        room: Room,
+        give_up: GiveUp<'_>,
+    ) -> Result<Result<SqlOutput, SqlError>, GivenUp> {
+        tokio::select! {
+            biased;
+            () = give_up => Err(GivenUp::Unconfirmed),
+            answer = self.run_within(statements, room) => Ok(answer),
+        }
+    }
 }
 
 /// Opens sessions. The clients of a workload keep it after the step that created it.
@@ -58,8 +72,8 @@ pub trait World: Send + Sync {
     /// node.
     async fn http(&self, node: &str, path: &str) -> Result<Answer, ObserveError>;
     /// Sends any request to a node.
-    async fn send(&self, _node: &str, call: &Call, limit: Duration) -> Result<Answer, ObserveError> {
-        call.send(limit).await.map_err(|failure| failure.error)
+    async fn send(&self, _node: &str, call: &Call, limit: Duration) -> Result<Answer, Failure> {
+        call.send(limit).await
     }
     /// Sends a request to a node's agent; `limit` is the time limit of its answer.
     async fn operate(
@@ -77,8 +91,8 @@ pub trait World: Send + Sync {
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError>;
     /// Replaces this file.
     async fn write_config(&self, node: &str, file: &str, text: &str) -> Result<(), DeployError>;
-    /// Runs a program on a node.
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError>;
+    /// Runs a program on a node, and kills it when `give_up` completes.
+    async fn exec(&self, node: &str, argv: &[String], give_up: GiveUp<'_>) -> Result<ProgramEnd, DeployError>;
     /// Passes a part of a node's log to `take`, and returns the position from which to continue later.
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError>;
     /// The state of a node's service.

@@ -1,7 +1,6 @@
 //! The backend for nodes that are controlled with commands from a file of endpoints.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use async_trait::async_trait;
 
@@ -113,7 +112,7 @@ impl Backend for CommandBackend {
         })
     }
 
-    async fn exec(&self, node: &str, _: &[String], _: Duration) -> Result<ExecOutput, DeployError> {
+    async fn exec_marked(&self, node: &str, _: &[String], _: &str) -> Result<ExecOutput, DeployError> {
         Err(commands::only_ports(node, localized!("запустить программу", "run a program")))
     }
 

@@ -162,7 +162,7 @@ impl Backend for Containers {
     }
 
     /// Runs a program. On PostgreSQL nodes, the environment is set up for clients such as `psql`.
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
+    async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
         let mut env = Vec::new();
         // A node without an agent has its own variables for this.
         if let Service::Postgres { sql_port, .. } = self.deployment.known(node)?.service
@@ -176,7 +176,8 @@ impl Backend for Containers {
                 format!("PGPASSWORD={}", credentials.superuser_password),
             ];
         }
-        let ran = self.container(node).await?.exec(argv, &env, limit).await?;
+        env.push(format!("{}={mark}", super::program::MARK));
+        let ran = self.container(node).await?.exec(argv, &env, Duration::MAX).await?;
         Ok(ExecOutput { code: ran.code, stdout: ran.stdout, stderr: ran.stderr, left_out: ran.left_out })
     }
 

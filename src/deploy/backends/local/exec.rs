@@ -1,25 +1,38 @@
-//! Runs a program on a node, in its folder, as its user, with its environment and a time limit.
+//! Runs a program on a node, in its folder, as its user, with its environment.
 
+use std::io::ErrorKind;
 use std::process::Stdio;
-use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::process::Command;
 
 use super::{dir_of, network, place_of, service, supervisor, user};
+use crate::backends::program::{MARK, NOT_FOUND};
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
 use labrun_lab::localized;
 use labrun_operation::output::LimitedOutput;
 use labrun_supervise::PASSED_ON;
 use labrun_topology::Service;
 
-/// Runs `argv` on `node`. After `limit`, the program and its child processes are killed.
+/// Kills the process group of a program for which nobody waits any more.
+struct Group(Option<Pid>);
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        if let Some(group) = self.0 {
+            // Ignore the error if the process has already ended.
+            let _ = killpg(group, Signal::SIGKILL);
+        }
+    }
+}
+
+/// Runs `argv` on `node`.
 pub async fn exec(
     deployment: &Deployment,
     node: &DeployedNode,
     argv: &[String],
-    limit: Duration,
+    mark: &str,
 ) -> Result<ExecOutput, DeployError> {
     let what =
         || localized!("запустить {} на {}", "run {} on {}", argv.first().map_or("nothing", String::as_str), node.name);
@@ -30,7 +43,8 @@ pub async fn exec(
     let user = user::known(placement.user.as_deref())?;
     let place = place(deployment, node)?;
     // `labrun-agent enter` can run as root, so variables of the lab, such as LD_PRELOAD, must not apply to it.
-    let prefix = if place.is_some() { PASSED_ON } else { "" };
+    let is_direct = place.is_none();
+    let prefix = if is_direct { "" } else { PASSED_ON };
     let own = deployment.planned(&node.name).and_then(|plan| plan.process.as_ref()).into_iter();
     let own = own.flat_map(|process| &process.environment).map(|(name, value)| (format!("{prefix}{name}"), value));
     let (mut command, user) = match place {
@@ -52,29 +66,24 @@ pub async fn exec(
         .env_clear()
         .envs(environment(deployment, node)?)
         .envs(own)
+        .env(MARK, mark)
         .process_group(0);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     if let Some(user) = &user {
         command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
     }
-    let mut child = command.spawn().map_err(|error| DeployError::process(what(), error))?;
-    let group = child.id().map(|pid| Pid::from_raw(pid as i32));
-    let (out, err) = (child.stdout.take(), child.stderr.take());
-    let ended = tokio::time::timeout(limit, async {
-        let (stdout, stderr) = tokio::join!(LimitedOutput::of(out), LimitedOutput::of(err));
-        (child.wait().await, stdout, stderr)
-    });
-    let Ok((status, stdout, stderr)) = ended.await else {
-        if let Some(group) = group {
-            // Ignore the error if the process has already ended.
-            let _ = killpg(group, Signal::SIGKILL);
+    let mut child = match command.spawn() {
+        Err(error) if is_direct && matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
+            let stderr = format!("{program}: {error}\n");
+            return Ok(ExecOutput { code: Some(NOT_FOUND), stderr, ..ExecOutput::default() });
         }
-        return Err(DeployError::process(
-            what(),
-            localized!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis()),
-        ));
+        spawned => spawned.map_err(|error| DeployError::process(what(), error))?,
     };
-    let status = status.map_err(|error| DeployError::process(what(), error))?;
+    let mut group = Group(child.id().map(|pid| Pid::from_raw(pid as i32)));
+    let (stdout, stderr) = tokio::join!(LimitedOutput::of(child.stdout.take()), LimitedOutput::of(child.stderr.take()));
+    let status = child.wait().await.map_err(|error| DeployError::process(what(), error))?;
+    // A program that has ended may have started a server.
+    group.0.take();
     let ((stdout, out), (stderr, err)) = (stdout.end(), stderr.end());
     Ok(ExecOutput { code: status.code(), stdout, stderr, left_out: (out, err) })
 }

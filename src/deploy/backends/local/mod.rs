@@ -88,8 +88,8 @@ impl Backend for Local {
         supervisor::status(self.dir(node)?)
     }
 
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
-        exec::exec(&self.deployment, self.deployment.known(node)?, argv, limit).await
+    async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
+        exec::exec(&self.deployment, self.deployment.known(node)?, argv, mark).await
     }
 
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {

@@ -157,7 +157,13 @@ pub(super) const WORKLOAD_TEMPLATES: &[&str] = templates!("start/http/");
 
 impl Action for HttpStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on"], templates: templates!(""), runs_once: !self.method.is_safe(), ..default() }
+        Properties {
+            targets: &["on"],
+            templates: templates!(""),
+            runs_once: !self.method.is_safe(),
+            is_long: true,
+            ..default()
+        }
     }
 
     fn result_type() -> Type {

@@ -20,12 +20,12 @@ use self::copy::Copy;
 use super::{Dial, Session, World};
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    DeployError, DeployedNode, Deployment, ExecOutput, LocalPlacement, LogPart, LogSink, NetworkRule, NodeLocation,
-    NodeStatus, Options, Phase, Placement, ProcessGroup, ProcessSignal, Processes, Programs,
+    DeployError, DeployedNode, Deployment, ExecOutput, GiveUp, LocalPlacement, LogPart, LogSink, NetworkRule,
+    NodeLocation, NodeStatus, Options, Phase, Placement, ProcessGroup, ProcessSignal, Processes, ProgramEnd, Programs,
 };
 use labrun_lab::Loaded;
 use labrun_lab::model::{FaultKind, Operation, Text};
-use labrun_observe::http::{Answer, Call};
+use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::{ClusterView, DcsKey, MemberView, ObserveError, ProxyView, Room, SqlError, SqlOutput};
 use labrun_topology::{PlanOptions, PlanPlace, plan};
 
@@ -251,8 +251,8 @@ impl World for Simulated {
         Ok(self.cluster_now().proxy_view())
     }
 
-    async fn send(&self, node: &str, call: &Call, _: Duration) -> Result<Answer, ObserveError> {
-        self.http(node, &call.path).await
+    async fn send(&self, node: &str, call: &Call, _: Duration) -> Result<Answer, Failure> {
+        self.http(node, &call.path).await.map_err(|error| Failure { error, was_connected: false })
     }
 
     async fn http(&self, node: &str, path: &str) -> Result<Answer, ObserveError> {
@@ -302,9 +302,14 @@ impl World for Simulated {
         panic!("only tests on real servers use this")
     }
 
-    async fn exec(&self, _: &str, argv: &[String], _: Duration) -> Result<ExecOutput, DeployError> {
+    async fn exec(&self, _: &str, argv: &[String], _: GiveUp<'_>) -> Result<ProgramEnd, DeployError> {
         let code = if argv[0] == "false" { 1 } else { 0 };
-        Ok(ExecOutput { code: Some(code), stdout: argv.join(" "), stderr: String::new(), left_out: (0, 0) })
+        Ok(ProgramEnd::Exited(ExecOutput {
+            code: Some(code),
+            stdout: argv.join(" "),
+            stderr: String::new(),
+            left_out: (0, 0),
+        }))
     }
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {

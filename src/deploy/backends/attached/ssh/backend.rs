@@ -266,8 +266,8 @@ impl Backend for SshBackend {
         }
     }
 
-    async fn exec(&self, node: &str, argv: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
-        self.commands.exec(node, argv, limit).await
+    async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
+        self.commands.exec_marked(node, argv, mark).await
     }
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {

@@ -1,38 +1,44 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
+mod send;
+mod words;
+
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use self::send::{Failure, send};
+use super::limit::Limit;
 use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, StepEnv, Unmet, bounded, target};
 use crate::Observation;
 use labrun_lab::expr;
 use labrun_lab::model::{SqlStep, Text};
+use labrun_observe::SqlOutput;
 use labrun_observe::table;
-use labrun_observe::{Room, SqlError, SqlOutput};
 use labrun_record::Source;
-use labrun_record::texts::{both, displayed};
+use labrun_record::texts::{and, both, displayed};
 
 /// The longest table in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
-/// The size limit for the rows in a result.
-const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
-/// The most sessions of one step.
-const MAX_SESSIONS: u32 = 1_000;
 
-pub(super) async fn run(step: &SqlStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: Duration) -> Attempt {
+pub(super) async fn run(step: &SqlStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
     let context = env.context();
     let selector = expr::render(&step.on, &context)?;
     let statement = expr::render(&step.run, &context)?;
-    let (target, at) = target::resolve_session(&selector, env.world).await?;
+    let (target, at) = limit.unless_stopped(target::resolve_session(&selector, env.world)).await??;
     let proxy = env.world.deployment().proxy().map(|proxy| &proxy.name);
-    let answer = sessions(step, &at, &statement, env, limit).await;
+    let answer = send(step, &at, &statement, env, limit).await?;
+    let caveat = answer.as_ref().err().and_then(|failure| failure.caveat(step, &statement));
     let unmet = unmet(step, asked, &answer).map(Unmet::from);
     // In a compose project, a rejected login is a mistake of its author.
     let is_given = env.world.deployment().has_given_logins();
-    if let Some(error) = answer.as_ref().err().filter(|error| is_given && unmet.is_some() && error.is_about_access()) {
+    if let Some(error) = answer
+        .as_ref()
+        .err()
+        .and_then(Failure::error)
+        .filter(|error| is_given && unmet.is_some() && error.is_about_access())
+    {
         return Err(super::Trouble::Infra(error.to_string()));
     }
     let via = match proxy.filter(|proxy| **proxy == target.node) {
@@ -40,6 +46,7 @@ pub(super) async fn run(step: &SqlStep, asked: &BTreeSet<String>, env: &StepEnv<
         None => at,
     };
     Ok(ActionResult {
+        caveat,
         observation: Observation {
             output: bounded(&output(&statement, &answer), MAX_OUTPUT),
             value: value(&target.node, &answer),
@@ -51,56 +58,40 @@ pub(super) async fn run(step: &SqlStep, asked: &BTreeSet<String>, env: &StepEnv<
     })
 }
 
-/// Runs the statement in the named session, or in the requested number of new sessions, one after another, and joins the
-/// rows.
-async fn sessions(
-    step: &SqlStep,
-    node: &str,
-    statement: &str,
-    env: &StepEnv<'_>,
-    limit: Duration,
-) -> Result<SqlOutput, SqlError> {
-    let dial = env.world.dial();
-    if let Some(name) = &step.session {
-        return env.sessions.get(name, node, &*dial, limit).await?.run_within(statement, KEPT).await;
-    }
-    let mut all = SqlOutput::default();
-    for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
-        let one = dial.open(node, limit).await?.run_within(statement, KEPT.after(&all)).await?;
-        all.columns = one.columns;
-        all.rows.extend(one.rows);
-        all.count += one.count;
-        all.left_out += one.left_out;
-    }
-    Ok(all)
-}
-
-fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, SqlError>) -> Option<Text> {
+fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, Failure>) -> Option<Text> {
     match (&step.expect_error, answer) {
-        (Some(wanted), Err(SqlError::Refused { sqlstate, .. })) if wanted == sqlstate => None,
+        (Some(wanted), Err(failure)) if failure.refusal().is_some_and(|(sqlstate, _)| wanted == sqlstate) => None,
         (Some(wanted), Ok(_)) => Some(both(
             format!("ожидался SQLSTATE {wanted}, но PostgreSQL принял запрос"),
             format!("expected SQLSTATE {wanted}, but PostgreSQL accepted the statement"),
         )),
-        (Some(wanted), Err(error)) => Some(both(
-            format!("ожидался SQLSTATE {wanted}, получено: {error}"),
-            format!("expected SQLSTATE {wanted}, got: {error}"),
-        )),
+        (Some(wanted), Err(error)) => {
+            let expected =
+                both(format!("ожидался SQLSTATE {wanted}, получено"), format!("expected SQLSTATE {wanted}, got"));
+            Some(and(expected, ": ", &displayed(error)))
+        }
         (None, Ok(_)) => None,
-        (None, Err(SqlError::Refused { .. })) if asked.contains("sqlstate") || asked.contains("error") => None,
+        (None, Err(failure))
+            if failure.refusal().is_some() && (asked.contains("sqlstate") || asked.contains("error")) =>
+        {
+            None
+        }
         (None, Err(error)) => Some(displayed(error)),
     }
 }
 
-fn output(statement: &str, answer: &Result<SqlOutput, SqlError>) -> String {
+fn output(statement: &str, answer: &Result<SqlOutput, Failure>) -> String {
     match answer {
         Ok(output) => table::result(statement, output),
-        Err(SqlError::Refused { sqlstate, message }) => format!("ERROR:  {sqlstate}: {message}"),
-        Err(error) => format!("connection failed: {error}"),
+        Err(failure @ Failure::GivenUp(..)) => failure.to_string(),
+        Err(failure) => match failure.refusal() {
+            Some((sqlstate, message)) => format!("ERROR:  {sqlstate}: {message}"),
+            None => format!("connection failed: {failure}"),
+        },
     }
 }
 
-fn value(node: &str, answer: &Result<SqlOutput, SqlError>) -> Value {
+fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
     let none = SqlOutput::default();
     let output = answer.as_ref().unwrap_or(&none);
     let rows: Vec<Vec<Value>> =
@@ -108,8 +99,10 @@ fn value(node: &str, answer: &Result<SqlOutput, SqlError>) -> Value {
     let first = rows.first().and_then(|row| row.first()).cloned().unwrap_or(Value::Null);
     let (sqlstate, error) = match answer {
         Ok(_) => (Value::Null, Value::Null),
-        Err(SqlError::Refused { sqlstate, message }) => (json!(sqlstate), json!(message)),
-        Err(error) => (Value::Null, json!(error.to_string())),
+        Err(failure) => match failure.refusal() {
+            Some((sqlstate, message)) => (json!(sqlstate), json!(message)),
+            None => (Value::Null, json!(failure.to_string())),
+        },
     };
     let value = json!({
         "rows": rows, "columns": output.columns, "count": output.count, "first": first, "node": node,
@@ -138,18 +131,19 @@ fn typed(cell: Option<&str>) -> Value {
 mod tests {
     use super::*;
     use labrun_lab::model::Lang;
+    use labrun_observe::SqlError;
 
     fn step(expect_error: Option<&str>) -> SqlStep {
         let expect_error = expect_error.map(str::to_owned);
-        SqlStep { on: "replica".into(), run: "insert".into(), expect_error, sessions: None, session: None }
+        SqlStep { on: "replica".into(), run: "insert".into(), expect_error, sessions: None, session: None, once: false }
     }
 
-    fn refused(sqlstate: &str) -> Result<SqlOutput, SqlError> {
-        Err(SqlError::Refused { sqlstate: sqlstate.into(), message: "cannot execute INSERT".into() })
+    fn refused(sqlstate: &str) -> Result<SqlOutput, Failure> {
+        Err(Failure::Sent(SqlError::Refused { sqlstate: sqlstate.into(), message: "cannot execute INSERT".into() }))
     }
 
-    fn broken() -> Result<SqlOutput, SqlError> {
-        Err(SqlError::Broken { address: ([127, 0, 0, 1], 5432).into(), why: "refused".into() })
+    fn broken() -> Result<SqlOutput, Failure> {
+        Err(Failure::NotSent(SqlError::Broken { address: ([127, 0, 0, 1], 5432).into(), why: "refused".into() }))
     }
 
     #[test]

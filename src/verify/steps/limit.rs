@@ -1,0 +1,59 @@
+//! When an attempt is given up.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::Trouble;
+use crate::Cancel;
+use crate::deadlines::millis;
+use labrun_lab::locale;
+use labrun_lab::model::Text;
+use labrun_record::texts;
+
+/// The time of an attempt in a step without `within`. In other steps, a server that is silent for this time may be gone.
+pub const TRY_LIMIT: Duration = Duration::from_secs(10);
+
+/// The limit of an attempt. An action that is given up first ends what it has started, so its future must not be dropped.
+pub struct Limit {
+    /// The time that the attempt may take.
+    pub time: Duration,
+    began: Instant,
+    stop: Cancel,
+}
+
+impl Limit {
+    /// For an attempt that begins now. `stop` is cancelled when its step ends.
+    pub fn new(time: Duration, stop: &Cancel) -> Limit {
+        Limit { time, began: Instant::now(), stop: stop.clone() }
+    }
+
+    /// Waits for the attempt's time from now on, or until the step ends.
+    pub(super) async fn reached(&self) {
+        let _ = tokio::time::timeout(self.time, self.stop.cancelled()).await;
+    }
+
+    /// Does something that leaves nothing behind if the step ends in the meantime.
+    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Result<T, Trouble> {
+        tokio::select! {
+            biased;
+            () = self.stop.cancelled() => Err(Trouble::NotThere(no_answer())),
+            done = work => Ok(done),
+        }
+    }
+
+    /// The time since the attempt began.
+    pub(super) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+}
+
+/// A time in the current language.
+pub(super) fn shown(time: Duration) -> String {
+    texts::time(millis(time), locale::lang())
+}
+
+/// The reason of a step that has observed nothing.
+pub fn no_answer() -> Text {
+    texts::both("ответа в срок не было", "there was no answer within the time limit")
+}

@@ -1,0 +1,151 @@
+//! Sends the statement of a step, gives it up if necessary, and says whether it may be sent again.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use super::super::limit::{Limit, TRY_LIMIT, shown};
+use super::super::{Caveat, StepEnv, Trouble};
+use super::words::is_query;
+use crate::world::{Session, World};
+use labrun_lab::localized;
+use labrun_lab::model::SqlStep;
+use labrun_observe::observer::QUESTION_LIMIT;
+use labrun_observe::sql::GivenUp;
+use labrun_observe::{Room, SqlError, SqlOutput};
+
+/// The size limit for the rows in a result.
+const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
+/// The most sessions of one step.
+const MAX_SESSIONS: u32 = 1_000;
+/// The statements that a server is running for labrun. It shows only the beginning of a long one.
+const RUNNING: &str = "SELECT query FROM pg_stat_activity WHERE state = 'active' AND usename = session_user";
+
+/// Why a statement has no result.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    /// No session could be opened.
+    #[error(transparent)]
+    NotSent(SqlError),
+    /// The server rejected it, or the session broke.
+    #[error(transparent)]
+    Sent(SqlError),
+    /// labrun gave it up after this time.
+    #[error("{}", given_up(*.0, &shown(*.1)))]
+    GivenUp(GivenUp, std::time::Duration),
+}
+
+fn given_up(end: GivenUp, time: &str) -> String {
+    match end {
+        GivenUp::Cancelled => localized!(
+            "запрос не завершился за {time} и был отменён",
+            "the statement did not end within {time} and was cancelled"
+        ),
+        GivenUp::Completed => localized!(
+            "запрос не завершился за {time}, но при отмене выполнился. Если он ждал синхронную реплику, его изменений на ней может не быть",
+            "the statement did not end within {time}, but took effect when it was cancelled. If it was waiting for a \
+             synchronous standby, that standby may lack its changes"
+        ),
+        GivenUp::Unconfirmed => localized!(
+            "запрос не завершился за {time}, и сервер не подтвердил его отмену",
+            "the statement did not end within {time}, and the server did not confirm that it is cancelled"
+        ),
+    }
+}
+
+impl Failure {
+    /// The error, unless the statement was given up.
+    pub(super) fn error(&self) -> Option<&SqlError> {
+        match self {
+            Failure::NotSent(error) | Failure::Sent(error) => Some(error),
+            Failure::GivenUp(..) => None,
+        }
+    }
+
+    /// The SQLSTATE and the message of the server.
+    pub(super) fn refusal(&self) -> Option<(&str, &str)> {
+        let SqlError::Refused { sqlstate, message } = self.error()? else { return None };
+        Some((sqlstate, message))
+    }
+
+    /// What this means for a repetition of the statement.
+    pub(super) fn caveat(&self, step: &SqlStep, statement: &str) -> Option<Caveat> {
+        let may_have_run = match self {
+            Failure::NotSent(_) => false,
+            // A server that shuts down, or a PgBouncer that has lost its server, can say so after the commit.
+            Failure::Sent(SqlError::Refused { sqlstate, message }) => match sqlstate.as_str() {
+                "08P01" => ["conn crashed", "query timeout", "query_timeout"].iter().any(|why| message.contains(why)),
+                other => ["57P01", "57P02", "08006", "08007", "40003"].contains(&other),
+            },
+            Failure::Sent(_) => true,
+            Failure::GivenUp(end, _) => *end != GivenUp::Cancelled,
+        };
+        may_have_run
+            .then(|| if step.once || !is_query(statement) { Caveat::UnansweredWrite } else { Caveat::Unanswered })
+    }
+}
+
+/// Runs the statement in the named session, or in the requested number of new sessions, one after another, and joins the
+/// rows.
+pub(super) async fn send(
+    step: &SqlStep,
+    node: &str,
+    statement: &str,
+    env: &StepEnv<'_>,
+    limit: &Limit,
+) -> Result<Result<SqlOutput, Failure>, Trouble> {
+    let may_move = !step.once && step.session.is_none() && is_query(statement);
+    let mut all = SqlOutput::default();
+    for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
+        let session = match limit.unless_stopped(open(step, node, env, limit)).await? {
+            Ok(session) => session,
+            Err(error) => return Ok(Err(Failure::NotSent(error))),
+        };
+        let mut waited = limit.time;
+        let give_up = Box::pin(async {
+            tokio::select! {
+                () = limit.reached() => {}
+                () = runs_nowhere(statement, node, env.world), if may_move => {}
+            }
+            waited = limit.elapsed().min(limit.time);
+        });
+        let answer = session.run_until(statement, KEPT.after(&all), give_up).await;
+        let one = match answer {
+            Ok(Ok(one)) => one,
+            Ok(Err(error)) => return Ok(Err(Failure::Sent(error))),
+            Err(end) => return Ok(Err(Failure::GivenUp(end, waited))),
+        };
+        all.columns = one.columns;
+        all.rows.extend(one.rows);
+        all.count += one.count;
+        all.left_out += one.left_out;
+    }
+    Ok(Ok(all))
+}
+
+async fn open(step: &SqlStep, node: &str, env: &StepEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {
+    let (dial, limit) = (env.world.dial(), limit.time.min(TRY_LIMIT));
+    match &step.session {
+        Some(name) => env.sessions.get(name, node, &*dial, limit).await,
+        None => dial.open(node, limit).await.map(Arc::from),
+    }
+}
+
+/// Waits until no server says that it runs the statement. This tells a slow query from one whose server is frozen or cut
+/// off, and which must be sent again to reach the new leader.
+async fn runs_nowhere(statement: &str, node: &str, world: &dyn World) {
+    let others = world.deployment().postgres_nodes().map(|other| other.name.as_str()).filter(|other| *other != node);
+    let nodes: Vec<&str> = others.chain([node]).collect();
+    loop {
+        tokio::time::sleep(TRY_LIMIT).await;
+        let asked: Vec<_> = nodes.iter().map(|node| runs_on(statement, node, world)).collect();
+        if !join_all(asked).await.contains(&true) {
+            return;
+        }
+    }
+}
+
+async fn runs_on(statement: &str, node: &str, world: &dyn World) -> bool {
+    let running = async { world.dial().open(node, QUESTION_LIMIT).await?.run_within(RUNNING, KEPT).await };
+    running.await.is_ok_and(|output| output.rows.iter().flatten().flatten().any(|query| statement.starts_with(query)))
+}
