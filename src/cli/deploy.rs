@@ -44,7 +44,7 @@ pub struct Args {
 
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        let deployed = self.deploy(globals, &self.load()?, "labrun deploy").await?;
+        let deployed = self.deploy(globals, &self.load()?, "labrun deploy", ProgressDisplay::new(globals)).await?;
         let Deployed { deployment, already, lock: _held, .. } = self.ready(globals, deployed).await?;
         if globals.json {
             output::json(&summary(&deployment, already))?;
@@ -70,7 +70,13 @@ impl Args {
     }
 
     /// Deploys the loaded lab. The cluster may not be ready.
-    pub async fn deploy(&self, globals: &Globals, loaded: &Loaded, command: &str) -> Result<Deployed, CliError> {
+    pub async fn deploy(
+        &self,
+        globals: &Globals,
+        loaded: &Loaded,
+        command: &str,
+        progress: ProgressDisplay,
+    ) -> Result<Deployed, CliError> {
         let options = Options {
             port_offset: self.port_offset,
             publish: !self.no_publish,
@@ -86,7 +92,6 @@ impl Args {
             clean_on_failure: self.clean_on_failure,
             command,
         };
-        let progress = ProgressDisplay::new(globals);
         let deployed = labrun_deploy::deploy(request, &progress, stop::requested()).await;
         progress.finish();
         if let (Err(error), false) = (&deployed, globals.json) {

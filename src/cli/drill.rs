@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
+use super::verbosity::Verbosity;
 use super::verify::{cancel_on_request, code};
 use super::{CliError, Globals, exit, output, report};
 use labrun_attach::Attachment;
@@ -16,7 +17,8 @@ use labrun_observe::table::table;
 use labrun_record::outage::words;
 use labrun_record::{Run, Verdict, texts};
 use labrun_report::{Templates, Written, outputs};
-use labrun_verify::{Consumer, Options, Terminal, Verified, cancellation, verify};
+use labrun_verify::summary::failures;
+use labrun_verify::{Options, Verified, cancellation, verify};
 
 /// Rehearse failovers on a running Patroni cluster, and measure what they cost.
 #[derive(Debug, clap::Args)]
@@ -30,6 +32,8 @@ pub struct Args {
     /// Also write the results to this file as JUnit XML.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
+    #[command(flatten)]
+    verbosity: Verbosity,
     #[command(flatten)]
     request: Request,
 }
@@ -76,9 +80,7 @@ impl Args {
         let (canceller, cancel) = cancellation();
         // It listens until the cluster is restored, so that the first Ctrl-C does not interrupt that.
         let listening = cancel_on_request(canceller);
-        let is_live = std::io::stderr().is_terminal();
-        let progress: Box<dyn Consumer> =
-            Box::new(Terminal::new(std::io::stderr(), lang, globals.colors_err(), is_live));
+        let progress = self.verbosity.checks(globals, lang);
         let options = Options { notes, drill: Some(drill.facts.clone()), ..Options::default() };
         let verified = verify(&loaded, &*deployment.backend(), &options, vec![progress], cancel).await;
 
@@ -112,8 +114,13 @@ impl Args {
         let verified = verified?;
         let written = self.write(&verified, lang)?;
         let printed = match globals.json {
-            true => output::json(&result_as_json(drill, &verified, &written, problem.as_deref())),
-            false => output::line(&summary(&verified.run, lang)).and_then(|()| report::print_paths(globals, &written)),
+            true => {
+                // The object has no reasons.
+                failures(&verified.run, lang, globals.colors_err()).lines().for_each(|line| output::message!("{line}"));
+                output::json(&result_as_json(drill, &verified, &written, problem.as_deref()))
+            }
+            false => output::paragraphs(&summary(&verified.run, lang, globals.colors_out()))
+                .and_then(|()| report::print_paths(globals, &written)),
         };
         // A closed pipe does not change the result.
         if let Some(error) = printed.err().filter(|error| error.exit_code() != exit::OK) {
@@ -176,14 +183,12 @@ fn result_as_json(drill: &Drill, verified: &Verified, written: &Written, not_res
     all
 }
 
-/// The result of each fault, the outages, and the verdict. A drill has no points.
-fn summary(run: &Run, lang: Lang) -> String {
+/// The result of each fault, the outages, the failures, and the verdict. A drill has no points.
+fn summary(run: &Run, lang: Lang, colours: bool) -> String {
     let word = |verdict: Verdict| if lang == Lang::Ru { texts::verdict_ru(verdict) } else { verdict.word() };
     let rows: Vec<_> = run.parts.iter().map(|part| vec![part.id.clone(), word(part.verdict).to_owned()]).collect();
     let header = [localized!("сбой", "fault"), localized!("итог", "verdict")];
     let mut lines = vec![String::new(), table(&header, &rows).trim_end().to_owned()];
-    let not_passed = run.parts.iter().filter(|part| part.verdict != Verdict::Pass);
-    lines.extend(not_passed.filter_map(|part| Some(format!("{}: {}", part.id, part.reason.as_ref()?.get(lang)))));
     for part in &run.parts {
         for outage in run.outages.iter().filter(|outage| outage.workload == part.id) {
             lines.push(format!("{}: {}", part.id, words::lines(outage, lang).join("\n")));
@@ -196,6 +201,7 @@ fn summary(run: &Run, lang: Lang) -> String {
         }
     }
     lines.extend(run.notes.iter().map(|note| note.get(lang).to_owned()));
+    lines.extend(failures(run, lang, colours).lines().map(str::to_owned));
     lines.push(localized!("итог: {}", "verdict: {}", word(run.verdict)));
     lines.join("\n")
 }

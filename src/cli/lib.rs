@@ -51,6 +51,7 @@ mod suggest;
 mod table;
 mod target;
 mod validate;
+mod verbosity;
 mod verify;
 mod watch;
 

@@ -95,7 +95,8 @@ fn next(words: &[String]) -> Next {
 
 /// Whether an option of the commands that complete names is followed by a value.
 fn takes_value(option: &str) -> bool {
-    let flags = ["--follow", "--one-way", "--no-publish", "--clean-on-failure", "--clean", "--json", "--dry-run"];
+    let flags =
+        ["--follow", "--one-way", "--no-publish", "--clean-on-failure", "--clean", "--json", "--dry-run", "--verbose"];
     !flags.contains(&option) && !option.contains('=')
 }
 

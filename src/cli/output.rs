@@ -4,9 +4,10 @@ use std::fmt;
 use std::io::Write;
 use std::path::{self, Path};
 
+use console::{Term, measure_text_width};
 use serde::Serialize;
 
-use super::CliError;
+use super::{CliError, table};
 use labrun_lab::Loaded;
 use labrun_lab::localized;
 use labrun_report::ReportError;
@@ -22,6 +23,29 @@ pub fn print(text: &str) -> Result<(), CliError> {
 /// Prints one line.
 pub fn line(text: &str) -> Result<(), CliError> {
     print(&format!("{text}\n"))
+}
+
+/// The number of columns of a stream, if it is a terminal.
+pub fn width(stream: &Term) -> Option<usize> {
+    stream.is_term().then(|| usize::from(stream.size().1))
+}
+
+/// Prints lines. On a terminal, long ones are broken between words; in a pipe they stay whole, for `grep`.
+pub fn paragraphs(text: &str) -> Result<(), CliError> {
+    print(&wrapped(text, width(&Term::stdout()).unwrap_or(usize::MAX)))
+}
+
+fn wrapped(text: &str, width: usize) -> String {
+    let wrap = |line: &str| {
+        if measure_text_width(line) <= width {
+            return format!("{line}\n");
+        }
+        let words = line.trim_start_matches(' ');
+        let indent = &line[..line.len() - words.len()];
+        let lines = table::wrap(words, width.saturating_sub(indent.len() + 2));
+        format!("{indent}{}\n", lines.join(&format!("\n{indent}  ")))
+    };
+    text.lines().map(wrap).collect()
 }
 
 /// Prints a value as indented JSON.
@@ -82,6 +106,14 @@ pub fn template_failures(failures: &[ReportError]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_lines_are_broken_between_words_and_stay_indented() {
+        assert_eq!(
+            wrapped("a  | b\n\n  ключ лидера никем не занят", 16),
+            "a  | b\n\n  ключ лидера\n    никем не\n    занят\n"
+        );
+    }
 
     #[test]
     fn paths_below_the_current_folder_are_relative() {

@@ -2,7 +2,6 @@
 
 use futures_util::future::poll_immediate;
 
-use super::progress::ProgressDisplay;
 use super::verify::{What, code};
 use super::{CliError, Globals, deploy, exit, output, report, series};
 use labrun_deploy::{Deployed, Deployment, Unready, destroy, destroy_locked};
@@ -71,7 +70,8 @@ impl Args {
         let clean = self.clean || self.deploy.clean_on_failure;
         let deploy = deploy::Args { clean_on_failure: clean, ..self.deploy.clone() };
         // Hold the lock until the report is written, so that no other command changes the deployment.
-        let Deployed { deployment, lock, already, unready } = deploy.deploy(globals, &loaded, "labrun run").await?;
+        let Deployed { deployment, lock, already, unready } =
+            deploy.deploy(globals, &loaded, "labrun run", self.what.verbosity.stages(globals)).await?;
         if let (Some(ms), false, false) = (deployment.ready_after_ms, already, globals.json) {
             output::message!("{}", deploy::ready(&deployment, Some(ms)));
         }
@@ -80,7 +80,7 @@ impl Args {
         let is_kept = !(self.clean || (self.clean_on_success && has_passed) || (unready.is_some() && clean));
         let removed = match is_kept {
             true => Ok(()),
-            false => destroy_locked(&deployment.dir, lock, &ProgressDisplay::new(globals)).await.map(drop),
+            false => destroy_locked(&deployment.dir, lock, &self.what.verbosity.stages(globals)).await.map(drop),
         };
         // The first error is the cause.
         let verified = verified?;
@@ -144,7 +144,7 @@ impl Args {
     }
 
     async fn remove(&self, globals: &Globals, name: String) -> Result<(), CliError> {
-        let progress = ProgressDisplay::new(globals);
+        let progress = self.what.verbosity.stages(globals);
         let removed = destroy(&globals.output, &name, "labrun run", &progress).await;
         progress.finish();
         removed?;

@@ -58,7 +58,7 @@ fn lines(cells: &[impl AsRef<str>], widths: &[usize]) -> String {
 }
 
 /// Splits a text between words into lines of at most `width` columns.
-fn wrap(text: &str, width: usize) -> Vec<String> {
+pub fn wrap(text: &str, width: usize) -> Vec<String> {
     if text.width() <= width {
         return vec![text.to_owned()];
     }

@@ -1,18 +1,19 @@
 //! `labrun verify`.
 
-use std::io::{self, IsTerminal, Stdout};
+use std::io::{self, Stdout};
 
 use tokio::task::JoinHandle;
 
 use super::target::{Held, Target};
+use super::verbosity::Verbosity;
 use super::{CliError, Globals, exit, output};
 use labrun_attach::{AttachError, is_reference_lab};
 use labrun_deploy::Deployment;
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
 use labrun_record::Stamped;
-use labrun_verify::terminal::summary;
-use labrun_verify::{Canceller, Consumer, JsonLines, Options, Terminal, Verified, VerifyError, cancellation, verify};
+use labrun_verify::summary::summary;
+use labrun_verify::{Canceller, Consumer, JsonLines, Options, Verified, VerifyError, cancellation, verify};
 
 /// Run the checks, with real faults and a workload.
 #[derive(Debug, Clone, clap::Args)]
@@ -23,7 +24,7 @@ pub struct Args {
     pub what: What,
 }
 
-/// Which parts to verify, and the language of the output.
+/// Which parts to verify, and how much to print.
 #[derive(Debug, Clone, clap::Args)]
 pub struct What {
     /// Run only this part.
@@ -31,6 +32,8 @@ pub struct What {
     pub only: Option<String>,
     #[command(flatten)]
     checks: OtherChecks,
+    #[command(flatten)]
+    pub verbosity: Verbosity,
 }
 
 /// The checks of another lab.
@@ -103,16 +106,14 @@ impl What {
         let options = Options { only: self.only.clone(), ..options };
         let printer: Box<dyn Consumer> = match globals.json {
             true => Box::new(Printed(JsonLines::new(std::io::stdout()))),
-            false => {
-                let live = std::io::stderr().is_terminal();
-                Box::new(Terminal::new(std::io::stderr(), lang, globals.colors_err(), live))
-            }
+            false => self.verbosity.checks(globals, lang),
         };
         let verified = verify(loaded, &*deployment.backend(), &options, vec![printer], cancel).await;
         listening.abort();
         if let (Ok(verified), false) = (&verified, globals.json) {
             // A closed pipe does not change the result of the run.
-            let _ = output::print(&format!("\n{}\n", summary(&verified.run, lang, globals.colors_out()).trim_end()));
+            let _ =
+                output::paragraphs(&format!("\n{}\n", summary(&verified.run, lang, globals.colors_out()).trim_end()));
         }
         verified
     }
@@ -163,6 +164,7 @@ mod tests {
         let what = |only: Option<&str>, checks: Option<&str>| What {
             only: only.map(str::to_owned),
             checks: OtherChecks { checks: checks.map(str::to_owned) },
+            verbosity: Verbosity::default(),
         };
         assert!(what(None, None).is_whole_reference_lab(&lab));
         assert!(!what(Some("setup"), None).is_whole_reference_lab(&lab));

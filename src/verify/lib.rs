@@ -20,6 +20,7 @@ pub mod scope;
 pub mod stepping;
 pub mod steps;
 pub mod store;
+pub mod summary;
 pub mod terminal;
 pub mod watch;
 pub mod workload;

@@ -1,24 +1,32 @@
-//! Prints the progress of a run, with a line for each part, check and step, and the summary at the end.
+//! Prints the progress of a run, with a line for each part, check and step.
 
 use std::io::{self, Write};
 
+use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+
 use super::Consumer;
-use labrun_lab::answers::Grade;
 use labrun_lab::model::{Lang, Text};
-use labrun_observe::table;
 use labrun_record::outage::words;
-use labrun_record::run::QUESTIONS;
-use labrun_record::{Event, Run, Stamped, Verdict, texts};
+use labrun_record::{Event, Stamped, Verdict, texts};
 
 /// How often a waiting line is repeated if its text does not change, in ms. Used if the output is not a terminal.
 const SAME_WORDS_MS: u64 = 10_000;
 
+/// How to print to a stream.
+#[derive(Debug, Clone, Copy)]
+pub struct Style {
+    /// The language.
+    pub lang: Lang,
+    /// Whether to use colours.
+    pub colours: bool,
+    /// The number of columns, if the stream is a terminal.
+    pub width: Option<usize>,
+}
+
 /// Prints events for people.
 pub struct Terminal<W> {
     out: W,
-    lang: Lang,
-    colours: bool,
-    live: bool,
+    style: Style,
     titles: Titles,
     waiting: Option<(String, u64)>,
     has_waiting_line: bool,
@@ -32,30 +40,30 @@ struct Titles {
 }
 
 impl<W: Write> Terminal<W> {
-    /// Prints to `out`. If it is a terminal (`live`), the waiting line is updated in place.
-    pub fn new(out: W, lang: Lang, colours: bool, live: bool) -> Terminal<W> {
+    /// Prints to `out`. If it is a terminal, the waiting line is updated in place.
+    pub fn new(out: W, style: Style) -> Terminal<W> {
         let titles = Titles::default();
-        Terminal { out, lang, colours, live, titles, waiting: None, has_waiting_line: false }
+        Terminal { out, style, titles, waiting: None, has_waiting_line: false }
     }
 
     fn print(&mut self, event: &Stamped) -> io::Result<()> {
         match &event.event {
             Event::PartStarted { part, title } => {
-                let title = named(title, part, self.lang);
-                self.line(&format!("\n{}", bold(&title, self.colours)))
+                let title = named(title, part, self.style.lang);
+                self.line(&format!("\n{}", bold(&title, self.style.colours)))
             }
             Event::CheckStarted { check, title, .. } => {
                 self.titles.check_began_ms = event.at_ms;
-                self.line(&format!("  {}", named(title, check, self.lang)))
+                self.line(&format!("  {}", named(title, check, self.style.lang)))
             }
             Event::StepStarted { scope, title } => {
                 let id = scope.rsplit('/').next().unwrap_or(scope);
-                self.titles.step = (named(title, id, self.lang), event.at_ms);
+                self.titles.step = (named(title, id, self.style.lang), event.at_ms);
                 self.waiting = None;
                 Ok(())
             }
             Event::Waiting { not_yet, waited_ms, deadline_ms, .. } => {
-                self.waits(not_yet.get(self.lang), *waited_ms, *deadline_ms)
+                self.waits(not_yet.get(self.style.lang), *waited_ms, *deadline_ms)
             }
             Event::StepFinished { verdict, reason, .. } => {
                 let (title, began_ms) = std::mem::take(&mut self.titles.step);
@@ -69,12 +77,12 @@ impl<W: Write> Terminal<W> {
                 let is_shown = matches!(verdict, Verdict::Fail | Verdict::InfraError);
                 self.reason("           ", reason.as_ref().filter(|_| !is_shown))
             }
-            Event::CheckRestarted { check } => self.line(&match self.lang {
+            Event::CheckRestarted { check } => self.line(&match self.style.lang {
                 Lang::Ru => format!("  проверка {check} начата заново"),
                 Lang::En => format!("  check {check} restarted"),
             }),
             Event::OutageMeasured { outage } => {
-                words::lines(outage, self.lang).iter().try_for_each(|line| self.line(&format!("    {line}")))
+                words::lines(outage, self.style.lang).iter().try_for_each(|line| self.line(&format!("    {line}")))
             }
             Event::PartFinished { verdict: Verdict::Skipped, reason, .. } => self.reason("  ", reason.as_ref()),
             _ => Ok(()),
@@ -82,24 +90,22 @@ impl<W: Write> Terminal<W> {
     }
 
     fn verdict_line(&mut self, indent: &str, verdict: Verdict, took_ms: u64, what: &str) -> io::Result<()> {
-        // The longest common verdict of the language.
-        let width = if self.lang == Lang::Ru { 13 } else { 12 };
-        let word = painted(verdict, &format!("{:<width$}", word(verdict, self.lang)), self.colours);
-        self.line(&format!("{indent}{word} {:>7}  {what}", texts::time(took_ms, self.lang)))
+        let line = verdict_line(verdict, took_ms, what, Style { width: None, ..self.style });
+        self.line(&format!("{indent}{line}"))
     }
 
     fn reason(&mut self, indent: &str, reason: Option<&Text>) -> io::Result<()> {
         match reason {
-            Some(reason) => self.line(&format!("{indent}{}", reason.get(self.lang))),
+            Some(reason) => self.line(&format!("{indent}{}", reason.get(self.style.lang))),
             None => Ok(()),
         }
     }
 
     fn waits(&mut self, not_yet: &str, waited_ms: u64, deadline_ms: u64) -> io::Result<()> {
-        let limit = texts::time(deadline_ms, self.lang);
-        if self.live {
-            let line = format!("    … {} / {limit}: {not_yet}", texts::time(waited_ms, self.lang));
-            let line: String = line.chars().take(120).collect();
+        let limit = texts::time(deadline_ms, self.style.lang);
+        if let Some(width) = self.style.width {
+            let line = format!("    … {} / {limit}: {not_yet}", texts::time(waited_ms, self.style.lang));
+            let line = one_line(&line, width.saturating_sub(1));
             self.has_waiting_line = true;
             write!(self.out, "\r\x1b[K{line}")?;
             return self.out.flush();
@@ -110,7 +116,7 @@ impl<W: Write> Terminal<W> {
             .is_none_or(|(words, at)| words != not_yet || waited_ms.saturating_sub(*at) >= SAME_WORDS_MS);
         if is_news {
             self.waiting = Some((not_yet.to_owned(), waited_ms));
-            self.line(&format!("    … {} / {limit}: {not_yet}", texts::time(waited_ms, self.lang)))?;
+            self.line(&format!("    … {} / {limit}: {not_yet}", texts::time(waited_ms, self.style.lang)))?;
         }
         Ok(())
     }
@@ -131,68 +137,43 @@ impl<W: Write + Send> Consumer for Terminal<W> {
     }
 }
 
-/// The summary of a run: parts with verdicts and points, outages, and notes.
-pub fn summary(run: &Run, lang: Lang, colours: bool) -> String {
-    let header = match lang {
-        Lang::Ru => ["часть", "проверка", "итог", "баллы"],
-        Lang::En => ["part", "check", "verdict", "points"],
-    };
-    let mut rows: Vec<Vec<String>> = run
-        .parts
-        .iter()
-        .flat_map(|part| part.checks.iter().map(move |check| (part, check)))
-        .map(|(part, check)| {
-            let points = format!("{}/{}", check.points.0, check.points.1);
-            vec![part.id.clone(), check.id.clone(), word(check.verdict, lang).to_owned(), points]
-        })
-        .collect();
-    rows.extend(run.answers.iter().map(|answer| {
-        let points = format!("{}/{}", answer.points.0, answer.points.1);
-        vec![QUESTIONS.to_owned(), answer.question.clone(), grade(answer.grade, lang).to_owned(), points]
-    }));
-    let mut text = table::table(&header, &rows);
-    for part in run.parts.iter().filter(|part| part.verdict != Verdict::Pass) {
-        let reason = part.reason.as_ref().map(|reason| reason.get(lang)).unwrap_or_default();
-        text.push_str(&format!("{}: {reason}\n", part.id));
-    }
-    let outages = run.outages.iter().flat_map(|outage| words::lines(outage, lang));
-    outages.for_each(|line| text.push_str(&format!("{line}\n")));
-    run.notes.iter().for_each(|note| text.push_str(&format!("{}\n", note.get(lang))));
-    let (verdict, points) = match lang {
-        Lang::Ru => ("итог", "баллы"),
-        Lang::En => ("verdict", "points"),
-    };
-    let whole = painted(run.verdict, word(run.verdict, lang), colours);
-    text.push_str(&format!("{verdict}: {whole}, {points}: {}/{}, ", run.points.0, run.points.1));
-    text.push_str(&texts::time(run.took_ms, lang));
-    text
+/// A verdict, how long it took to reach, and what it is about.
+pub fn verdict_line(verdict: Verdict, took_ms: u64, what: &str, style: Style) -> String {
+    // The longest common verdict of the language.
+    let column = if style.lang == Lang::Ru { 13 } else { 12 };
+    let word = format!("{:<column$}", word(verdict, style.lang));
+    let rest = format!(" {:>7}  {what}", texts::time(took_ms, style.lang));
+    let room = style.width.map_or(usize::MAX, |width| width.saturating_sub(word.width()));
+    painted(verdict, &word, style.colours) + &one_line(&rest, room)
 }
 
-fn grade(grade: Grade, lang: Lang) -> &'static str {
-    match (grade, lang) {
-        (Grade::Correct, Lang::Ru) => "верно",
-        (Grade::Wrong, Lang::Ru) => "неверно",
-        (Grade::Missing, Lang::Ru) => "нет ответа",
-        (Grade::ByHand, Lang::Ru) => "оценит преподаватель",
-        (Grade::Correct, Lang::En) => "correct",
-        (Grade::Wrong, Lang::En) => "wrong",
-        (Grade::Missing, Lang::En) => "no answer",
-        (Grade::ByHand, Lang::En) => "graded by hand",
+/// The text without line breaks, cut to `width` columns. A terminal can replace only a line that it has not wrapped.
+pub fn one_line(text: &str, width: usize) -> String {
+    let text = text.trim_end().replace(char::is_control, " ");
+    if text.width() <= width {
+        return text;
     }
+    let mut used = 0;
+    let fits = |c: &char| {
+        used += c.width().unwrap_or(0);
+        used < width
+    };
+    text.chars().take_while(fits).chain(['…']).collect()
 }
 
-fn word(verdict: Verdict, lang: Lang) -> &'static str {
+pub(crate) fn word(verdict: Verdict, lang: Lang) -> &'static str {
     match lang {
         Lang::Ru => texts::verdict_ru(verdict),
         Lang::En => verdict.word(),
     }
 }
 
-fn named(title: &Text, id: &str, lang: Lang) -> String {
-    Some(title.get(lang)).filter(|title| !title.is_empty()).unwrap_or(id).to_owned()
+/// The title, or the id if there is none.
+pub fn named(title: &Text, id: &str, lang: Lang) -> String {
+    Some(title.get(lang).trim()).filter(|title| !title.is_empty()).unwrap_or(id).to_owned()
 }
 
-fn painted(verdict: Verdict, text: &str, colours: bool) -> String {
+pub(crate) fn painted(verdict: Verdict, text: &str, colours: bool) -> String {
     let colour = match verdict {
         Verdict::Pass => "32",
         Verdict::Fail => "31",
@@ -210,8 +191,8 @@ fn bold(text: &str, colours: bool) -> String {
 mod tests {
     use super::*;
 
-    fn shown(live: bool, colours: bool) -> String {
-        let mut terminal = Terminal::new(Vec::new(), Lang::En, colours, live);
+    fn shown(width: Option<usize>, colours: bool) -> String {
+        let mut terminal = Terminal::new(Vec::new(), Style { lang: Lang::En, colours, width });
         let title = |text: &str| Text::Same(text.to_owned());
         let wait = |not_yet: &str, waited_ms| Event::Waiting {
             scope: "failover/failover/new-leader".into(),
@@ -248,7 +229,7 @@ mod tests {
 
     #[test]
     fn without_a_terminal_lines_are_plain_and_not_repeated() {
-        insta::assert_snapshot!(shown(false, false), @r"
+        insta::assert_snapshot!(shown(None, false), @r"
 
         Failover
           Leader lost
@@ -262,8 +243,15 @@ mod tests {
     }
 
     #[test]
+    fn a_line_that_is_replaced_fits_the_terminal() {
+        assert!(shown(Some(30), false).contains("\r\x1b[K    … 3.0 s / 60.0 s: pg-sla…\r"));
+        assert_eq!(one_line("нет\nлидера\n", 10), "нет лидера");
+        assert_eq!(one_line("数据库数据库", 6), "数据…");
+    }
+
+    #[test]
     fn on_a_terminal_the_waiting_line_is_replaced_and_removed() {
-        let shown = shown(true, true);
+        let shown = shown(Some(80), true);
         assert!(shown.contains("\r\x1b[K    … 3.0 s / 60.0 s: pg-slave is promoting\r\x1b[K"), "{shown:?}");
         assert!(shown.contains("\x1b[31mfail"), "{shown:?}");
     }

@@ -17,6 +17,7 @@ mod hidden;
 mod interrupted;
 mod mistakes;
 mod one_check;
+mod output;
 mod passes;
 mod plain;
 mod requests;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::deploy::USUAL_LAB;
+use super::verbosity::Verbosity;
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, hand_in, output};
 use labrun_grade::check::OwnProject;
@@ -16,7 +17,7 @@ use labrun_lab::{library, locale, localized};
 use labrun_report::hand_in::ensure_replaceable;
 use labrun_report::{Templates, read_run};
 use labrun_verify::cancellation;
-use labrun_verify::terminal::summary;
+use labrun_verify::summary::summary;
 use progress::CheckProgress;
 
 /// Start and verify your own compose project, and write the report to hand in.
@@ -42,6 +43,8 @@ pub struct Args {
     /// The time limit of a run with its downloads and builds, in minutes.
     #[arg(long, value_name = "MINUTES", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=1440))]
     limit: u64,
+    #[command(flatten)]
+    verbosity: Verbosity,
 }
 
 impl Args {
@@ -62,7 +65,7 @@ impl Args {
             let found = project.mistakes().iter().map(|mistake| result::mistake(mistake, lang));
             found.for_each(|text| output::message!("{}", text.trim_end()));
         }
-        let progress = Arc::new(CheckProgress::new(globals));
+        let progress = Arc::new(CheckProgress::new(globals, self.verbosity));
         let outcome = project.grade(&course, Duration::from_secs(self.limit * 60), progress.clone(), &cancel).await;
         progress.finish();
         listening.abort();
@@ -71,7 +74,7 @@ impl Args {
         let run = outcome.run.as_ref().map(|run| read_run(&runs.join(run))).transpose()?;
         if !globals.json {
             let table = run.as_ref().map(|run| summary(run, lang, globals.colors_out()) + "\n").unwrap_or_default();
-            output::print(&format!("\n{table}{}", result::conclusion(&outcome, lang)))?;
+            output::paragraphs(&format!("\n{table}{}", result::conclusion(&outcome, lang)))?;
         }
         let saved = run.map(|run| self.names.write(&to, &run, &templates, self.format.is_some())).transpose()?;
         match (globals.json, &saved) {

@@ -1,22 +1,23 @@
-//! The progress of `labrun check` on stderr: the stages, the latest line of a build, and the steps of the checks.
+//! The progress of `labrun check` on stderr: the stages, the latest line of a build, and the checks.
 
-use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use crate::progress::ProgressDisplay;
+use crate::verbosity::Verbosity;
 use crate::{Globals, output};
 use labrun_deploy::Progress;
 use labrun_grade::run::{RunProgress, Stage};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
-use labrun_verify::{Consumer, Terminal};
+use labrun_verify::Consumer;
 
 /// The most characters of a build's line that are shown beside the spinner.
 const WIDTH: usize = 68;
 
 pub struct CheckProgress {
     globals: Globals,
+    verbosity: Verbosity,
     /// A running verification selects English for everything else.
     lang: Lang,
     /// The changing line. The checks have their own.
@@ -25,9 +26,9 @@ pub struct CheckProgress {
 }
 
 impl CheckProgress {
-    pub fn new(globals: &Globals) -> CheckProgress {
+    pub fn new(globals: &Globals, verbosity: Verbosity) -> CheckProgress {
         let (line, has_ended_once) = Default::default();
-        CheckProgress { globals: globals.clone(), lang: locale::lang(), line, has_ended_once }
+        CheckProgress { globals: globals.clone(), verbosity, lang: locale::lang(), line, has_ended_once }
     }
 
     /// Removes the changing line.
@@ -36,7 +37,7 @@ impl CheckProgress {
     }
 
     fn begin(&self, stage: &str) {
-        let shown = ProgressDisplay::new(&self.globals);
+        let shown = self.verbosity.stages(&self.globals);
         shown.stage(stage);
         *self.line.lock().unwrap_or_else(PoisonError::into_inner) = Some(shown);
     }
@@ -75,8 +76,6 @@ impl RunProgress for CheckProgress {
     }
 
     fn consumers(&self) -> Vec<Box<dyn Consumer>> {
-        let terminal =
-            Terminal::new(std::io::stderr(), self.lang, self.globals.colors_err(), std::io::stderr().is_terminal());
-        if self.globals.json { Vec::new() } else { vec![Box::new(terminal)] }
+        if self.globals.json { Vec::new() } else { vec![self.verbosity.checks(&self.globals, self.lang)] }
     }
 }

@@ -20,7 +20,7 @@ use labrun_operation::stop;
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_verify::stepping::protocol::{self, Connection, Message, Outcome, Request};
 use labrun_verify::stepping::{serve, show};
-use labrun_verify::terminal::summary;
+use labrun_verify::summary::summary;
 use labrun_verify::world::live::Live;
 use labrun_verify::{cancellation, check, runner};
 
@@ -279,7 +279,7 @@ impl Args {
                 if !globals.json {
                     let run = labrun_report::read_run(&dir)?;
                     let lang = run.lab.language(locale::lang());
-                    output::print(&format!("\n{}\n", summary(&run, lang, globals.colors_out()).trim_end()))?;
+                    output::paragraphs(&format!("\n{}\n", summary(&run, lang, globals.colors_out()).trim_end()))?;
                     output::message!("{}", localized!("прогон: {}", "run: {}", output::path(&dir)));
                     output::message!(
                         "{}",

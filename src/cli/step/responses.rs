@@ -1,7 +1,6 @@
 //! Prints the session's responses, as text or JSON.
 
 use labrun_lab::localized;
-use std::io::IsTerminal;
 
 use crate::{CliError, Globals, output};
 use labrun_lab::model::Lang;
@@ -9,6 +8,7 @@ use labrun_record::{Event, Stamped};
 use labrun_verify::stepping::protocol::{Again, Message};
 use labrun_verify::stepping::show;
 use labrun_verify::steps::bounded;
+use labrun_verify::terminal::Style;
 use labrun_verify::{Consumer, Terminal};
 
 /// The maximum length of a printed observation.
@@ -57,8 +57,8 @@ pub(super) struct ResponsePrinter {
 
 impl ResponsePrinter {
     pub(super) fn new(globals: &Globals, lang: Lang, quiet: bool) -> ResponsePrinter {
-        let live = std::io::stdout().is_terminal();
-        let terminal = Terminal::new(std::io::stdout(), lang, globals.colors_out(), live);
+        let style = Style { lang, colours: globals.colors_out(), width: output::width(&console::Term::stdout()) };
+        let terminal = Terminal::new(std::io::stdout(), style);
         ResponsePrinter { globals: globals.clone(), quiet, lang, terminal }
     }
 

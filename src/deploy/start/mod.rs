@@ -173,7 +173,7 @@ async fn start_all(deployment: &Deployment, progress: &dyn Progress) -> Result<(
         // Without PostgreSQL there is no cluster to wait for. All services already answer.
         return Ok(());
     }
-    progress.stage(&localized!("ожидание готовности кластера", "waiting until the cluster is ready"));
+    progress.routine_stage(&localized!("ожидание готовности кластера", "waiting until the cluster is ready"));
     until_ready(deployment, ready_limit(deployment), progress).await
 }
 

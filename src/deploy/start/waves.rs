@@ -22,7 +22,7 @@ pub async fn up(backend: &dyn Backend, stopped: &[String], progress: &dyn Progre
         let nodes: Vec<&DeployedNode> = wave.iter().map(|name| deployment.known(name)).collect::<Result<_, _>>()?;
         let new: Vec<&str> = wave.iter().map(String::as_str).filter(|name| stopped.iter().any(|s| s == name)).collect();
         if !new.is_empty() {
-            progress.stage(&localized!("запускаются: {}", "starting {}", new.join(", ")));
+            progress.routine_stage(&localized!("запускаются: {}", "starting {}", new.join(", ")));
         }
         try_join_all(nodes.iter().map(|node| bring_up(backend, node, progress))).await?;
     }

@@ -402,7 +402,7 @@ async fn information_is_collected_after_a_failed_check() {
 #[tokio::test(start_paused = true)]
 async fn the_summary_shows_every_check_with_its_reason_in_both_languages() {
     let run = with_quirk(Quirk::NoElection, None).await;
-    let summary = |lang| crate::terminal::summary(&run, lang, false);
+    let summary = |lang| crate::summary::summary(&run, lang, false);
     insta::with_settings!({filters => vec![(r"\d+[.,]\d", "N")]}, {
         insta::assert_snapshot!(format!("{}\n\n{}", summary(Lang::Ru), summary(Lang::En)));
     });

@@ -26,7 +26,10 @@ pub async fn create_all(containers: &Containers, progress: &dyn Progress) -> Res
     let with_agent = plan.images.iter().any(|image| image.agent == Some(AgentKind::Labrun)) || copied.count() > 0;
     let agent = with_agent.then(|| Search::from_env().agent_for_images()).transpose()?;
     image::ensure(engine, placement, plan, agent.as_deref(), progress).await?;
-    progress.stage(&localized!("создаются сеть, тома и контейнеры", "creating the network, volumes and containers"));
+    progress.routine_stage(&localized!(
+        "создаются сеть, тома и контейнеры",
+        "creating the network, volumes and containers"
+    ));
     create::network(engine, placement).await?;
     for node in &plan.nodes {
         create::container(engine, deployment, (placement, agent.as_deref()), node, progress).await?;

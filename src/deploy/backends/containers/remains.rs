@@ -104,7 +104,7 @@ pub async fn remove(
     let found = find(engine, owner, project).await?;
     let removed = found.names();
     if !removed.is_empty() {
-        progress.stage(&localized!(
+        progress.routine_stage(&localized!(
             "удаляются контейнеры, сети, тома и образы: {}",
             "removing {} containers, networks, volumes and images",
             removed.len()

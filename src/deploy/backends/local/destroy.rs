@@ -149,7 +149,7 @@ async fn end_processes(nodes: &Path, progress: &dyn Progress) -> Result<usize, D
     if all.is_empty() {
         return Ok(0);
     }
-    progress.stage(&localized!("завершаются {}", "ending {}", counted(all.len())));
+    progress.routine_stage(&localized!("завершаются {}", "ending {}", counted(all.len())));
     for node in supervisor::folders_in(nodes) {
         shared_memory::note(&node, &pids_in(&node));
     }
