@@ -23,6 +23,7 @@ mod globals;
 mod grade;
 mod hand_in;
 mod heal;
+mod help;
 mod images;
 mod import;
 mod init;
@@ -57,7 +58,7 @@ mod watch;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use labrun_lab::localized;
 
 pub use error::CliError;
@@ -85,7 +86,7 @@ enum Command {
     Watch(watch::Args),
     /// Run the checks, with real faults and a workload.
     Verify(verify::Args),
-    /// Rehearse failovers on a running Patroni cluster, and measure what they cost.
+    /// Rehearse failovers on a Patroni cluster and measure the outages.
     Drill(Box<drill::Args>),
     /// List the parts, checks and steps of a lab.
     Steps(steps::Args),
@@ -95,7 +96,7 @@ enum Command {
     Report(report::Args),
     /// Compare two runs or two series of runs.
     Compare(compare::Args),
-    /// Evaluate the stored histories of a run again with the current checkers.
+    /// Evaluate a run's histories again with the current checkers.
     Recheck(recheck::Args),
     /// Print a node's log.
     Logs(logs::Args),
@@ -119,7 +120,7 @@ enum Command {
     Heal(heal::Args),
     /// List the faults: what each does, tests and needs.
     Faults(faults::Args),
-    /// Test a lab's checks with mutants: copies of the lab with one known mistake.
+    /// Test a lab's checks on copies of it with one known mistake each.
     Mutate(mutate::Args),
     /// Remove a deployment with its processes and data; runs are kept.
     Destroy(destroy::Args),
@@ -127,13 +128,13 @@ enum Command {
     Validate(validate::Args),
     /// Find mistakes in a compose project without starting it.
     Lint(lint::Args),
-    /// Start and verify your own compose project, and write the report to hand in.
+    /// Verify your own compose project and write the report to hand in.
     Check(check::Args),
     /// Create a lab from a compose project.
     Import(import::Args),
     /// Grade the submissions of a course.
     Grade(grade::Args),
-    /// Answer the control questions of a lab, and learn why an answer is wrong.
+    /// Answer a lab's control questions, with explanations.
     Quiz(quiz::Args),
     /// Write a lab as a project that runs without labrun.
     Export(export::Args),
@@ -141,9 +142,9 @@ enum Command {
     Images(images::Args),
     /// Explain an error code.
     Explain(explain::Args),
-    /// List the included labs: what each teaches, who it is for and how long it takes.
+    /// List the included labs: topic, audience and duration.
     Labs(labs::Args),
-    /// Create a new lab from the reference lab.
+    /// Create a new lab, or a whole course.
     Init(init::Args),
     /// Print the JSON Schema of the lab format or of a run's files.
     Schema(schema::Args),
@@ -162,7 +163,8 @@ enum Command {
 /// Parse the command line, run the command, and return its exit code.
 pub fn main() -> ExitCode {
     labrun_agent::name_lookup::prepare();
-    let cli = Cli::parse();
+    let matches = help::grouped(Cli::command()).get_matches();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     cli.globals.install();
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
         Ok(runtime) => runtime,
@@ -238,6 +240,6 @@ mod tests {
 
     #[test]
     fn help_lists_every_command_and_exit_code() {
-        insta::assert_snapshot!(Cli::command().term_width(100).render_help());
+        insta::assert_snapshot!(help::grouped(Cli::command()).term_width(100).render_help());
     }
 }

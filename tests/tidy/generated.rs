@@ -155,3 +155,20 @@ fn the_index_has_each_code_once_under_its_subject() {
     ];
     assert_eq!(lines, expected);
 }
+
+#[test]
+fn the_list_of_commands_is_current() {
+    let help = Command::new(env!("CARGO_BIN_EXE_labrun")).arg("--help").env("NO_COLOR", "1").output().unwrap().stdout;
+    let help = String::from_utf8(help).unwrap();
+    let after_usage = help.split("\n\n").skip_while(|section| !section.starts_with("Usage:")).skip(1);
+    let mut list = String::new();
+    for group in after_usage.take_while(|section| !section.starts_with("Options:")) {
+        let (title, commands) = group.split_once(":\n").unwrap();
+        list += &format!("\n## {title}\n| command | what it does |\n| --- | --- |\n");
+        for (name, about) in commands.lines().map(|line| line.trim().split_once(' ').unwrap()) {
+            list += &format!("| `labrun {name}` | {} |\n", about.trim());
+        }
+    }
+    let limits = (&*format!("<!-- `{WRITE}` writes the list -->\n"), "<!-- end of the list -->");
+    assert_current("docs/reference/commands.md", limits, &(list + "\n"));
+}
