@@ -249,3 +249,27 @@ fn bash_completes_names() {
     let output = bash.args(["-c", script, env!("CARGO_BIN_EXE_labrun")]).current_dir(dir.path()).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "leader\nquorum\nisolate\nrestart\n");
 }
+
+/// The exit code and the messages of `validate` for a small lab in which a text is replaced.
+fn validated_with(from: &str, to: &str) -> (i32, String) {
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::create_dir(dir.path().join("checks")).expect("a folder");
+    let files = [
+        ("lab.yaml", include_str!("verify/labs/greetings/lab.yaml")),
+        ("checks/greets.yaml", include_str!("verify/labs/greetings/checks/greets.yaml")),
+    ];
+    assert!(files.iter().any(|(_, text)| text.contains(from)), "{from}");
+    for (path, text) in files {
+        std::fs::write(dir.path().join(path), text.replace(from, to)).expect("written");
+    }
+    let output = labrun(&["validate", ".", "--lang", "en"], dir.path());
+    (code(&output), err(&output))
+}
+
+#[test]
+fn an_unknown_name_in_the_texts_of_a_check_is_a_warning() {
+    for (from, to) in [("says {{ params.word", "says {{ params.wort"), ("is polite", "is {{ .Polite }}")] {
+        let (code, said) = validated_with(from, to);
+        assert!(code == 0 && said.contains("with a warning") && said.contains(to), "{said}");
+    }
+}

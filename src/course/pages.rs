@@ -46,7 +46,7 @@ pub fn of_instructor(exercises: &[Exercise], lang: Lang) -> String {
 pub fn task(exercise: &Exercise, lang: Lang) -> Result<String, Diagnostic> {
     let lab = &exercise.loaded.lab.file;
     let parts = exercise.loaded.lab.parts.iter().map(|part| {
-        let proved: Vec<&str> = part.checks.iter().map(|check| check.check.proves.get(lang).trim()).collect();
+        let proved: Vec<_> = part.checks.iter().map(|check| check.proves().get(lang).trim().to_owned()).collect();
         format!("- **{}.** {}", part.title.get(lang).trim(), proved.join(" "))
     });
     let questions = exercise.answers(lang)?.into_iter().map(|(question, _)| question);

@@ -2,6 +2,7 @@
 
 pub mod answers;
 pub mod catalogue;
+mod check_texts;
 pub mod clusters;
 pub mod diagnostic;
 pub mod encoding;

@@ -128,7 +128,8 @@ fn build(
         checks.into_iter().map(|(name, found)| Some((name, named(found?)))).collect::<Option<_>>()?;
     let sha256 = Sha256::digest(&file.text).iter().map(|byte| format!("{byte:02x}")).collect();
     let places = lab.parts.iter().enumerate().map(|(place, part)| (part.id.as_str(), place)).collect();
-    let parts = lab.parts.iter().map(|part| mean(part, &places, &checks)).collect::<Option<_>>()?;
+    let vars = Arc::new(lab.vars.clone());
+    let parts = lab.parts.iter().map(|part| mean(part, &places, &checks, &vars)).collect::<Option<_>>()?;
     let (source, source_text) = (file.name.clone(), file.text.clone());
     let lab = Lab { file: lab, parts };
     let (answers, checks_from, warnings) = Default::default();
@@ -193,22 +194,24 @@ fn mean(
     part: &model::Part,
     places: &HashMap<&str, usize>,
     checks: &IndexMap<String, Arc<model::CheckFile>>,
+    vars: &Arc<IndexMap<String, Value>>,
 ) -> Option<Part> {
     Some(Part {
         id: part.id.clone(),
         title: part.title.clone(),
         needs: part.needs.iter().map(|id| places.get(id.as_str()).copied()).collect::<Option<_>>()?,
-        checks: part.checks.iter().map(|used| resolve(used, checks.get(&used.uses)?)).collect::<Option<_>>()?,
+        checks: part.checks.iter().map(|used| resolve(used, checks.get(&used.uses)?, vars)).collect::<Option<_>>()?,
     })
 }
 
 /// The check with the parameters of this use; `None` if one is missing.
-fn resolve(used: &CheckUse, check: &Arc<model::CheckFile>) -> Option<Check> {
+fn resolve(used: &CheckUse, check: &Arc<model::CheckFile>, vars: &Arc<IndexMap<String, Value>>) -> Option<Check> {
     let value = |name: &String| used.with.get(name).cloned().or_else(|| check.params.get(name)?.default.clone());
     Some(Check {
         id: used.id.clone().unwrap_or_else(|| used.uses.clone()),
         check: Arc::clone(check),
         params: check.params.keys().map(|name| Some((name.clone(), value(name)?))).collect::<Option<_>>()?,
+        vars: Arc::clone(vars),
         points: used.points,
         hidden: false,
     })

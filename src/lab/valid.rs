@@ -80,6 +80,8 @@ pub struct Check {
     pub check: Arc<CheckFile>,
     /// All parameters with their values or defaults. Strings can be templates.
     pub params: IndexMap<String, Value>,
+    /// The lab's values, which its parameters and texts can use.
+    pub vars: Arc<IndexMap<String, Value>>,
     /// The points for a pass.
     pub points: u32,
     /// Whether students do not have this check.

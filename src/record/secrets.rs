@@ -52,7 +52,9 @@ impl Secrets {
         let mask: Mask<'_> = &|text| self.mask(text);
         match event {
             Event::Observed { fact } => mask_fact(fact, mask),
-            Event::StepStarted { title: text, .. } | Event::Waiting { not_yet: text, .. } => mask_text(text, mask),
+            Event::CheckStarted { title: text, .. }
+            | Event::StepStarted { title: text, .. }
+            | Event::Waiting { not_yet: text, .. } => mask_text(text, mask),
             Event::StepFinished { reason, .. }
             | Event::CheckFinished { reason, .. }
             | Event::PartFinished { reason, .. } => {
@@ -136,7 +138,7 @@ fn mask_check(check: &mut CheckResult, mask: Mask<'_>) {
         let earlier = step.earlier.iter_mut().flat_map(|earlier| &mut earlier.reason);
         earlier.chain([&mut step.title]).chain(&mut step.reason).chain(&mut step.hint).chain(&mut step.condition)
     });
-    steps.chain(&mut check.reason).chain([&mut check.proves]).for_each(|text| mask_text(text, mask));
+    steps.chain(&mut check.reason).chain([&mut check.title, &mut check.proves]).for_each(|text| mask_text(text, mask));
     check.params.values_mut().chain(check.captures.values_mut()).for_each(|value| mask_value(value, mask));
 }
 

@@ -55,10 +55,7 @@ fn actions(loaded: &Loaded, deployment: &Deployment, view: &ClusterView) -> Vec<
 
 /// The values that are known before the first step.
 pub(crate) fn context(lab: &Lab, check: &Check) -> Value {
-    let vars = json!({"vars": lab.file.vars});
-    let params =
-        check.params.iter().filter_map(|(name, value)| Some((name.clone(), expr::eval_all(value, &vars).ok()?)));
-    json!({"vars": vars["vars"], "params": params.collect::<serde_json::Map<_, _>>()})
+    json!({"vars": lab.file.vars, "params": check.known_params()})
 }
 
 /// The nodes that a role or a name selects now.

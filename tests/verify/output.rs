@@ -72,3 +72,18 @@ fn a_failed_step_is_shown_last_and_the_others_only_on_request() {
     let verbose = sandbox.labrun(&["verify", "--verbose"]).ends(1);
     assert_eq!(verbose.err.matches("The node starts again").count(), 2, "{}", verbose.err);
 }
+
+#[test]
+fn a_title_has_the_values_of_its_parameters_everywhere() {
+    let sandbox = Sandbox::new();
+    let printed = sandbox.labrun(&["run", &small_lab()]).ends(1).err;
+    let read = |name: &str| std::fs::read_to_string(sandbox.output.join("greetings/runs/latest").join(name)).unwrap();
+    let junit = sandbox.labrun(&["report", "--format", "junit"]).out;
+    for text in [&printed, &junit, &read("events.jsonl"), &read("report.en.md")] {
+        assert!(text.contains("dcs says hello") && text.contains("proxy says no hello"), "{text}");
+    }
+    assert!(read("report.en.md").contains("The node dcs is polite."));
+    assert!(junit.contains("leader says …"), "{junit}");
+    assert!(sandbox.labrun(&["steps"]).ends(0).out.contains("dcs says hello"));
+    assert!(sandbox.labrun(&["step", "--dry-run"]).ends(0).out.contains("The node dcs is polite."));
+}

@@ -60,6 +60,7 @@ impl Meaning<'_> {
         }
         let place = self.value(&["name"]);
         self.id(&check.name, place);
+        self.check_texts(check, around);
         if !check.steps.iter().any(Step::expects_something) {
             let place = self.key(&["steps"]);
             self.error(

@@ -90,6 +90,28 @@ impl Scope for ParamScope<'_> {
     }
 }
 
+/// The names for the `title` and `proves` of a check.
+pub struct TitleScope<'a> {
+    /// The lab.
+    pub around: &'a Surroundings,
+    /// The check's parameters.
+    pub params: Type,
+}
+
+impl Scope for TitleScope<'_> {
+    fn get(&self, name: &str) -> Option<Type> {
+        match name {
+            "vars" => Some(self.around.vars.clone()),
+            "params" => Some(self.params.clone()),
+            _ => None,
+        }
+    }
+
+    fn names(&self) -> Vec<String> {
+        ["params", "vars"].map(str::to_owned).to_vec()
+    }
+}
+
 /// The names for the accepted answers to a question.
 pub struct AnswerScope;
 

@@ -3,10 +3,11 @@
 use std::ops::Range;
 
 use super::Meaning;
+use super::scope::{Surroundings, TitleScope};
 use crate::diagnostic::Code;
 use crate::expr::infer::{Scope, Unknown};
 use crate::expr::{self, ExprError};
-use crate::model::Text;
+use crate::model::{CheckFile, Text};
 use crate::types::Type;
 
 /// The maximum number of unknown names reported for a text.
@@ -51,6 +52,14 @@ impl Meaning<'_> {
                 }
             }
         }
+    }
+
+    /// Checks the `title` and `proves` of a check. Mistakes are only warnings: such a text is shown as it is written.
+    pub(super) fn check_texts(&mut self, check: &CheckFile, around: &Surroundings) {
+        let (before, scope) = (self.findings.len(), TitleScope { around, params: Type::names(check.params.keys()) });
+        self.template_text(&check.title, &["title"], &scope);
+        self.template_text(&check.proves, &["proves"], &scope);
+        self.findings[before..].iter_mut().for_each(|finding| finding.warning = true);
     }
 
     /// Reports the unknown names in the text at `place`.

@@ -28,7 +28,7 @@ impl ActiveRun<'_> {
     /// The result of the first check: the verdict and the reason, with the state of the cluster as evidence.
     pub(super) async fn blocked(&self, at: &At<'_>, blocked: &Blocked) -> CheckResult {
         let check = &at.part.checks[at.check];
-        let (part, id, title) = (at.part.id.clone(), check.id.clone(), check.check.title.clone());
+        let (part, id, title) = (at.part.id.clone(), check.id.clone(), check.title());
         let (name, began_ms) = (format!("{part}/{id}"), self.recorder.now_ms());
         let step = match self.world.deployment().has_postgres() {
             true => both("Кластер запускается", "The cluster starts"),

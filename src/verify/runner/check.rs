@@ -40,8 +40,8 @@ pub(super) fn unrun(check: &Check, reason: Text) -> CheckResult {
     CheckResult {
         id: check.id.clone(),
         uses: check.check.name.clone(),
-        title: check.check.title.clone(),
-        proves: check.check.proves.clone(),
+        title: check.title(),
+        proves: check.proves(),
         verdict: Verdict::Skipped,
         reason: Some(reason),
         points: (0, check.points),
@@ -74,9 +74,14 @@ pub(super) async fn run_check(
 ) -> CheckEnd {
     let mut result = unrun(check, texts::not_reached());
     result.span_ms.0 = run.recorder.now_ms();
-    let title = check.check.title.clone();
+    let prepared = prepare(run, part, check, before);
+    if let Ok(this) = &prepared {
+        result.title = check.fill(&check.check.title, &this.scope.params);
+        result.proves = check.fill(&check.check.proves, &this.scope.params);
+    }
+    let title = result.title.clone();
     run.recorder.publish(Event::CheckStarted { part: part.to_owned(), check: check.id.clone(), title });
-    match prepare(run, part, check, before) {
+    match prepared {
         Err((verdict, reason)) => (result.verdict, result.reason) = (verdict, Some(reason)),
         Ok(mut this) => {
             let _fast = injects_faults(check).then(|| FastSampling::watch(run));
@@ -91,7 +96,7 @@ pub(super) async fn run_check(
             result.captures = this.scope.captures;
             if result.verdict != Verdict::Pass {
                 // The report shows this text as not proved, which is wrong for the steps that have passed.
-                result.proves = this.check.check.proves.clone();
+                result.proves = this.check.fill(&this.check.check.proves, &this.scope.params);
             }
         }
     }

@@ -49,8 +49,9 @@ fn masked(mut explained: Explained, secrets: &Secrets) -> Explained {
     let mask: Mask<'_> = &|text| secrets.mask(text);
     let conditions = explained.require.iter_mut().chain(&mut explained.expect).chain(&mut explained.never);
     explained.known.iter_mut().map(|(_, value)| value).chain(&mut explained.code).chain(conditions).for_each(mask);
-    mask_text(&mut explained.title, mask);
-    mask_text(&mut explained.summary, mask);
+    for text in [&mut explained.check, &mut explained.proves, &mut explained.title, &mut explained.summary] {
+        mask_text(text, mask);
+    }
     mask_value(&mut explained.action, mask);
     explained
 }
@@ -97,9 +98,9 @@ async fn explain(step: &Step, info: &StepInfo<'_>, scope: &Scope, workload: &Val
     Explained {
         scope: info.name.clone(),
         place: (info.at + 1, info.check.check.steps.len() + info.check.check.finally.len()),
-        check: info.check.check.title.clone(),
-        proves: info.check.check.proves.clone(),
-        title: step.title.clone(),
+        check: info.check.fill(&info.check.check.title, &scope.params),
+        proves: info.check.fill(&info.check.check.proves, &scope.params),
+        title: info.check.fill(&step.title, &scope.params),
         kind: step.action.kind().to_owned(),
         action: preview.data,
         summary: preview.summary,

@@ -107,7 +107,7 @@ fn listed(part: &str, check: &Check, result: Option<&CheckResult>, next: Option<
     let steps: Vec<ListedStep> = steps.collect();
     let is_next = steps.iter().all(|step| matches!(step.state, State::Todo | State::Next | State::LeftOut))
         && steps.iter().any(|step| step.state == State::Next);
-    let title = check.check.title.clone();
+    let title = result.map_or_else(|| check.title(), |result| result.title.clone());
     ListedCheck { id: check.id.clone(), title, state: if is_next { State::Next } else { state }, steps }
 }
 
@@ -228,7 +228,7 @@ mod tests {
         let result = |check: &Check, verdict, reason: Option<Text>, steps| CheckResult {
             id: check.id.clone(),
             uses: check.check.name.clone(),
-            title: check.check.title.clone(),
+            title: check.title(),
             proves: check.check.proves.clone(),
             verdict,
             reason,
