@@ -273,3 +273,9 @@ fn an_unknown_name_in_the_texts_of_a_check_is_a_warning() {
         assert!(code == 0 && said.contains("with a warning") && said.contains(to), "{said}");
     }
 }
+
+#[test]
+fn a_node_with_the_name_of_a_possible_role_is_one_error() {
+    let (code, said) = validated_with("leader: *node", "db: {kind: postgres, agent: none}");
+    assert!(code != 0 && said.contains("has an error") && said.contains("`replica` is a role"), "{said}");
+}

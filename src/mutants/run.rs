@@ -146,6 +146,7 @@ async fn prepare(mutant: &Mutant, backend: &dyn Backend) -> Result<(), String> {
     for (number, before) in mutant.before.iter().enumerate() {
         let view = deployment.observer().look().await;
         let node = match before.on.as_str() {
+            node if deployment.is_node_instead_of_role(node) => Some(node.to_owned()),
             "leader" => view.leader.clone(),
             "sync_standby" => view.sync_standbys.first().cloned(),
             "replica" => view.replicas.first().cloned(),

@@ -61,6 +61,7 @@ pub(crate) fn context(lab: &Lab, check: &Check) -> Value {
 /// The nodes that a role or a name selects now.
 fn nodes(selector: &str, deployment: &Deployment, view: &ClusterView) -> Vec<String> {
     match selector {
+        node if deployment.is_node_instead_of_role(node) => vec![node.to_owned()],
         "leader" | "sync_standby" | "replica" => node_of_role(selector, view).into_iter().collect(),
         "proxy" => deployment.proxy().map(|node| node.name.clone()).into_iter().collect(),
         "dcs" | "dcs_leader" | "dcs_follower" => deployment.dcs_nodes().map(|node| node.name.clone()).collect(),

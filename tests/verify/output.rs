@@ -87,3 +87,13 @@ fn a_title_has_the_values_of_its_parameters_everywhere() {
     assert!(sandbox.labrun(&["steps"]).ends(0).out.contains("dcs says hello"));
     assert!(sandbox.labrun(&["step", "--dry-run"]).ends(0).out.contains("The node dcs is polite."));
 }
+
+#[test]
+fn a_node_can_have_the_name_of_a_role_that_the_lab_lacks() {
+    let sandbox = Sandbox::new();
+    sandbox.labrun(&["run", &small_lab(), "--only", "first"]).ends(0);
+    for node in ["replica", "proxy", "leader", "dcs"] {
+        assert!(sandbox.labrun(&["stop", node]).ends(0).all().contains(&format!("{node} is stopped")));
+        sandbox.labrun(&["start", node]).ends(0);
+    }
+}

@@ -12,6 +12,17 @@ use labrun_observe::{Dcs, Observer};
 use labrun_topology::Service;
 
 impl Deployment {
+    /// Whether `on` is the name of a role that cannot exist here, and of a node. It then means that node.
+    pub fn is_node_instead_of_role(&self, on: &str) -> bool {
+        let lacks_role = match on {
+            "leader" | "replica" => !self.has_postgres(),
+            "proxy" => self.proxy().is_none(),
+            "dcs" => self.dcs_nodes().next().is_none(),
+            _ => false,
+        };
+        lacks_role && self.node(on).is_some()
+    }
+
     /// The scope of each cluster. The first one is that of the lab's first PostgreSQL node.
     pub fn clusters(&self) -> Vec<&str> {
         let mut clusters = vec![self.plan.scope.as_str()];

@@ -13,7 +13,7 @@ impl Deployment {
     pub fn entry_point(&self, on: &str) -> Result<(&DeployedNode, Endpoint), DeployError> {
         let found = split(on).and_then(|(node, name)| {
             let node = match node {
-                "proxy" => self.proxy(),
+                "proxy" if !self.is_node_instead_of_role(node) => self.proxy(),
                 pooler::ROLE if self.node(node).is_none() => self.pooler(),
                 _ => self.node(node).filter(|node| !matches!(node.service, Service::Generic { .. })),
             }?;

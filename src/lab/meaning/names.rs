@@ -4,17 +4,31 @@ use std::collections::HashMap;
 
 use super::Meaning;
 use crate::clusters::STANDBY_LEADER;
-use crate::diagnostic::{Code, listed};
+use crate::diagnostic::Code;
 use crate::localized;
-use crate::model::{FORMAT, LabFile, Node};
+use crate::model::{FORMAT, LabFile, Node, Topology};
 use crate::pooler;
 
 /// The roles that steps can target.
 pub const ROLES: [&str; 9] =
     ["leader", "sync_standby", "replica", "proxy", pooler::ROLE, "dcs", "dcs_leader", "dcs_follower", STANDBY_LEADER];
-/// The roles that cannot be the name of a node. (A node's name has no underscores.)
+/// The roles that cannot be the name of a node in a lab with a whole cluster. (A node's name has no underscores.)
 pub fn reserved_roles() -> impl Iterator<Item = &'static str> {
     ROLES.into_iter().filter(|role| ![pooler::ROLE, STANDBY_LEADER].contains(role))
+}
+
+/// Whether the topology has a node with this name although steps mean something else by it.
+pub(super) fn is_taken_by_role(name: &str, topology: &Topology) -> bool {
+    let Some(node) = topology.nodes.get(name) else { return false };
+    match name {
+        ALL => true,
+        "leader" | "replica" => topology.postgres_nodes().next().is_some(),
+        // A check is also validated without its lab, and then these names never mean PostgreSQL.
+        "proxy" | "dcs" if matches!(node, Node::Postgres(_)) => true,
+        "proxy" => topology.nodes.values().any(|node| matches!(node, Node::Haproxy(_))),
+        "dcs" => topology.dcs().is_some(),
+        _ => false,
+    }
 }
 
 /// The additional target of `heal`. It cannot be used as a node name.
@@ -41,7 +55,7 @@ impl Meaning<'_> {
         for name in lab.topology.nodes.keys() {
             let path = ["topology", "nodes", name];
             self.host_name(name, &path, &localized!("имя узла", "a node's name"));
-            if reserved_roles().any(|role| role == name) || name == ALL {
+            if is_taken_by_role(name, &lab.topology) {
                 let place = self.key(&path);
                 self.error(
                     Code::BadName,
@@ -51,7 +65,10 @@ impl Meaning<'_> {
                     ),
                     place,
                 )
-                .with_help(localized!("роли: {}", "roles are {}", listed(reserved_roles())));
+                .with_help(localized!(
+                    "назовите узел иначе, например `{name}-1`",
+                    "choose another name, such as `{name}-1`"
+                ));
             }
         }
         self.members(lab);

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::Meaning;
 use super::check::{CheckSource, names_node};
-use super::names::ROLES;
+use super::names::{ROLES, is_taken_by_role};
 use crate::clusters::{self, STANDBY_LEADER};
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::entry_points;
@@ -56,7 +56,10 @@ impl Meaning<'_> {
                 let finding = Diagnostic::error(Code::UnknownTarget, message);
                 self.in_check(source, &[&[list, &index], &keys[..]].concat(), finding, &help);
             }
-            self.mistakes(source, &[list, &index, kind], action.mistakes_in(topology));
+            // Such a name is reported itself, and it is unknown whether the step means the node or the role.
+            if !targets.iter().any(|(_, on)| is_taken_by_role(on, topology)) {
+                self.mistakes(source, &[list, &index, kind], action.mistakes_in(topology));
+            }
         }
     }
 

@@ -14,7 +14,7 @@ use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points;
 use crate::expr::infer::Scope;
 use crate::library::Library;
-use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step};
+use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step, Topology};
 use crate::types::{Type, workload};
 use crate::{locale, localized, pooler};
 
@@ -95,7 +95,7 @@ impl Meaning<'_> {
                 uses.workloads.extend(started.into_iter().map(|start| start.name.as_str()));
                 self.stopped_workloads(source, &uses.workloads);
                 let most = |most: [usize; 4], one: [usize; 4]| std::array::from_fn(|kind| most[kind].max(one[kind]));
-                let needs = steps.map(needed).fold([0; 4], most);
+                let needs = steps.map(|step| needed(step, &uses.lab.topology)).fold([0; 4], most);
                 uses.needs.insert(&used.uses, needs);
                 needs
             }
@@ -219,9 +219,11 @@ impl Meaning<'_> {
 }
 
 /// The number of PostgreSQL, HAProxy, DCS and PgBouncer nodes that a step needs.
-fn needed(step: &Step) -> [usize; 4] {
+fn needed(step: &Step, topology: &Topology) -> [usize; 4] {
     let is = |role: &str, on: &str| entry_points::split(on).map_or(on, |(node, _)| node) == role;
-    let by_role = match step.action.targets().first().map(|(_, on)| clusters::split(on).0) {
+    let targets = step.action.targets();
+    let role = targets.first().filter(|(_, on)| !topology.nodes.contains_key(on));
+    let by_role = match role.map(|(_, on)| clusters::split(on).0) {
         Some("leader" | STANDBY_LEADER) => [1, 0, 1, 0],
         Some("sync_standby" | "replica") => [2, 0, 1, 0],
         Some(on) if is("proxy", on) => [0, 1, 0, 0],

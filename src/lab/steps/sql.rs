@@ -67,7 +67,7 @@ impl Action for SqlStep {
 
     fn mistakes_in(&self, topology: &crate::model::Topology) -> Vec<Mistake> {
         let on = &self.on;
-        let is_node = topology.nodes.contains_key(on) && !crate::reserved_roles().any(|role| role == on);
+        let is_node = topology.nodes.contains_key(on);
         if !is_node || topology.ports_of(on).first().is_some_and(|port| port.name == "sql") {
             return Vec::new();
         }

@@ -145,7 +145,7 @@ impl<'r> Nodes<'r> {
         let topology = &self.run.lab.topology;
         let is_pooler = |node: &&NodeFacts| matches!(node.service, Service::Pgbouncer { .. });
         let node = match split(via).map_or(via, |(node, _)| node) {
-            "proxy" => self.get(self.proxy()?)?,
+            "proxy" => self.get(self.proxy().unwrap_or("proxy"))?,
             pooler::ROLE => {
                 let mut poolers = self.run.nodes.iter().filter(is_pooler);
                 let name = pooler::named_in(via).filter(|name| *name != pooler::CONSOLE);

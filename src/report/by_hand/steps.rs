@@ -46,7 +46,12 @@ impl Writer<'_> {
         let argv: Option<Vec<String>> = exec.argv.iter().map(|template| self.text(template)).collect();
         let node = done.fact.node.as_deref()?;
         let mut tests = self.tests(done);
-        let command = if exec.on == "leader" && done.has_waited() && done.mentions("node ==") && !self.run.is_plain() {
+        let command = if exec.on == "leader"
+            && self.run.has_postgres()
+            && done.has_waited()
+            && done.mentions("node ==")
+            && !self.run.is_plain()
+        {
             let [find, container, is_last] = self.current_leader(node)?;
             tests.push(is_last);
             format!("{find};\n  run_on {container} {}", words(argv?))

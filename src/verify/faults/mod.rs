@@ -289,7 +289,9 @@ async fn resolve_all(selector: &str, world: &dyn World) -> Result<Vec<Target>, T
         return Ok(members.into_iter().map(Target::without_role).collect());
     }
     let names: Vec<String> = match selector {
-        "dcs" => deployment.dcs_nodes().map(|node| node.name.clone()).collect(),
+        "dcs" if !deployment.is_node_instead_of_role(selector) => {
+            deployment.dcs_nodes().map(|node| node.name.clone()).collect()
+        }
         "all" => deployment.nodes.iter().map(|node| node.name.clone()).collect(),
         one => return Ok(vec![target::resolve(one, world).await?]),
     };

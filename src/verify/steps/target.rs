@@ -74,6 +74,7 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
         })
     };
     match selector {
+        _ if deployment.is_node_instead_of_role(selector) => {}
         "proxy" => return first(deployment.proxy(), "haproxy"),
         pooler::ROLE if deployment.node(pooler::ROLE).is_none() => return first(deployment.pooler(), "pgbouncer"),
         "dcs" | "dcs_leader" | "dcs_follower"

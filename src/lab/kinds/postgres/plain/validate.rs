@@ -230,7 +230,8 @@ impl Meaning<'_> {
 fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, String)> {
     let targets = action.targets();
     let on = targets.first().map_or("", |(_, on)| clusters::split(on).0);
-    let is_postgres = clusters::ROLES.contains(&on) || matches!(topology.nodes.get(on), Some(Node::Postgres(_)));
+    let is_postgres =
+        topology.nodes.get(on).map_or(clusters::ROLES.contains(&on), |node| matches!(node, Node::Postgres(_)));
     let by_sql =
         || localized!("роли показывают шаги `cluster` и `sql`", "the steps `cluster` and `sql` show the roles");
     let by_faults = || {
