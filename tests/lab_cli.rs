@@ -279,3 +279,32 @@ fn a_node_with_the_name_of_a_possible_role_is_one_error() {
     let (code, said) = validated_with("leader: *node", "db: {kind: postgres, agent: none}");
     assert!(code != 0 && said.contains("has an error") && said.contains("`replica` is a role"), "{said}");
 }
+
+#[test]
+fn a_character_that_only_looks_right_is_named_as_the_only_error() {
+    for (from, to, character, place) in [
+        ("lab: ", "lab:\u{a0}", "a no-break space (U+00A0)", "lab.yaml:1:"),
+        ("  nodes:", "\u{a0}\u{a0}nodes:", "U+00A0", "lab.yaml:7:"),
+        ("    ", "\u{a0} \u{a0} ", "U+00A0", ""),
+        ("lang: ", "lang:\u{2009}", "U+2009", "lab.yaml:4:"),
+        ("lang: ", "lang\u{ff1a} ", "instead of `:`", "lab.yaml:4:"),
+        ("topology:", "\u{200b}topology:", "an invisible character (U+200B)", "lab.yaml:6:"),
+        ("- id: second", "– id: second", "instead of `-`", "lab.yaml:14:"),
+        ("'hello'", "‘hello’", "instead of `'`", "greets.yaml:15:"),
+        ("on: replica", "on: repli\u{441}a", "instead of the Latin `c`", "greets.yaml:9:"),
+        ("stdout == ", "stdout\u{a0}== ", "U+00A0", "greets.yaml:15:"),
+    ] {
+        let (_, said) = validated_with(from, to);
+        assert!(said.contains("has an error") && said.contains(character) && said.contains(place), "{to}: {said}");
+    }
+}
+
+#[test]
+fn typographic_characters_in_prose_are_not_blamed() {
+    let title = "title: “Greetings” — in 5\u{a0}s";
+    assert_eq!(validated_with("title: Greetings", title), (0, String::new()));
+    for mistake in ["\ngaol: x", "\n  goal: x", ": x"] {
+        let (code, said) = validated_with("title: Greetings", &format!("{title}{mistake}"));
+        assert!(code != 0 && !said.contains("U+"), "{said}");
+    }
+}

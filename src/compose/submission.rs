@@ -409,28 +409,8 @@ fn is_template(member: &Member, sources: &HashMap<String, Arc<File>>) -> bool {
 fn parse(file: &Arc<File>) -> Result<Node, Diagnostic> {
     match restore::lost(file) {
         Some(finding) => Err(finding),
-        None => yaml::parse(file).map_err(|finding| match odd_space(file, &finding) {
-            Some(cause) => cause,
-            None => restore::with_likely_original(file, finding),
-        }),
+        None => yaml::parse(file).map_err(|finding| restore::with_likely_original(file, finding)),
     }
-}
-
-/// Reports a non-breaking space in the line of a syntax error or the one before it. It looks like a space, but does not
-/// separate words, so that the error often appears in the next line.
-fn odd_space(file: &Arc<File>, finding: &Diagnostic) -> Option<Diagnostic> {
-    const SPACE: char = '\u{a0}';
-    let at = finding.labels.first()?.0.start;
-    let start = file.text.get(..at)?.rmatch_indices('\n').nth(1).map_or(0, |(end, _)| end + 1);
-    let end = file.text[at..].find('\n').map_or(file.text.len(), |end| at + end);
-    let found = start + file.text[start..end].find(SPACE)?;
-    let message = localized!("неразрывный пробел вместо обычного", "a non-breaking space instead of a space");
-    let finding = Diagnostic::error(Code::NotYaml, message);
-    let finding = finding.at(file, found..found + SPACE.len_utf8(), localized!("здесь", "here"));
-    Some(finding.advice(localized!(
-        "замените его обычным пробелом; такие пробелы появляются при копировании с веб-страниц и из текстовых редакторов",
-        "replace it with a normal space; copying from web pages and word processors creates such spaces"
-    )))
 }
 
 /// The configurations of HAProxy with their services. If another one is in use, a file that no service uses is an example

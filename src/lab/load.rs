@@ -14,7 +14,7 @@ use super::meaning::{self, Captured, CheckSource, Checks, Surroundings};
 use super::model::{self, CheckUse, LabFile, Topology};
 use super::types::Type;
 use super::valid::{Check, ChecksFrom, Lab, Loaded, Part};
-use super::yaml::{self, Node};
+use super::yaml::{self, Node, lookalikes};
 use super::{answers, naming, schema, shape, templates};
 
 /// Loads a lab from a file or from a folder that contains a `lab.yaml`, or an included lab by name. A mistake in its
@@ -74,7 +74,12 @@ pub(super) fn load_found(source: &str, file: &Arc<File>, library: Library) -> Re
 /// Loads a lab. `topology` replaces its own one.
 fn load_for(source: &str, file: &Arc<File>, library: Library, topology: Option<&Topology>) -> Result<Loaded, LabError> {
     let mut findings = Vec::new();
-    let loaded = build(file, library, topology, &mut findings);
+    let loaded = build(file, library.clone(), topology, None, &mut findings);
+    lookalikes::explain(&mut findings, |changed| {
+        let mut findings = Vec::new();
+        build(file, library.clone(), topology, Some(changed), &mut findings);
+        findings
+    });
     arrange(&mut findings, &file.name);
     match loaded {
         Some(loaded) if findings.iter().all(|finding| finding.warning) => Ok(Loaded { warnings: findings, ..loaded }),
@@ -92,12 +97,19 @@ pub(super) fn arrange(findings: &mut Vec<Diagnostic>, main: &str) {
     findings.dedup_by_key(|finding| (finding.code, finding.place(), finding.message.clone()));
 }
 
+/// The file, or `changed` if that is another version of it.
+fn version<'f>(file: &'f Arc<File>, changed: Option<&'f Arc<File>>) -> &'f Arc<File> {
+    changed.filter(|changed| changed.name == file.name).unwrap_or(file)
+}
+
 fn build(
     file: &Arc<File>,
     library: Library,
     topology: Option<&Topology>,
+    changed: Option<&Arc<File>>,
     findings: &mut Vec<Diagnostic>,
 ) -> Option<Loaded> {
+    let file = version(file, changed);
     let (tree, mut lab) = read::<LabFile>(file, schema::lab(), findings)?;
     if let Some(topology) = topology {
         lab.topology.clone_from(topology);
@@ -108,7 +120,7 @@ fn build(
     for used in lab.parts.iter().flat_map(|part| &part.checks) {
         if !checks.contains_key(&used.uses) {
             let around = Surroundings { vars: vars.clone(), checks: captured.is() };
-            find_check(&used.uses, &around, &library, &mut checks, findings);
+            find_check(&used.uses, &around, &library, changed, &mut checks, findings);
         }
         let found = checks.get(&used.uses).and_then(Option::as_ref);
         captured.add(used.id.as_ref().unwrap_or(&used.uses), found.map(|found| &found.captures));
@@ -141,12 +153,13 @@ fn find_check(
     name: &str,
     around: &Surroundings,
     library: &Library,
+    changed: Option<&Arc<File>>,
     checks: &mut Checks,
     findings: &mut Vec<Diagnostic>,
 ) {
     match library.file(&format!("checks/{name}.yaml")) {
         Ok(Some(file)) => {
-            let check = read_check(&file, name, around, findings);
+            let check = read_check(version(&file, changed), name, around, findings);
             checks.insert(name.to_owned(), check);
         }
         // A missing check is reported where it is used.
@@ -158,8 +171,20 @@ fn find_check(
     }
 }
 
+/// Reads a check without its lab.
+pub(super) fn read_single_check(file: &Arc<File>, name: &str, findings: &mut Vec<Diagnostic>) -> Option<CheckSource> {
+    let read = |file: &Arc<File>| {
+        let mut found = Vec::new();
+        (read_check(file, name, &Surroundings::UNKNOWN, &mut found), found)
+    };
+    let (check, mut found) = read(file);
+    lookalikes::explain(&mut found, |changed| read(changed).1);
+    findings.extend(found);
+    check
+}
+
 /// Reads a check from its file; `None` if it is not valid.
-pub(super) fn read_check(
+fn read_check(
     file: &Arc<File>,
     name: &str,
     around: &Surroundings,

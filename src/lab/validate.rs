@@ -7,8 +7,7 @@ use serde::Serialize;
 
 use super::diagnostic::{Code, Diagnostic, File, LabError, listed};
 use super::library::{self, Library};
-use super::load::{arrange, load_found, read_check};
-use super::meaning::Surroundings;
+use super::load::{arrange, load_found, read_single_check};
 use super::{answers, templates, yaml};
 use crate::{locale, localized};
 
@@ -103,7 +102,7 @@ fn is_check(file: &Arc<File>) -> bool {
 fn check(source: &str, file: &Arc<File>) -> Validation {
     let mut findings = Vec::new();
     let name = Path::new(source).file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
-    let check = read_check(file, &name, &Surroundings::UNKNOWN, &mut findings);
+    let check = read_single_check(file, &name, &mut findings);
     arrange(&mut findings, &file.name);
     let summary = check.map(|source| {
         localized!(
@@ -160,7 +159,7 @@ fn own_checks(library: &Library, findings: &mut Vec<Diagnostic>) {
         let path = format!("checks/{name}.yaml");
         match library.file(&path) {
             Ok(Some(file)) => {
-                read_check(&file, &name, &Surroundings::UNKNOWN, findings);
+                read_single_check(&file, &name, findings);
             }
             Ok(None) => {}
             Err(finding) => findings.push(finding),

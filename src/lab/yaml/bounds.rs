@@ -6,7 +6,7 @@ use serde_saphyr::granit_parser::ErrorKind;
 use serde_saphyr::localizer::ExternalMessageSource;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
-use super::{Node, cause};
+use super::{Node, cause, lookalikes};
 use crate::diagnostic::{Code, Diagnostic, File};
 use crate::indentation;
 use crate::localized;
@@ -82,6 +82,11 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
             "the limits are {MAX_DEPTH} nested levels, {MAX_NODES} values, and {MAX_REPLAYED} more from aliases ({})",
             message(cause)
         ));
+    }
+    let line = |error: &Error| error.location().and_then(|at| usize::try_from(at.line()).ok()).unwrap_or(0);
+    let error_line = |text: &str| serde_saphyr::from_str_with_options::<Node>(text, options()).err().as_ref().map(line);
+    if let Some(lookalike) = lookalikes::of_syntax_error(file, line(error), error_line) {
+        return lookalike;
     }
     let what = Diagnostic::error(Code::NotYaml, localized!("ошибка в YAML: {}", "invalid YAML: {}", message(error)));
     let what = what.at(file, start..end, localized!("здесь", "here"));

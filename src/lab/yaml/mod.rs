@@ -2,6 +2,7 @@
 
 mod bounds;
 mod cause;
+pub(crate) mod lookalikes;
 mod tree;
 
 pub use bounds::{MAX_BYTES, parse};

@@ -201,7 +201,7 @@ const MISTAKES: &[Mistake<'_>] = &[
         &[("listen: 0.0.0.0:8008", "listen:\u{a0}0.0.0.0:8008")],
         Code::NotYaml,
         "postgres0.yml:",
-        "a non-breaking space",
+        "a no-break space",
     ),
     ("dotenv", &[("patroni[etcd3]", "patroni")], Code::CannotStart, "Dockerfile:", "module for etcd"),
     (
