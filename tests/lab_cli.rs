@@ -285,7 +285,7 @@ fn a_character_that_only_looks_right_is_named_as_the_only_error() {
     for (from, to, character, place) in [
         ("lab: ", "lab:\u{a0}", "a no-break space (U+00A0)", "lab.yaml:1:"),
         ("  nodes:", "\u{a0}\u{a0}nodes:", "U+00A0", "lab.yaml:7:"),
-        ("    ", "\u{a0} \u{a0} ", "U+00A0", ""),
+        ("    title", "\u{a0} \u{a0} title", "lines 15, 18", "lab.yaml:"),
         ("lang: ", "lang:\u{2009}", "U+2009", "lab.yaml:4:"),
         ("lang: ", "lang\u{ff1a} ", "instead of `:`", "lab.yaml:4:"),
         ("topology:", "\u{200b}topology:", "an invisible character (U+200B)", "lab.yaml:6:"),

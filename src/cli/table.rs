@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal;
 
+use console::measure_text_width;
 use unicode_width::UnicodeWidthStr;
 
 /// Draws a table with a title in its upper border. Every row must have as many cells as the header. Output that is not
@@ -65,7 +66,9 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
         match lines.last_mut() {
-            Some(line) if line.width() + 1 + word.width() <= width => *line += &format!(" {word}"),
+            Some(line) if measure_text_width(line) + 1 + measure_text_width(word) <= width => {
+                *line += &format!(" {word}")
+            }
             _ => lines.push(word.to_owned()),
         }
     }

@@ -149,7 +149,10 @@ pub fn lost(file: &Arc<File>) -> Option<Diagnostic> {
 
 /// Adds the likely original of the file to a finding about the indentation, if it can be determined.
 pub fn with_likely_original(file: &Arc<File>, finding: Diagnostic) -> Diagnostic {
-    if !matches!(finding.code, Code::IndentationLost | Code::NotYaml) {
+    // A finding about a character such as a no-break space has its own advice.
+    let marked = finding.labels.first().and_then(|(span, _)| file.text.get(span.clone()));
+    let is_lookalike = marked.and_then(|text| text.parse::<char>().ok()).is_some_and(|c| !c.is_ascii());
+    if is_lookalike || !matches!(finding.code, Code::IndentationLost | Code::NotYaml) {
         return finding;
     }
     match likely_original(file) {

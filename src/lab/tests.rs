@@ -7,8 +7,7 @@ use proptest::prelude::*;
 
 use super::diagnostic::{Diagnostic, File};
 use super::library::{Library, builtin, find};
-use super::load::{load_found, read_check};
-use super::meaning::Surroundings;
+use super::load::{load_found, read_single_check};
 use super::{Loaded, load, validate};
 use crate::model::{Lang, Text};
 
@@ -34,7 +33,7 @@ fn load_text(text: &str) -> Result<Loaded, Vec<Diagnostic>> {
 fn check_text(text: &str) -> Vec<Diagnostic> {
     let file = Arc::new(File::new("writes.yaml", text));
     let mut findings = Vec::new();
-    let check = read_check(&file, "writes", &Surroundings::UNKNOWN, &mut findings);
+    let check = read_single_check(&file, "writes", &mut findings);
     assert!(check.is_some() || findings.iter().any(|finding| !finding.warning), "invalid without an error");
     findings
 }

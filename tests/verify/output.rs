@@ -97,3 +97,19 @@ fn a_node_can_have_the_name_of_a_role_that_the_lab_lacks() {
         sandbox.labrun(&["start", node]).ends(0);
     }
 }
+
+#[test]
+fn a_secret_in_a_title_is_masked() {
+    let sandbox = Sandbox::new();
+    let lab = include_str!("labs/greetings/lab.yaml")
+        .replace("word: hello", "word: s3cr3t-word")
+        .replace("kind: service,", "kind: service, environment: {PASSWORD: s3cr3t-word},");
+    std::fs::create_dir(sandbox.dir().join("checks")).unwrap();
+    std::fs::write(sandbox.dir().join("lab.yaml"), lab).unwrap();
+    std::fs::write(sandbox.dir().join("checks/greets.yaml"), include_str!("labs/greetings/checks/greets.yaml"))
+        .unwrap();
+    let printed = sandbox.labrun(&["run", ".", "--only", "first"]).ends(1).all();
+    for text in [printed, sandbox.labrun(&["report", "--format", "junit"]).out] {
+        assert!(text.contains("dcs says ") && !text.contains("s3cr3t"), "{text}");
+    }
+}
