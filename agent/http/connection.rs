@@ -15,6 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use crate::unannounced_end::UnannouncedEnd;
 use crate::{Error, Request};
 
 /// A stream with or without TLS. As a trait object, it lets the compiler generate hyper's client only once.
@@ -31,7 +32,7 @@ impl Connection {
     /// Starts HTTP on a stream that the caller has connected. With `tls`, the server's certificate must be for `host`.
     pub async fn start(stream: TcpStream, host: &str, tls: Option<Arc<ClientConfig>>) -> Result<Connection, Error> {
         let stream: Box<dyn Stream> = match tls {
-            Some(config) => start_tls(stream, host, config).await.map_err(Error::Tls)?,
+            Some(config) => Box::new(UnannouncedEnd(start_tls(stream, host, config).await.map_err(Error::Tls)?)),
             None => Box::new(stream),
         };
         let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(Error::NotSent)?;

@@ -5,6 +5,7 @@
 
 mod connection;
 mod request;
+mod unannounced_end;
 
 use thiserror::Error;
 

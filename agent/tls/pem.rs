@@ -28,7 +28,7 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> 
     match chain {
         Ok(chain) if !chain.is_empty() => Ok(chain),
         Ok(_) => Err(unusable(path, "it contains no certificate")),
-        Err(error) => Err(unusable(path, error)),
+        Err(_) => Err(unusable(path, "it is not in PEM format, or it is incomplete")),
     }
 }
 
@@ -40,12 +40,17 @@ pub fn identity(
 ) -> Result<Arc<SingleCertAndKey>, Error> {
     let (chain, keyfile) = (certificates(certfile)?, keyfile.unwrap_or(certfile));
     let (key, provider) = (key(keyfile, password)?, super::provider());
+    let wrong_key = || unusable(keyfile, "it is not the key of the certificate");
     let Some(old) = chain.first().and_then(legacy::version_1) else {
-        return Ok(Arc::new(CertifiedKey::from_der(chain, key, &provider)?.into()));
+        return match CertifiedKey::from_der(chain, key, &provider) {
+            Err(rustls::Error::InconsistentKeys(_)) => Err(wrong_key()),
+            Err(rustls::Error::InvalidCertificate(_)) => Err(unusable(certfile, "it contains a damaged certificate")),
+            other => Ok(Arc::new(other?.into())),
+        };
     };
     let key = provider.key_provider.load_private_key(key)?;
     if key.public_key().is_some_and(|public| *public != *legacy::public_key(&old)) {
-        return Err(unusable(keyfile, "it is not the key of the certificate"));
+        return Err(wrong_key());
     }
     Ok(Arc::new(CertifiedKey::new(chain, key).into()))
 }
@@ -56,7 +61,7 @@ pub fn authorities(path: Option<&Path>) -> Result<RootCertStore, Error> {
     match path {
         Some(path) => {
             for certificate in certificates(path)? {
-                roots.add(certificate).map_err(|error| unusable(path, error))?;
+                roots.add(certificate).map_err(|_| unusable(path, "it contains a damaged certificate"))?;
             }
         }
         None => {
@@ -71,7 +76,8 @@ pub fn key(path: &Path, password: Option<&Secret>) -> Result<PrivateKeyDer<'stat
     let text = read(path)?;
     match decrypted(path, &text, password)? {
         Some(document) => Ok(PrivatePkcs8KeyDer::from(document.as_bytes().to_vec()).into()),
-        None => PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| unusable(path, error)),
+        None => PrivateKeyDer::from_pem_slice(text.as_bytes())
+            .map_err(|_| unusable(path, "it contains no complete private key in PEM format")),
     }
 }
 

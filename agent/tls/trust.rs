@@ -32,6 +32,13 @@ impl Trust {
         Ok(Trust { roots: Arc::new(pem::authorities(path)?), named, has_revocations: false })
     }
 
+    /// These certificates; `None` if none of them is valid.
+    pub fn of(named: Vec<CertificateDer<'static>>) -> Option<Trust> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(named.iter().cloned());
+        (!roots.is_empty()).then(|| Trust { roots: Arc::new(roots), named, has_revocations: false })
+    }
+
     /// Whether this certificate is trusted without webpki, and if so, whether it is valid at this time. Only webpki reads
     /// lists of revoked certificates, so with such lists it decides about all that a CA has signed.
     fn accepts(&self, certificate: &CertificateDer, now: UnixTime) -> Option<Result<(), rustls::Error>> {

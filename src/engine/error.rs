@@ -175,7 +175,25 @@ pub fn reason(error: &Error) -> String {
         }
         cause = inner.source();
     }
-    words.join(": ")
+    without_tls_names(&words.join(": "))
+}
+
+/// rustls ends these messages with a name from its code, such as `UnknownIssuer`. Those that it has words for begin in
+/// lower case.
+fn without_tls_names(text: &str) -> String {
+    let known = [
+        (
+            "invalid peer certificate: ",
+            localized!("его сертификат не прошёл проверку по ca.pem", "its certificate cannot be verified with ca.pem"),
+        ),
+        ("received fatal alert: ", localized!("он отклонил соединение по TLS", "it rejected the TLS connection")),
+        ("received corrupt message of type ", localized!("он отвечает не по TLS", "it does not answer in TLS")),
+    ];
+    let replaced = known.into_iter().find_map(|(start, words)| {
+        let (before, name) = text.split_once(start)?;
+        name.starts_with(char::is_uppercase).then(|| format!("{before}{words}"))
+    });
+    replaced.unwrap_or_else(|| text.to_owned())
 }
 
 #[cfg(test)]

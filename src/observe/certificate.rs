@@ -1,4 +1,4 @@
-//! Recognises and explains errors that certificates cause.
+//! Recognises and explains the errors of TLS, most of which certificates cause. rustls shows them as names from its code.
 
 use std::error::Error;
 use std::io;
@@ -28,18 +28,45 @@ pub(crate) fn explain(error: &(dyn Error + 'static), host: &str) -> Option<Strin
             localized!("сервер требует сертификат клиента", "the server requires a client certificate")
         }
         rustls::Error::AlertReceived(
-            alert @ (Alert::BadCertificate
+            Alert::BadCertificate
             | Alert::UnknownCA
             | Alert::CertificateUnknown
             | Alert::CertificateExpired
             | Alert::CertificateRevoked
             | Alert::UnsupportedCertificate
-            | Alert::AccessDenied),
+            | Alert::AccessDenied,
         ) => localized!(
-            "сервер не принимает сертификат клиента, или его нет ({alert:?})",
-            "the server does not accept the client certificate, or there is none ({alert:?})"
+            "сервер не принимает сертификат клиента, или его нет",
+            "the server does not accept the client certificate, or there is none"
         ),
         _ => return None,
+    })
+}
+
+/// The error in words, whether or not TLS is its cause.
+pub(crate) fn describe(error: &(dyn Error + 'static), host: &str) -> String {
+    use AlertDescription as Alert;
+    use rustls::Error::{AlertReceived, InvalidMessage, PeerIncompatible};
+    explain(error, host).unwrap_or_else(|| match tls_error(error) {
+        // These are errors of I/O, and the first one has a link to the manual of rustls.
+        None if ["close_notify", "tls handshake eof"].iter().any(|words| error.to_string().contains(words)) => {
+            localized!("сервер закрыл соединение", "the server closed the connection")
+        }
+        None => error.to_string(),
+        Some(InvalidMessage(_)) => localized!("сервер отвечает не по TLS", "the server does not answer in TLS"),
+        Some(AlertReceived(Alert::UnrecognisedName)) => {
+            localized!("сервер не обслуживает имя {host}", "the server does not serve the name {host}")
+        }
+        Some(PeerIncompatible(_) | AlertReceived(Alert::ProtocolVersion | Alert::InsufficientSecurity)) => localized!(
+            "у сервера и labrun нет общей версии TLS (1.2 или 1.3) или общего шифра",
+            "the server and labrun have no version of TLS (1.2 or 1.3) or no cipher in common"
+        ),
+        Some(AlertReceived(alert)) => localized!(
+            "сервер отклонил соединение (TLS alert {}); причину ищите в его журнале",
+            "the server rejected the connection (TLS alert {}); see its log for the reason",
+            u8::from(*alert)
+        ),
+        Some(_) => localized!("ответ сервера нарушает протокол TLS", "the server's answer is not valid TLS"),
     })
 }
 
@@ -59,9 +86,20 @@ fn of_server(problem: &CertificateError, host: &str) -> String {
         ),
         // rustls has no variant for this error of webpki.
         Problem::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => localized!(
-            "сертификат сервера сам является центром сертификации (CA), и его нет среди доверенных",
-            "the server's certificate is a CA itself, and is not among the trusted ones"
+            "сертификат сервера сам является центром сертификации (CA), и его нет среди доверенных; укажите как CA его самого или выпустите его с CA:FALSE",
+            "the server's certificate is a CA itself, and is not among the trusted ones; use it as the CA, or issue it with CA:FALSE"
         ),
-        other => localized!("сертификат сервера не принят: {other}", "the server's certificate is rejected: {other}"),
+        Problem::NotValidYet | Problem::NotValidYetContext { .. } => {
+            localized!("срок сертификата сервера ещё не начался", "the server's certificate is not valid yet")
+        }
+        Problem::InvalidPurpose | Problem::InvalidPurposeContext { .. } => localized!(
+            "в extendedKeyUsage сертификата сервера нет serverAuth",
+            "the server's certificate lacks serverAuth in its extendedKeyUsage"
+        ),
+        _ => localized!(
+            "формат, алгоритм или расширение в цепочке сертификатов сервера не приняты; её покажет `openssl s_client -showcerts`",
+            "the format, an algorithm or an extension of the server's certificates is not accepted; `openssl s_client \
+             -showcerts` shows them"
+        ),
     }
 }

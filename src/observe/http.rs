@@ -225,12 +225,15 @@ impl Exchange<'_> {
         let address = self.call.address;
         let (host, encrypted) = (address.ip().to_string(), tls::uses_tls(address));
         let config = |encrypted: bool| encrypted.then(tls::config).transpose().map_err(|why| self.unreachable(why));
-        let failure = match self.converse(stream, &host, config(encrypted)?).await {
-            Err(error @ ObserveError::Unreachable { .. }) => error,
-            done => return done,
-        };
-        let (Ok(stream), Ok(other)) = (self.connect().await, config(!encrypted)) else { return Err(failure) };
-        let Ok(answer) = self.converse(stream, &host, other).await else { return Err(failure) };
+        let first = self.converse(stream, &host, config(encrypted)?).await;
+        match &first {
+            Err(ObserveError::Unreachable { .. }) => {}
+            // This is how nginx, Apache and Go answer on a port with TLS.
+            Ok(Answer { status: 400, body, .. }) if !encrypted && body.contains("HTTPS") => {}
+            _ => return first,
+        }
+        let (Ok(stream), Ok(other)) = (self.connect().await, config(!encrypted)) else { return first };
+        let Ok(answer) = self.converse(stream, &host, other).await else { return first };
         tls::remember(address, !encrypted);
         Ok(answer)
     }
@@ -246,7 +249,7 @@ impl Exchange<'_> {
                 let what = format!("{} https://{}{}", self.call.method, authority(address), self.call.shown_path);
                 ObserveError::Certificate { what, why }
             }
-            None => self.explain(error),
+            None => self.explain(error, host),
         };
         let error = match self.exchange(stream, host, config(encrypted)).await {
             Ok(answer) => {
@@ -287,14 +290,19 @@ impl Exchange<'_> {
         host: &str,
         config: Option<Arc<ClientConfig>>,
     ) -> Result<Answer, ObserveError> {
-        self.exchange(stream, host, config).await.map_err(|error| self.explain(error))
+        self.exchange(stream, host, config).await.map_err(|error| self.explain(error, host))
     }
 
-    fn explain(&self, error: Error) -> ObserveError {
+    fn explain(&self, error: Error, host: &str) -> ObserveError {
         let garbage = |why| ObserveError::Garbage { what: self.what.clone(), why };
         match error {
-            Error::Tls(_) | Error::NotSent(_) | Error::NoResponse(_) => self.unreachable(error),
-            Error::InvalidRequest(_) | Error::IncompleteBody(_) => garbage(error.to_string()),
+            Error::Tls(_) | Error::NotSent(_) | Error::NoResponse(_) => {
+                self.unreachable(certificate::describe(cause(&error), host))
+            }
+            Error::InvalidRequest(_) => garbage(error.to_string()),
+            Error::IncompleteBody(_) => {
+                garbage(localized!("тело ответа оборвано или повреждено", "its body is incomplete or damaged"))
+            }
             Error::TooLarge { limit } => garbage(localized!(
                 "ответ больше предела в {} МиБ",
                 "the response is larger than the limit of {} MiB",

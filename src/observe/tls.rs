@@ -8,11 +8,11 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use labrun_tls::trust::{self, AcceptAll, Name, Trust};
 use labrun_tls::{pem, provider};
+use rustls::client::WantsClientCert;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::{ClientConfig, ConfigBuilder};
 
 use crate::access::{self, Tls};
 use labrun_lab::localized;
@@ -45,16 +45,23 @@ pub fn config() -> Result<Arc<ClientConfig>, String> {
     CONFIG.clone()
 }
 
-/// The configuration for clients that accept only servers with a certificate from the authorities in this PEM text.
+/// The configuration for clients that accept only the certificates in this PEM text, and those that they have signed.
 pub fn trusting(pem: &str) -> Result<Arc<ClientConfig>, String> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
-    if roots.is_empty() {
-        return Err(localized!("в нём нет сертификата в формате PEM", "it has no certificate in PEM format"));
-    }
-    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
-    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()))
+    let trusted = Trust::of(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().collect());
+    let missing = || localized!("в нём нет сертификата в формате PEM", "it has no certificate in PEM format");
+    Ok(Arc::new(verifying(Some(trusted.ok_or_else(missing)?))?.with_no_client_auth()))
+}
+
+/// Without `trusted`, every certificate is accepted.
+fn verifying(trusted: Option<Trust>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
+    let verifier: Arc<dyn ServerCertVerifier> = match trusted {
+        // This fails only if the system has no authorities. Servers without TLS can still be reached then.
+        Some(trusted) => trust::server_verifier(trusted, Vec::new(), Name::AlsoCommon, provider())
+            .unwrap_or_else(|_| Arc::new(trust::RejectAll)),
+        None => Arc::new(AcceptAll),
+    };
+    let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+    Ok(builder.map_err(|error| error.to_string())?.dangerous().with_custom_certificate_verifier(verifier))
 }
 
 /// The configuration with these certificates. It reads their files.
@@ -65,17 +72,7 @@ pub(crate) fn config_for(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
         }
         other => other.to_string(),
     };
-    let verifier: Arc<dyn ServerCertVerifier> = match tls.verify {
-        true => {
-            let trusted = Trust::new(tls.ca.as_deref()).map_err(explain)?;
-            // This fails only if the system has no authorities. Servers without TLS can still be reached then.
-            let verifier = trust::server_verifier(trusted, Vec::new(), Name::AlsoCommon, provider());
-            verifier.unwrap_or_else(|_| Arc::new(trust::RejectAll))
-        }
-        false => Arc::new(AcceptAll),
-    };
-    let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
-    let builder = builder.map_err(|error| error.to_string())?.dangerous().with_custom_certificate_verifier(verifier);
+    let builder = verifying(tls.verify.then(|| Trust::new(tls.ca.as_deref())).transpose().map_err(explain)?)?;
     Ok(Arc::new(match &tls.cert {
         Some(cert) => {
             builder.with_client_cert_resolver(pem::identity(cert, tls.key.as_deref(), None).map_err(explain)?)
@@ -87,19 +84,25 @@ pub(crate) fn config_for(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
 /// A server's TLS configuration with a new certificate, for tests.
 #[cfg(test)]
 pub(crate) fn server() -> tokio_rustls::TlsAcceptor {
-    server_with_certificate().0
+    server_with_certificate(|_| ()).0
 }
 
-/// The same, with the certificate as PEM.
+/// The same, with the certificate as PEM. As from `openssl req -x509`, it is self-signed and a CA.
 #[cfg(test)]
-pub(crate) fn server_with_certificate() -> (tokio_rustls::TlsAcceptor, String) {
-    let certified = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    let key = rustls::pki_types::PrivateKeyDer::try_from(certified.signing_key.serialize_der()).unwrap();
-    let config = rustls::ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+pub(crate) fn server_with_certificate(
+    change: fn(&mut rcgen::CertificateParams),
+) -> (tokio_rustls::TlsAcceptor, String) {
+    let mut params = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    change(&mut params);
+    let key = rcgen::KeyPair::generate().unwrap();
+    let certificate = params.self_signed(&key).unwrap();
+    let key = rustls::pki_types::PrivateKeyDer::try_from(key.serialize_der()).unwrap();
+    let config = rustls::ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
-        .with_single_cert(vec![certified.cert.der().clone()], key)
+        .with_single_cert(vec![certificate.der().clone()], key)
         .unwrap();
-    (Arc::new(config).into(), certified.cert.pem())
+    (Arc::new(config).into(), certificate.pem())
 }

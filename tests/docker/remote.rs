@@ -109,7 +109,7 @@ pub fn tls() {
     let mut stranger = sandbox.command(&sandbox.words("deploy", KEEPER, "0"));
     with(&mut stranger, &others);
     let result = CommandResult::of(stranger.output().unwrap()).ends(4);
-    for word in ["LR0801", &host, "invalid peer certificate", &others.display().to_string()] {
+    for word in ["LR0801", &host, "cannot be verified with ca.pem", &others.display().to_string()] {
         assert!(result.err.contains(word), "{word}: {}", result.err);
     }
     lives(&sandbox, |command| with(command, &certs));

@@ -180,7 +180,7 @@ impl Trial for InEngine {
         let late = || {
             DeployError::process(
                 localized!("собрать {tag}", "build {tag}"),
-                localized!("это длится дольше {BUILD_LIMIT:?}", "it takes more than {BUILD_LIMIT:?}"),
+                localized!("это длится дольше {} с", "it takes more than {} s", BUILD_LIMIT.as_secs()),
             )
         };
         tokio::time::timeout(BUILD_LIMIT, build::run(&self.engine, recipe, &mut |_| {})).await.map_err(|_| late())?

@@ -71,19 +71,76 @@ async fn a_response_is_limited_and_its_error_has_no_secrets() {
     assert!(failure.was_connected && message.contains("limit of 4 MiB") && !message.contains("hunter2"), "{message}");
 }
 
-#[tokio::test]
-async fn a_certificate_must_be_from_the_authority_and_for_the_host() {
-    let ((server, own), (_, other)) = (tls::server_with_certificate(), tls::server_with_certificate());
+/// Answers one request, and closes the connection without `close_notify`.
+async fn answer_abruptly(listener: &TcpListener, server: &tokio_rustls::TlsAcceptor, rest: &str) {
+    let Ok(mut stream) = server.accept(listener.accept().await.unwrap().0).await else { return };
+    assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+    stream.write_all(format!("HTTP/1.1 200 OK\r\n{rest}").as_bytes()).await.unwrap();
+    stream.flush().await.unwrap();
+}
+
+/// The body, or the error.
+async fn over_tls(server: &tokio_rustls::TlsAcceptor, host: &str, ca: &str, rest: &str) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    for (host, authority, is_accepted) in
-        [("localhost", &own, true), ("shop", &own, false), ("localhost", &other, false)]
-    {
-        let call = call(&listener, Transport::Tls(host.to_owned(), tls::trusting(authority).unwrap()));
-        let serve = async { server.accept(listener.accept().await.unwrap().0).await.is_ok() };
-        let (is_served, answer) = tokio::join!(serve, call.send(LIMIT));
-        assert_eq!((is_served, answer.unwrap_err().was_connected), (is_accepted, is_accepted), "{host}");
+    let call = call(&listener, Transport::Tls(host.to_owned(), tls::trusting(ca).unwrap()));
+    let ((), answer) = tokio::join!(answer_abruptly(&listener, server, rest), call.send(LIMIT));
+    answer.map_or_else(|failure| failure.error.to_string(), |answer| answer.body)
+}
+
+#[tokio::test]
+async fn a_self_signed_certificate_must_be_the_trusted_one_valid_and_for_the_host() {
+    let own = tls::server_with_certificate(|_| ());
+    let other = tls::server_with_certificate(|params| params.is_ca = rcgen::IsCa::NoCa);
+    let old = tls::server_with_certificate(|params| params.not_after = rcgen::date_time_ymd(2001, 1, 1));
+    let early = tls::server_with_certificate(|params| params.not_before = rcgen::date_time_ymd(3001, 1, 1));
+    for (server, host, trusted, end) in [
+        (&own, "localhost", &own, "hi"),
+        (&own, "shop", &own, "is not for the name shop"),
+        (&own, "localhost", &other, "or issue it with CA:FALSE"),
+        (&other, "localhost", &own, "is not signed by a trusted CA"),
+        (&old, "localhost", &old, "has expired"),
+        (&early, "localhost", &early, "is not valid yet"),
+    ] {
+        let text = over_tls(&server.0, host, &trusted.1, "content-length: 2\r\n\r\nhi").await;
+        assert!(text.ends_with(end), "{text}");
     }
     assert!(tls::trusting("not a certificate").is_err());
+}
+
+#[tokio::test]
+async fn a_body_ends_with_the_connection_unless_more_was_announced() {
+    let (server, own) = tls::server_with_certificate(|_| ());
+    assert_eq!(over_tls(&server, "localhost", &own, "\r\nhi").await, "hi");
+    for rest in ["content-length: 3\r\n\r\nhi", "transfer-encoding: chunked\r\n\r\n2\r\nhi\r\n"] {
+        let text = over_tls(&server, "localhost", &own, rest).await;
+        assert!(text.ends_with("its body is incomplete or damaged"), "{text}");
+    }
+}
+
+/// Answers anything without TLS, as nginx does on a port with TLS.
+async fn ask_for_https(listener: &TcpListener) {
+    let mut stream = listener.accept().await.unwrap().0;
+    assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+    stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\nThe plain HTTP request was sent to HTTPS port").await.unwrap();
+}
+
+#[tokio::test]
+async fn a_server_that_asks_for_https_gets_it() {
+    let listener = crate::testing::listener().await;
+    let address = listener.local_addr().unwrap();
+    tokio::spawn(async move {
+        ask_for_https(&listener).await;
+        answer_abruptly(&listener, &tls::server(), "\r\nhi").await;
+    });
+    assert_eq!(get(address, "/", LIMIT).await.unwrap().body, "hi");
+}
+
+#[tokio::test]
+async fn a_port_without_tls_is_described_in_words() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let call = call(&listener, Transport::Tls("web".to_owned(), tls::config().unwrap()));
+    let Failure { error, was_connected } = tokio::join!(ask_for_https(&listener), call.send(LIMIT)).1.unwrap_err();
+    assert!(!was_connected && error.to_string().ends_with("the server does not answer in TLS"), "{error}");
 }
 
 #[tokio::test]

@@ -270,7 +270,11 @@ async fn encrypted(
 fn not_connected(address: SocketAddr, known: Option<&Known>, error: &std::io::Error) -> SqlError {
     of_certificate(address, known, error).unwrap_or_else(|| SqlError::Broken {
         address,
-        why: localized!("ошибка подключения к серверу: {error}", "error connecting to server: {error}"),
+        why: localized!(
+            "ошибка подключения к серверу: {}",
+            "error connecting to server: {}",
+            certificate::describe(error, &address.ip().to_string())
+        ),
     })
 }
 
@@ -303,7 +307,9 @@ fn explain(address: SocketAddr, error: &tokio_postgres::Error) -> SqlError {
                 address, why: localized!("соединение закрыто", "connection closed")
             };
         }
-        let cause = std::error::Error::source(error).map(|cause| format!(": {cause}")).unwrap_or_default();
+        let cause = std::error::Error::source(error)
+            .map(|cause| format!(": {}", certificate::describe(cause, &address.ip().to_string())))
+            .unwrap_or_default();
         return SqlError::Broken { address, why: format!("{error}{cause}") };
     };
     let mut message = refusal.message().to_owned();

@@ -148,9 +148,11 @@ pub async fn kill_all(dir: &Path) -> Result<(), DeployError> {
                 return Answer::Done(());
             }
             match left.iter().try_for_each(|pid| signal(*pid, Signal::SIGKILL)) {
-                Ok(()) => {
-                    Answer::NotYet(localized!("ещё работают процессы {left:?}", "processes {left:?} are still running"))
-                }
+                Ok(()) => Answer::NotYet(localized!(
+                    "ещё работают процессы {}",
+                    "processes {} are still running",
+                    listed(&left)
+                )),
                 Err(error) => Answer::Never(error),
             }
         },
@@ -174,8 +176,9 @@ pub async fn freeze(dir: &Path) -> Result<(), DeployError> {
             match going.iter().try_for_each(|pid| signal(*pid, Signal::SIGSTOP)) {
                 Ok(()) if going.is_empty() => Answer::Done(()),
                 Ok(()) => Answer::NotYet(localized!(
-                    "ещё не остановлены процессы {going:?}",
-                    "processes {going:?} are not stopped yet"
+                    "ещё не остановлены процессы {}",
+                    "processes {} are not stopped yet",
+                    listed(&going)
                 )),
                 Err(error) => Answer::Never(error),
             }
@@ -245,4 +248,8 @@ fn describe(exit: Option<&LastExit>) -> String {
         }
         _ => localized!("ещё не запускался", "not started yet"),
     }
+}
+
+fn listed(pids: &[impl ToString]) -> String {
+    pids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
