@@ -130,12 +130,10 @@ pub fn plan(drill: &Drill) -> String {
     }));
     lines.push(localized!("\nПлан:", "\nPlan:"));
     lines.extend(steps.iter().enumerate().map(|(at, step)| format!("  {}. {step}", at + 1)));
-    lines.extend(
-        drill
-            .impossible
-            .iter()
-            .map(|(fault, why)| localized!("  невозможен {}: {why}", "  not possible: {}: {why}", fault.word())),
-    );
+    for same in drill.impossible.chunk_by(|(_, one), (_, next)| one == next) {
+        let (faults, why) = (same.iter().map(|(fault, _)| fault.word()).collect::<Vec<_>>().join(", "), &same[0].1);
+        lines.push(localized!("  недоступно: {faults}: {why}", "  not possible: {faults}: {why}"));
+    }
     lines.push(String::new());
     lines.extend(
         facts

@@ -59,10 +59,11 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
     let attachment = attach(&over_rest, &any_lab, scratch, "rest").await?;
     let deployment = &attachment.deployment;
     let login = deployment.credentials().rest.as_ref();
+    let ssh = found.file()?.ssh;
     let (_, (server, entries), (faults, impossible), store) = tokio::try_join!(
         try_join_all(apis.iter().map(|api| api.check_login(login))),
         checks::check_sql(deployment, &leader_node),
-        possible_faults(deployment, request),
+        possible_faults(deployment, request, ssh.is_some()),
         async { Ok(read_store(&found, &any_lab, scratch, &leader).await) },
     )?;
     let listed = found.store().map(|(kind, servers)| StoreFacts { kind: kind.to_owned(), servers });
@@ -92,7 +93,7 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
     let [ttl, ..] = cluster.timings();
     Ok(Drill {
         loaded: lab(&faults, request.limits(), &candidate_node)?,
-        undo_after: found.file()?.ssh.map(|ssh| ssh.undo_after_s(ttl * 1000)),
+        undo_after: ssh.map(|ssh| ssh.undo_after_s(ttl * 1000)),
         found: if store.is_ok() { found } else { over_rest },
         store_problem: store.err(),
         login: (server.user, server.database),
@@ -129,17 +130,24 @@ fn kinds(faults: &[DrillFault]) -> Vec<FaultKind> {
     faults.iter().filter_map(|fault| fault.kind()).collect()
 }
 
+fn needs_ssh() -> String {
+    localized!("нет доступа к узлам (--ssh ПОЛЬЗОВАТЕЛЬ)", "there is no access to the nodes (--ssh USER)")
+}
+
 /// The faults to run, and those of `all` that are not possible. Any member may lead when a fault's turn comes.
 async fn possible_faults(
     deployment: &Deployment,
     request: &Request,
+    has_ssh: bool,
 ) -> Result<(Vec<DrillFault>, Vec<(DrillFault, String)>), DrillError> {
     let (backend, wanted) = (deployment.backend(), request.wanted_faults());
     let on_a_node =
         |kind| deployment.postgres_nodes().find_map(|node| backend.lacks_on(&node.name, NodeAction::Fault(kind)));
     let (mut faults, mut impossible) = (Vec::new(), Vec::new());
     for &(fault, is_named) in &wanted {
-        match fault.kind().and_then(|kind| backend.lacks(kind).or_else(|| on_a_node(kind))) {
+        let obstacle = fault.kind().and_then(|kind| backend.lacks(kind).or_else(|| on_a_node(kind)));
+        // Without ssh, the backend's reasons are about a file of endpoints, which the user of a drill need not have.
+        match obstacle.map(|why| if has_ssh { why } else { needs_ssh() }) {
             Some(why) if is_named => return Err(DrillError::Impossible { fault: fault.word(), why }),
             Some(why) => impossible.push((fault, why)),
             None => faults.push(fault),

@@ -305,9 +305,12 @@ pub struct Outage {
     /// The longest phase.
     #[serde(default)]
     pub dominant: Option<String>,
-    /// How to shorten that phase.
+    /// The observed cause of that phase, with what would shorten it if that is known.
     #[serde(default)]
     pub advice: Option<Text>,
+    /// The same for the other phases of a second or more, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub causes: BTreeMap<String, Text>,
     /// Why no other node acquired the leader key, if none did.
     #[serde(default)]
     pub no_election: Option<NoElection>,
@@ -319,6 +322,16 @@ pub struct Outage {
 }
 
 impl Outage {
+    /// The time of an event, if it was observed.
+    pub fn mark(&self, name: &str) -> Option<u64> {
+        self.marks.iter().find(|(mark, _)| mark == name).map(|(_, at)| *at)
+    }
+
+    /// The observed cause of a phase.
+    pub fn cause(&self, phase: &str) -> Option<&Text> {
+        if self.dominant.as_deref() == Some(phase) { self.advice.as_ref() } else { self.causes.get(phase) }
+    }
+
     /// Whether its workload sent HTTP requests instead of writes.
     pub fn is_http(&self) -> bool {
         self.path == WorkloadStart::HTTP_PATH

@@ -224,6 +224,7 @@ impl Evidence {
             "phases": phases.iter().map(phase).collect::<Vec<_>>(),
             "dominant": dominant.map(phase),
             "advice": outage.advice.as_ref().filter(|_| !is_outdated && has_settings),
+            "causes": outage.causes,
             "no_election": outage.no_election,
             "acked": outage.counts.0,
             "rejected": outage.counts.1,

@@ -73,8 +73,6 @@ impl Words {
     pub fn for_nodes(mut self, run: &Run) -> Words {
         if run.drill.is_some() {
             self.page.insert("lab_file".to_owned(), self.label("drill_file").to_owned());
-            // After most faults of a drill, the key expires; nobody releases it.
-            self.phases.insert("lock_free".to_owned(), self.label("drill_lock_free").to_owned());
         }
         if !run.has_postgres() {
             self.page.extend(self.without_postgres.clone());

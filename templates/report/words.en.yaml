@@ -25,7 +25,7 @@ services:
 phases:
   fault: before the fault
   detected: failure detected
-  lock_free: old leader released the lock
+  lock_free: the lock is free
   lock_taken: new leader acquired the lock
   promoted: new leader accepts writes
   proxy_up: HAProxy reports the new leader as up
@@ -193,7 +193,6 @@ page:
   output_cut_short: bytes are not shown; the complete report has the whole output
   drill: "Failover drill"
   drill_file: "Plan of the drill, SHA-256"
-  drill_lock_free: "the lock is free"
   drill_cluster: "The cluster before the drill"
   drill_fault: "Fault"
   drill_table: "Each time is the longest that clients went without an acknowledged write. Each fault was tried once. The total of lost writes includes the clients that write to one node only."

@@ -1,5 +1,6 @@
 //! Tests `labrun drill` on hosts with systemd, sshd, etcd and HAProxy, which `hosts/hosts.sh` starts in containers.
 
+mod advice;
 mod client;
 mod cluster;
 mod faults;
@@ -11,7 +12,8 @@ use std::process::Command;
 use cluster::Agent::{Labrun, Patroni};
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 10] = [
+const TESTS: [(&str, fn()); 11] = [
+    ("advice::only_what_was_observed", advice::only_what_was_observed),
     ("switchover::asynchronous_with_patroni", || switchover::measured("async", Patroni)),
     ("switchover::synchronous_with_patroni", || switchover::measured("sync", Patroni)),
     ("switchover::quorum_with_patroni", || switchover::measured("quorum", Patroni)),

@@ -40,7 +40,7 @@ pub fn each_mistake() {
     // This port of HAProxy leads to the replicas.
     refused(&rest.replace(":5000", ":5001"), "LR0878");
     refused(&rest.replace("--database shop", "--database postgres"), "LR0879");
-    refused(&format!("{rest} --faults kill"), "LR0891");
+    assert!(!refused(&format!("{rest} --faults kill"), "LR0891").contains("has no command"));
     let sudo = refused(&format!("{rest} --faults kill --ssh careful --ssh-config ssh_config"), "LR0884");
     assert!(sudo.contains("sudo") && sudo.contains("password"), "{sudo}");
 

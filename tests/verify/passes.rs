@@ -34,11 +34,9 @@ fn all_parts_pass_twice_in_a_row() {
             assert_eq!(last, outage.gap.1, "the phases end where the gap ends");
             let phases: u64 = outage.phases.iter().map(Phase::took).sum();
             assert_eq!(phases, outage.gap.1 - outage.gap.0, "the phases add up to the gap");
-            // Which phase is the longest depends on the machine. A delay of the clients may have no visible cause, and
-            // neither has a pause before the fault.
-            let before_fault = outage.fault_at_ms.unwrap().saturating_sub(outage.gap.0);
-            let has_known_cause = outage.dominant.as_deref().unwrap() != "first_ack" && before_fault <= phases / 2;
-            assert!(outage.advice.is_some() || !has_known_cause, "{outage:?}");
+            // The lengths of the phases depend on the machine, but a clean stop never waits for the lease.
+            let mut causes = outage.advice.iter().chain(outage.causes.values());
+            assert!(causes.all(|cause| !cause.get(labrun::lab::model::Lang::En).contains("lease")), "{outage:?}");
             assert_eq!(outage.no_election, None);
         }
         let roles: BTreeSet<&str> = run.timeline.iter().map(|change| change.role.as_str()).collect();

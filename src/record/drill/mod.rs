@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 pub use risks::{Risk, risks};
-pub use shorten::{Remedy, remedy};
+pub use shorten::explanations;
 
 /// The keys of the dynamic configuration that a run stores. Others can contain secrets, such as `archive_command`.
 const CONFIG_KEYS: [&str; 17] = [

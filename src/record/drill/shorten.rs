@@ -1,7 +1,7 @@
-//! Which setting would shorten the longest phase of an outage, and by about how much.
+//! The causes of an outage in a drill's report, and how much a change would save.
 
-use crate::outage::limits::{can_be_early_takeover, releases_the_key};
-use crate::outage::{dominant, phases};
+use crate::outage::limits::{NOTICED_MS, has_lease_expired};
+use crate::outage::phases;
 use crate::run::Outage;
 use crate::texts::{both, each, exact_seconds, explained, time, with_local_times};
 use labrun_lab::model::{Lang, Text};
@@ -9,48 +9,21 @@ use labrun_topology::Timing;
 
 /// The lowest `ttl` that Patroni accepts.
 const LEAST_TTL_MS: u64 = 20_000;
-/// A shorter time is not worth a change of settings.
-const NOTICED_MS: u64 = 1_000;
 
-/// A way to shorten an outage.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Remedy {
-    /// The cause, and what to change.
-    pub text: Text,
-    /// About how much it would save, in ms, if the observations show that.
-    pub saves_ms: Option<u64>,
-}
-
-/// How to shorten the longest phase of an outage. `direct` is the outage of the same workload without an entry point. `None`
-/// if the observations do not show why the phase was long.
-pub fn remedy(outage: &Outage, direct: Option<&Outage>, timing: &Timing) -> Option<Remedy> {
-    let fault_at = outage.fault_at_ms.filter(|_| outage.closed && !outage.cut_short)?;
-    let phases = phases(outage);
-    let longest = dominant(&phases).filter(|phase| phase.took() >= NOTICED_MS)?;
+/// Sentences about the long phases of an outage, in their order. `direct` is the outage of the same workload without an entry
+/// point.
+pub fn explanations(outage: &Outage, direct: Option<&Outage>, timing: &Timing) -> Vec<Text> {
+    let Some(fault_at) = outage.fault_at_ms.filter(|_| outage.closed && !outage.cut_short) else { return Vec::new() };
     // If most of the outage was before the fault, it has another cause.
     if fault_at.saturating_sub(outage.gap.0) > outage.gap_ms / 2 {
-        return None;
+        return Vec::new();
     }
-    let (free, taken) = (mark(outage, "lock_free"), mark(outage, "lock_taken"));
-    let stored = || outage.advice.clone().map(|text| Remedy { text: capital(&text), saves_ms: None });
-    match longest.name.as_str() {
-        "lock_taken" if free.is_some() => stored(),
-        // Through the REST API, the short time without a leader key is easily missed.
-        "detected" | "lock_free" | "lock_taken" if !releases_the_key(&outage.fault) => {
-            of_lease(free.or(taken)?.saturating_sub(fault_at), timing)
-        }
-        "lock_taken" => None,
-        "proxy_up" | "first_ack" => match of_entry(outage, direct, longest.took()) {
-            Some(remedy) => Some(remedy),
-            None if outage.fault == "crash" && taken.is_none() => Some(of_restart()),
-            None => stored(),
-        },
-        _ => stored(),
-    }
-}
-
-fn mark(outage: &Outage, name: &str) -> Option<u64> {
-    outage.marks.iter().find(|(mark, _)| mark == name).map(|(_, at)| *at)
+    let key_changed = outage.mark("lock_free").or(outage.mark("lock_taken"));
+    let expired = key_changed.filter(|at| *at >= outage.gap.0 + NOTICED_MS && has_lease_expired(outage, timing));
+    let lease = expired.map(|at| of_lease(outage.gap.0.saturating_sub(fault_at), at - outage.gap.0, timing));
+    let long = phases(outage).into_iter().filter(|phase| phase.took() >= NOTICED_MS && Some(phase.to) > expired);
+    let causes = long.filter_map(|phase| outage.cause(&phase.name).map(capital));
+    lease.into_iter().chain(causes).chain(of_entry(outage, direct)).collect()
 }
 
 fn capital(text: &Text) -> Text {
@@ -58,16 +31,9 @@ fn capital(text: &Text) -> Text {
     each(|lang| format!("{}.", sentence.get(lang).trim_start_matches(['.', ' '])))
 }
 
-/// The old leader's key stayed for `waited_ms` after the fault.
-fn of_lease(waited_ms: u64, timing: &Timing) -> Option<Remedy> {
+/// Writes continued for `served_ms` after the fault, and then waited `waited_ms` for the end of the lease.
+fn of_lease(served_ms: u64, waited_ms: u64, timing: &Timing) -> Text {
     let Timing { ttl_ms, loop_wait_ms, retry_timeout_ms, .. } = *timing;
-    // The lease was renewed at most one cycle before the fault; a session of ZooKeeper, at most a third of ttl before it.
-    let earliest = ttl_ms.saturating_sub(loop_wait_ms.max(ttl_ms / 3) + 2 * NOTICED_MS);
-    let has_expired =
-        (earliest..=ttl_ms + 3 * NOTICED_MS).contains(&waited_ms) && !can_be_early_takeover(waited_ms, timing);
-    if !has_expired || !timing.knows(&["ttl", "loop_wait", "retry_timeout"]) {
-        return None;
-    }
     let ttl = exact_seconds(ttl_ms);
     let local = |text: Text| each(|lang| with_local_times(text.get(lang), lang));
     if ttl_ms <= LEAST_TTL_MS {
@@ -77,7 +43,21 @@ fn of_lease(waited_ms: u64, timing: &Timing) -> Option<Remedy> {
                 "The cluster waited for the leader's lease to expire (ttl {ttl}). Patroni accepts no ttl below 20 s."
             ),
         );
-        return Some(Remedy { text: local(text), saves_ms: None });
+        return local(text);
+    }
+    // A leader that is cut off serves until it demotes itself, and other settings would move that moment, too.
+    if served_ms > 2 * NOTICED_MS {
+        let (ru, en) = (time(served_ms, Lang::Ru), time(served_ms, Lang::En));
+        return local(both(
+            format!(
+                "После сбоя запись шла ещё {ru}, а затем кластер ждал конца аренды лидера (ttl {ttl}). Выигрыш от \
+                 меньшего ttl по этим данным оценить нельзя."
+            ),
+            format!(
+                "Writes continued for {en} after the fault, and then the cluster waited for the leader's lease to expire \
+                 (ttl {ttl}). These observations do not show the effect of a lower ttl."
+            ),
+        ));
     }
     // Patroni requires loop_wait + 2 × retry_timeout ≤ ttl.
     let cycle_ms = loop_wait_ms.min(LEAST_TTL_MS / 2);
@@ -85,7 +65,7 @@ fn of_lease(waited_ms: u64, timing: &Timing) -> Option<Remedy> {
     // On average, half a cycle of the lease has passed at the time of a fault.
     let saves_ms = (ttl_ms - LEAST_TTL_MS).saturating_sub((loop_wait_ms - cycle_ms) / 2).min(waited_ms);
     let settings = format!("ttl: 20, loop_wait: {}, retry_timeout: {retry_s}", cycle_ms / 1000);
-    let about = exact_seconds((saves_ms + 500) / 1000 * 1000);
+    let about = exact_seconds(saves_ms / 1000 * 1000);
     let text = both(
         format!(
             "Кластер ждал конца аренды лидера (ttl {ttl}). Настройки {settings} сократили бы простой примерно на {about}, \
@@ -96,36 +76,17 @@ fn of_lease(waited_ms: u64, timing: &Timing) -> Option<Remedy> {
              {about}, but shorter failures of the network or the store would then cost the leader its role."
         ),
     );
-    Some(Remedy { text: local(text), saves_ms: Some(saves_ms) })
+    local(text)
 }
 
-/// The entry point is the cause only if clients without it could write earlier, for most of the phase.
-fn of_entry(outage: &Outage, direct: Option<&Outage>, phase_ms: u64) -> Option<Remedy> {
+/// How much later than direct connections the clients of an entry point could write. This does not show which of the
+/// programs behind that address delayed them.
+fn of_entry(outage: &Outage, direct: Option<&Outage>) -> Option<Text> {
     let direct = direct.filter(|direct| direct.closed && !direct.cut_short && direct.gap.1 > outage.gap.0)?;
-    let saves_ms = outage.gap.1.saturating_sub(direct.gap.1).min(phase_ms);
-    if saves_ms < NOTICED_MS.max(phase_ms / 2) {
-        return None;
-    }
-    let (ru, en) = (time(saves_ms, Lang::Ru), time(saves_ms, Lang::En));
-    let text = both(
-        format!(
-            "Напрямую запись возобновилась раньше, поэтому более быстрая точка входа сократила бы простой на время до {ru}. \
-             В HAProxy это настройки inter, fastinter, rise, fall и on-marked-down shutdown-sessions, у имени в DNS — TTL."
-        ),
-        format!(
-            "Direct connections could write earlier, so a faster entry point would save up to {en}. In HAProxy, the \
-             settings are inter, fastinter, rise, fall and on-marked-down shutdown-sessions; for a DNS name, its TTL."
-        ),
-    );
-    Some(Remedy { text, saves_ms: Some(saves_ms) })
-}
-
-fn of_restart() -> Remedy {
-    let text = both(
-        "Лидер не сменился: PostgreSQL перезапущен на том же узле. С меньшим loop_wait сбой замечается раньше, а с \
-         primary_start_timeout: 0 вместо перезапуска выбирается новый лидер. Выигрыш по этим данным оценить нельзя.",
-        "The leader did not change: PostgreSQL was restarted on the same node. With a lower loop_wait the crash is noticed \
-         earlier, and primary_start_timeout: 0 fails over instead. These observations do not show how much that would save.",
-    );
-    Remedy { text, saves_ms: None }
+    let later_ms = outage.gap.1.checked_sub(direct.gap.1).filter(|ms| *ms >= NOTICED_MS)?;
+    let (ru, en) = (time(later_ms, Lang::Ru), time(later_ms, Lang::En));
+    Some(both(
+        format!("Напрямую запись возобновилась на {ru} раньше: это время добавила точка входа."),
+        format!("Direct connections could write {en} earlier, so the entry point added this time."),
+    ))
 }

@@ -73,15 +73,6 @@ fn early_takeovers_add_a_risk_only_in_asynchronous_mode() {
 }
 
 #[test]
-fn a_late_early_takeover_is_not_mistaken_for_the_end_of_the_lease() {
-    let kill = of("kill", 11_500, &[("lock_taken", 11_000)]);
-    let mut short = Timing { ttl_ms: 20_000, retry_timeout_ms: 5_000, ..timing() };
-    assert!(remedy(&kill, None, &short).is_some());
-    short.other.insert("takeover_after".to_owned(), "10".to_owned());
-    assert_eq!(remedy(&kill, None, &short), None);
-}
-
-#[test]
 fn what_was_not_seen_is_unknown_and_comes_last() {
     assert_eq!(after(|c| c.watchdog = Some("automatic".to_owned())), "no-fencing?");
     assert_eq!(after(|c| c.store = None), "single-store?");
@@ -102,37 +93,48 @@ fn of(fault: &str, end: u64, marks: &[(&str, u64)]) -> Outage {
     Outage { fault: fault.to_owned(), ..outage((1_000, end), Some(1_000), marks) }
 }
 
+fn english(outage: &Outage, direct: Option<&Outage>, timing: &Timing) -> String {
+    explanations(outage, direct, timing).iter().map(|text| text.get(Lang::En)).collect::<Vec<_>>().join(" ")
+}
+
 #[test]
 fn a_wait_for_the_lease_is_shortened_by_valid_settings() {
     for key in ["lock_free", "lock_taken"] {
-        let found = remedy(&of("kill", 28_000, &[(key, 27_000)]), None, &timing()).unwrap();
-        assert_eq!(found.saves_ms, Some(10_000));
-        let (en, ru) = (found.text.get(Lang::En), found.text.get(Lang::Ru));
+        let found = explanations(&of("kill", 28_000, &[(key, 27_000)]), None, &timing());
+        let (en, ru) = (found[0].get(Lang::En), found[0].get(Lang::Ru));
         assert!(en.contains("ttl: 20, loop_wait: 10, retry_timeout: 5 would save about 10 s"), "{en}");
         assert!(ru.contains("примерно на 10 с,"), "{ru}");
     }
     let least = Timing { ttl_ms: 20_000, retry_timeout_ms: 5_000, ..timing() };
-    assert_eq!(remedy(&of("kill", 18_000, &[("lock_free", 17_000)]), None, &least).unwrap().saves_ms, None);
+    assert!(english(&of("kill", 18_000, &[("lock_free", 17_000)]), None, &least).ends_with("no ttl below 20 s."));
+}
+
+#[test]
+fn no_saving_is_promised_if_the_leader_served_for_a_part_of_its_lease() {
+    let cut_off = Outage { gap: (19_400, 28_000), gap_ms: 8_600, ..of("isolate", 28_000, &[("lock_free", 27_000)]) };
+    let text = english(&cut_off, None, &timing());
+    assert!(text.starts_with("Writes continued for 18.4 s") && !text.contains("would save"), "{text}");
 }
 
 #[test]
 fn nothing_is_promised_that_the_observations_do_not_show() {
     let kill = of("kill", 28_000, &[("lock_free", 27_000)]);
-    assert_eq!(remedy(&kill, None, &Timing { assumed: vec!["ttl".to_owned()], ..timing() }), None);
-    assert_eq!(remedy(&Outage { closed: false, ..kill }, None, &timing()), None);
-    assert_eq!(remedy(&of("kill", 6_000, &[("lock_free", 5_000)]), None, &timing()), None, "too early for the lease");
-    assert_eq!(remedy(&of("stop", 28_000, &[("lock_taken", 27_000)]), None, &timing()), None, "two phases in one");
+    assert_eq!(english(&kill, None, &Timing { assumed: vec!["ttl".to_owned()], ..timing() }), "");
+    let text = |outage: Outage| english(&outage, None, &timing());
+    assert_eq!(text(Outage { closed: false, ..kill }), "");
+    assert_eq!(text(of("kill", 6_000, &[("lock_free", 5_000)])), "", "too early for the lease");
+    assert_eq!(text(of("stop", 28_000, &[("lock_taken", 27_000)])), "", "two phases in one");
+    assert_eq!(text(of("crash", 9_000, &[("detected", 1_100)])), "");
 }
 
 #[test]
-fn an_entry_point_is_compared_with_direct_connections() {
-    let until = |end| of("switchover", end, &[("lock_taken", 2_000), ("promoted", 2_500)]);
-    let saves = |direct: Option<Outage>| remedy(&until(9_000), direct.as_ref(), &timing())?.saves_ms;
-    assert_eq!([Some(until(3_000)), Some(until(8_900)), None].map(saves), [Some(6_000), None, None]);
-}
-
-#[test]
-fn a_crash_without_a_failover_has_no_estimate() {
-    let found = remedy(&of("crash", 9_000, &[("detected", 1_100)]), None, &timing()).unwrap();
-    assert!(found.saves_ms.is_none() && found.text.get(Lang::En).contains("primary_start_timeout"));
+fn an_entry_point_has_its_observed_cause_and_its_delay() {
+    let causes = [("first_ack".to_owned(), crate::texts::both("", "reduce server_login_retry"))].into();
+    let entry = Outage { causes, ..of("restart", 16_300, &[]) };
+    let text = |direct_end| english(&entry, Some(&of("restart", direct_end, &[])), &timing());
+    assert_eq!(
+        text(4_600),
+        "Reduce server_login_retry. Direct connections could write 11.7 s earlier, so the entry point added this time."
+    );
+    assert_eq!(text(16_000), "Reduce server_login_retry.");
 }

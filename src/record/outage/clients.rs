@@ -1,52 +1,69 @@
 //! What the clients did in the last phase of an outage: after the last observed event, until a write was acknowledged.
 
+use std::collections::BTreeMap;
+
 use super::marks::Observed;
 use super::phases::Phase;
 use crate::history::{Op, Outcome};
 
+/// The words with which the history records that a connection was given up.
+pub const NO_ANSWER: &str = "no answer within";
+
 /// What prevented an acknowledged write in the last phase, as far as the history and the samples show it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Clients {
-    /// No write was sent.
-    Paused,
     /// Writes were sent, and the server did not answer.
     Unanswered,
     /// The same, until the leader removed this node from the synchronous standbys. Then it acknowledged a write.
     WaitedForStandby(String),
+    /// PgBouncer rejected them, and named `server_login_retry`.
+    LoginRetry,
+    /// `all` attempts were rejected or got no connection, and `count` of them had the most frequent error.
+    Rejected { error: String, count: usize, all: usize },
 }
 
-/// What the clients did for more than half of `phase`, the last one of an outage. `writes` are those of its path. `None`
-/// if the cause is not visible, for example because writes were sent and rejected.
+/// What happened to the clients for more than half of `phase`, the last one of an outage. `writes` are those of its path.
 pub fn in_last_phase(writes: &[Op], phase: &Phase, observed: &Observed<'_>) -> Option<Clients> {
-    let (from_us, to_us) = (phase.from * 1000, phase.to * 1000);
-    let is_long = |time_us: u64| time_us * 2 > to_us.saturating_sub(from_us);
-    let mut writes: Vec<&Op> = writes.iter().filter(|op| op.sent_us < to_us).collect();
-    writes.sort_by_key(|op| op.sent_us);
-    // The time in which at least one write had no answer yet, and the longest time without any write.
-    let (mut waited_us, mut paused_us, mut done_us) = (0, 0, from_us);
-    for op in &writes {
-        let (start_us, end_us) = (op.sent_us.max(done_us), op.done_us.min(to_us));
-        paused_us = paused_us.max(start_us - done_us);
-        if !matches!(op.outcome, Outcome::Rejected { .. }) {
-            waited_us += end_us.saturating_sub(start_us);
-        }
-        done_us = done_us.max(end_us);
-    }
-    paused_us = paused_us.max(to_us - done_us);
-    if is_long(paused_us) {
-        return Some(Clients::Paused);
-    }
-    if !is_long(waited_us) {
-        return None;
-    }
     // The end of the phase is rounded down to ms.
-    let acked = writes.iter().find(|op| op.acked_by().is_some() && op.done_us / 1000 == phase.to)?;
-    let standby = observed.removed_standby(from_us, acked.done_us).filter(|_| observed.dcs.is_some());
-    let is_unanswered = || writes.iter().any(|op| matches!(op.outcome, Outcome::Indeterminate { .. }));
-    match standby {
-        Some(node) => Some(Clients::WaitedForStandby(node.to_owned())),
-        None => is_unanswered().then_some(Clients::Unanswered),
+    let (from_us, to_us) = (phase.from * 1000, phase.to * 1000 + 999);
+    let is_long = |time_us: u64| time_us * 2 > to_us - from_us;
+    let mut writes: Vec<&Op> = writes.iter().filter(|op| op.sent_us <= to_us && op.done_us > from_us).collect();
+    writes.sort_by_key(|op| op.sent_us);
+    // The time in which at least one such write had no answer yet.
+    let waited_us = |counts: fn(&Outcome) -> bool| {
+        let (mut total_us, mut done_us) = (0, from_us);
+        for op in writes.iter().filter(|op| counts(&op.outcome)) {
+            total_us += op.done_us.min(to_us).saturating_sub(op.sent_us.max(done_us));
+            done_us = done_us.max(op.done_us);
+        }
+        total_us
+    };
+    if is_long(waited_us(|outcome| !matches!(outcome, Outcome::Rejected { .. }))) {
+        let standby = observed.removed_standby(from_us, to_us).filter(|_| observed.dcs.is_some());
+        let is_unanswered = is_long(waited_us(|outcome| matches!(outcome, Outcome::Indeterminate { .. })));
+        let standby = standby.map(|node| Clients::WaitedForStandby(node.to_owned()));
+        return standby.or(is_unanswered.then_some(Clients::Unanswered));
     }
+    let errors = writes.iter().filter_map(|op| match &op.outcome {
+        Outcome::Rejected { error, .. } => Some((op.done_us, error.as_str())),
+        _ => None,
+    });
+    // Until its next attempt, PgBouncer rejects some clients and holds others, so only another answer ends this state.
+    let (mut retry_us, mut since_us) = (0, None);
+    for (at_us, error) in errors.clone() {
+        let lasts = error.contains("server_login_retry") || (since_us.is_some() && error.contains(NO_ANSWER));
+        retry_us += since_us.filter(|_| lasts).map_or(0, |since_us| at_us.saturating_sub(since_us));
+        since_us = lasts.then_some(at_us);
+    }
+    if is_long(retry_us) {
+        return Some(Clients::LoginRetry);
+    }
+    let mut counts = BTreeMap::<&str, usize>::new();
+    errors.clone().for_each(|(_, error)| *counts.entry(error).or_default() += 1);
+    let (error, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+    // The history has only the end of a failed connection, so failures count as lasting until the last of them.
+    let is_lasting = errors.clone().any(|(at_us, _)| is_long(at_us - from_us));
+    is_lasting.then(|| Clients::Rejected { error: error.replace(char::is_control, " "), count, all: errors.count() })
 }
 
 #[cfg(test)]
@@ -88,10 +105,10 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_sent_nothing_paused() {
+    fn a_time_without_writes_can_be_a_pause_or_a_slow_connection() {
         let last = acked(9, "proxy", 2_990, 3_000, "pg-master", 1);
-        assert_eq!(found(std::slice::from_ref(&last), &[], &[]), Some(Clients::Paused));
-        assert_eq!(found(&[rejected(1, "proxy", 1_200, 1_201, "08001"), last], &[], &[]), Some(Clients::Paused));
+        assert_eq!(found(std::slice::from_ref(&last), &[], &[]), None);
+        assert_eq!(found(&[rejected(1, "proxy", 1_200, 1_201, "08001"), last], &[], &[]), None);
     }
 
     #[test]
@@ -101,10 +118,20 @@ mod tests {
     }
 
     #[test]
-    fn rejected_writes_do_not_show_a_cause() {
-        let mut writes: Vec<Op> =
-            (0..19).map(|n| rejected(n, "proxy", 1_000 + n * 100, 1_001 + n * 100, "57P03")).collect();
-        writes.push(acked(99, "proxy", 2_990, 3_000, "pg-master", 1));
-        assert_eq!(found(&writes, &[], &[]), None);
+    fn pgbouncer_is_the_cause_if_it_rejects_and_holds_clients_for_most_of_the_phase() {
+        let after = |others: u64| {
+            let write = |n: u64| {
+                let error = match n.checked_sub(others) {
+                    None => "starting\nup",
+                    Some(0 | 1) => "try again later (server_login_retry)",
+                    Some(_) => "db: no answer within 2000 ms",
+                };
+                let outcome = Outcome::Rejected { sqlstate: "08P01".to_owned(), error: error.to_owned() };
+                Op { outcome, ..unknown(n, "proxy", 1_000 + n * 100, 1_001 + n * 100) }
+            };
+            found(&(0..19).map(write).collect::<Vec<_>>(), &[], &[])
+        };
+        assert_eq!(after(4), Some(Clients::LoginRetry));
+        assert_eq!(after(15), Some(Clients::Rejected { error: "starting up".to_owned(), count: 15, all: 19 }));
     }
 }

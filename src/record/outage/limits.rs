@@ -6,6 +6,9 @@ use serde_json::Value;
 use crate::run::Outage;
 use labrun_topology::Timing;
 
+/// A shorter time needs no explanation, and is not worth a change of settings.
+pub const NOTICED_MS: u64 = 1_000;
+
 /// The highest `takeover_after`, and the time that the standbys then need to get the key.
 const LONGEST_TAKEOVER_MS: u64 = 12_000;
 
@@ -25,9 +28,8 @@ impl Bound {
     /// if that was observed.
     pub fn begins(&self, outage: &Outage) -> u64 {
         let start = outage.fault_at_ms.unwrap_or(outage.gap.0);
-        let mark = |name: &str| outage.marks.iter().find(|(mark, _)| mark == name).map(|(_, at)| *at);
         match self.name {
-            "proxy" => mark("promoted").or_else(|| mark("lock_taken")).unwrap_or(start),
+            "proxy" => outage.mark("promoted").or_else(|| outage.mark("lock_taken")).unwrap_or(start),
             _ => start,
         }
     }
@@ -38,6 +40,21 @@ impl Bound {
 pub fn releases_the_key(fault: &str) -> bool {
     // If the postmaster crashes, the agent still runs: it restarts PostgreSQL or releases the key.
     matches!(fault, "stop" | "restart" | "crash" | "switchover" | "")
+}
+
+/// Whether the old leader's key stayed after the fault for as long as its lease lasts.
+pub fn has_lease_expired(outage: &Outage, timing: &Timing) -> bool {
+    // Through the REST API, the short time without a leader key is easily missed.
+    let changed = outage.mark("lock_free").or(outage.mark("lock_taken"));
+    let Some(waited_ms) = changed.zip(outage.fault_at_ms).map(|(at, fault)| at.saturating_sub(fault)) else {
+        return false;
+    };
+    // The lease was renewed at most one cycle before the fault; a session of ZooKeeper, at most a third of ttl before it.
+    let earliest = timing.ttl_ms.saturating_sub(timing.loop_wait_ms.max(timing.ttl_ms / 3) + 2 * NOTICED_MS);
+    (earliest..=timing.ttl_ms + 3 * NOTICED_MS).contains(&waited_ms)
+        && !releases_the_key(&outage.fault)
+        && !can_be_early_takeover(waited_ms, timing)
+        && knows_settings_of("lock_free", timing)
 }
 
 /// Whether an early takeover, instead of the end of the lease, can explain that the leader key changed `waited_ms` after a

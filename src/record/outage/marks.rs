@@ -10,11 +10,6 @@ use labrun_lab::model::DcsKind;
 /// How late a sampler can be. It asks every 50 ms.
 const LATE_US: u64 = 500_000;
 
-/// The path through HAProxy's main entry point. The others have a colon and their name after it.
-const PROXY: &str = "proxy";
-/// The path through PgBouncer.
-const POOLER: &str = "pooler";
-
 /// An observed event, with its time and source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
@@ -148,14 +143,9 @@ impl Observed<'_> {
             .map(|sample| (sample.at_us, format!("PostgreSQL · {new}")))
     }
 
-    /// When HAProxy first reported the node as up behind the entry point of this path. PgBouncer uses the main one.
+    /// When HAProxy first reported the node as up behind the entry point of this path.
     fn proxy_up(&self, new: &str, since_us: u64, path: &str) -> Option<(u64, String)> {
-        let entry_point = if path == POOLER { "" } else { path.strip_prefix(PROXY)? };
-        let has_it = |sample: &&Sample| {
-            let SampleData::Proxy { up, ports } = &sample.seen else { return false };
-            let up = entry_point.strip_prefix(':').map_or(up.as_ref(), |name| ports.get(name));
-            up.is_some_and(|up| up.iter().any(|name| name == new))
-        };
+        let has_it = |sample: &&Sample| sample.seen.has_up(new, path);
         self.after(since_us.saturating_sub(1)).find(has_it).map(|sample| (sample.at_us, "HAProxy".to_owned()))
     }
 }

@@ -2,10 +2,11 @@
 //!
 //! [`marks`] finds the events between a fault and the first acknowledged write. [`phases`] divides the clients' gap at
 //! these events. [`clients`] finds what the clients did in the last phase. [`limits`] calculates the limits from the
-//! settings. [`advice`] says how to shorten the longest phase.
+//! settings. [`cause`] finds why a phase took its time, and [`advice`] says it in words.
 //! [`election`] explains for each candidate why it did not take over. [`words`] describes all this on the terminal.
 
 pub mod advice;
+pub mod cause;
 pub mod clients;
 pub mod election;
 pub mod limits;
@@ -22,4 +23,4 @@ pub use election::NoElection;
 pub use limits::{Bound, bounds};
 pub use marks::{Mark, marks};
 pub use phases::{Phase, dominant, phases};
-pub use sample::{NodeState, Sample, SampleData};
+pub use sample::{NodeState, Port, Sample, SampleData};

@@ -31,6 +31,13 @@ pub enum SampleData {
         /// The state; none if it does not answer.
         word: Option<NodeState>,
     },
+    /// The result of connecting to a PostgreSQL node that has an agent.
+    Port {
+        /// The node.
+        node: String,
+        /// The result.
+        port: Port,
+    },
     /// The answer of a node's agent to `/primary`.
     Rest {
         /// The node.
@@ -47,6 +54,37 @@ pub enum SampleData {
         /// Those behind each other entry point, by its name.
         ports: BTreeMap<String, Vec<String>>,
     },
+}
+
+impl SampleData {
+    /// The result of connecting to this node, if the sample has it.
+    pub fn port_of(&self, wanted: &str) -> Option<Port> {
+        match self {
+            SampleData::Port { node, port } if node == wanted => Some(*port),
+            _ => None,
+        }
+    }
+
+    /// Whether HAProxy reports the node as up behind the entry point of a path. PgBouncer uses the main one.
+    pub fn has_up(&self, node: &str, path: &str) -> bool {
+        let SampleData::Proxy { up, ports } = self else { return false };
+        let up = match path {
+            "proxy" | "pooler" => up.as_ref(),
+            _ => path.strip_prefix("proxy:").and_then(|name| ports.get(name)),
+        };
+        up.is_some_and(|up| up.iter().any(|name| name == node))
+    }
+}
+
+/// What a new connection shows about PostgreSQL's main process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Port {
+    /// It answers that it is shutting down, starting or recovering.
+    Refusing,
+    /// The connection fails without an answer of PostgreSQL.
+    Closed,
+    /// There is a session, another error, or no result in time.
+    Other,
 }
 
 /// The state that a PostgreSQL node reports.

@@ -1,11 +1,12 @@
 //! Describes an outage in a few lines for the terminal.
 
+use super::limits::NOTICED_MS;
 use crate::run::Outage;
 use crate::texts;
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 
-/// The outage with its duration, its phases, advice, and the reasons if there was no election.
+/// The outage with its duration, its phases, their causes, and the reasons if there was no election.
 pub fn lines(outage: &Outage, lang: Lang) -> Vec<String> {
     if outage.is_http() {
         return vec![locale::within(lang, || of_requests(outage, lang))];
@@ -21,9 +22,9 @@ pub fn lines(outage: &Outage, lang: Lang) -> Vec<String> {
             .map(|phase| format!("{} {}", phase_word(&phase.name, lang), texts::time(phase.took(), lang)));
         lines.push(format!("  {}", phases.collect::<Vec<_>>().join(" · ")));
     }
-    if let (Some(mark), Some(advice)) = (&outage.dominant, &outage.advice) {
-        let longest = if lang == Lang::Ru { "самая долгая фаза" } else { "longest phase" };
-        lines.push(format!("  {longest}: {}: {}", phase_word(mark, lang), advice.get(lang)));
+    for phase in outage.phases.iter().filter(|phase| phase.took() >= NOTICED_MS) {
+        let name = phase_word(&phase.name, lang);
+        lines.extend(outage.cause(&phase.name).map(|cause| format!("  {name}: {}", cause.get(lang))));
     }
     lines.extend(unelected(outage, lang));
     lines
@@ -118,7 +119,7 @@ pub fn phase_word(mark: &str, lang: Lang) -> &str {
     match (lang, mark) {
         (Lang::Ru, "fault") => "до сбоя",
         (Lang::Ru, "detected") => "сбой обнаружен",
-        (Lang::Ru, "lock_free") => "ключ лидера освобождён",
+        (Lang::Ru, "lock_free") => "ключ лидера свободен",
         (Lang::Ru, "lock_taken") => "новый лидер получил ключ",
         (Lang::Ru, "promoted") => "новый лидер принимает записи",
         (Lang::Ru, "proxy_up") => "HAProxy видит нового лидера",
@@ -130,7 +131,7 @@ pub fn phase_word(mark: &str, lang: Lang) -> &str {
         (Lang::En, "no_success") => "no successful request",
         (Lang::En, "fault") => "before the fault",
         (Lang::En, "detected") => "failure detected",
-        (Lang::En, "lock_free") => "old leader released the lock",
+        (Lang::En, "lock_free") => "the lock is free",
         (Lang::En, "lock_taken") => "new leader acquired the lock",
         (Lang::En, "promoted") => "promoted",
         (Lang::En, "proxy_up") => "HAProxy reports the new leader as up",
@@ -142,8 +143,8 @@ pub fn phase_word(mark: &str, lang: Lang) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::{outage, timing};
-    use super::super::{advice, election, phases};
+    use super::super::testing::outage;
+    use super::super::{election, phases};
     use super::*;
     use crate::texts::both;
 
@@ -158,11 +159,12 @@ mod tests {
         let mut seen = outage((100, 7_300), Some(150), &[("detected", 400), ("lock_taken", 900), ("proxy_up", 7_200)]);
         seen.phases = phases(&seen);
         seen.dominant = Some("proxy_up".to_owned());
-        seen.advice = advice::advice(&seen, None, &timing());
+        seen.advice = Some(both("уменьшите inter", "reduce inter"));
+        seen.causes.insert("first_ack".to_owned(), both("слишком коротко", "too short to show"));
         insta::assert_snapshot!(lines(&seen, Lang::En).join("\n"), @r"
         writes through HAProxy were unavailable for 7.2 s
           before the fault 0.1 s · failure detected 0.3 s · new leader acquired the lock 0.5 s · HAProxy reports the new leader as up 6.3 s · first write 0.1 s
-          longest phase: HAProxy reports the new leader as up: HAProxy waits for 2 successful checks in a row (rise), 3 s apart (inter); reduce inter, fastinter or rise
+          HAProxy reports the new leader as up: reduce inter
         ");
     }
 

@@ -6,7 +6,7 @@ use crate::words::Words;
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_record::Verdict;
-use labrun_record::drill::{ClusterFacts, ReplicationMode, remedy};
+use labrun_record::drill::{ClusterFacts, ReplicationMode, explanations};
 use labrun_record::run::Outage;
 use labrun_topology::Timing;
 
@@ -129,7 +129,7 @@ pub fn causes(part: &Rehearsal<'_>, outage: &Outage, timing: &Timing, lang: Lang
         // The length of an outage that labrun has ended says nothing about the settings.
         if undone.is_none() {
             let direct = part.outages.iter().copied().find(|other| other.path == "direct");
-            notes.extend(remedy(outage, direct, timing).map(|remedy| remedy.text.get(lang).to_owned()));
+            notes.extend(explanations(outage, direct, timing).iter().map(|text| text.get(lang).to_owned()));
         }
         notes
     })

@@ -12,11 +12,12 @@ use labrun_lab::{Lab, expr};
 use labrun_observe::dcs::server;
 use labrun_record::history::{Gap, Op};
 use labrun_record::outage;
-use labrun_record::outage::advice::advice;
-use labrun_record::outage::clients;
+use labrun_record::outage::advice::causes;
+use labrun_record::outage::cause::Evidence;
 use labrun_record::outage::election;
 use labrun_record::outage::marks::Observed;
 use labrun_record::run::Outage;
+use labrun_record::texts::each;
 use labrun_record::{Fact, Run, Source, Verdict};
 use labrun_topology::{Service, Timing};
 
@@ -141,9 +142,12 @@ fn explained(
     }
     outage.dominant = outage::dominant(&outage.phases).map(|phase| phase.name.clone());
     let timing = timing_at(deployment.timing(), &active_run.recorder.facts(), fault_us / 1000);
-    let last = outage.phases.last().filter(|phase| phase.name == "first_ack");
-    let clients = last.and_then(|phase| clients::in_last_phase(writes, phase, &observed));
-    outage.advice = advice(&outage, clients.as_ref(), &timing);
+    outage.causes = causes(&Evidence { outage: &outage, writes, observed: &observed, timing: &timing });
+    // A cause can quote the error of a server.
+    for text in outage.causes.values_mut() {
+        *text = each(|lang| active_run.recorder.masked(text.get(lang).to_owned()));
+    }
+    outage.advice = outage.dominant.as_ref().and_then(|phase| outage.causes.remove(phase));
     if !["lock_taken", "promoted"].iter().any(|mark| outage.seen_by.contains_key(*mark))
         && !moves(active_run, fault_us, gap)
     {

@@ -76,7 +76,10 @@ impl Tracker {
             SampleData::Node { node, word } => {
                 self.words.insert(node.clone(), *word);
             }
-            SampleData::Proxy { .. } | SampleData::Rest { .. } | SampleData::Candidates(_) => return Vec::new(),
+            SampleData::Proxy { .. }
+            | SampleData::Rest { .. }
+            | SampleData::Port { .. }
+            | SampleData::Candidates(_) => return Vec::new(),
         }
         self.changes(at_us)
     }

@@ -15,7 +15,7 @@ use labrun_observe::dcs::Changed;
 use labrun_observe::haproxy::Page;
 use labrun_observe::{Dcs, DcsView, ObserveError, Sql, SqlError, SqlOutput, haproxy, http};
 use labrun_record::outage::election::Field;
-use labrun_record::outage::{NodeState, SampleData};
+use labrun_record::outage::{NodeState, Port, SampleData};
 use labrun_topology::Credentials;
 
 /// The time limit of a query; a service that does not answer within it counts as down.
@@ -194,11 +194,18 @@ async fn rest(node: String, side: SocketAddr, samples: Samples, pace: Pace, stop
 }
 
 async fn word(node: String, address: SocketAddr, credentials: Credentials, samples: Samples, pace: Pace, stop: Cancel) {
-    let mut last = None;
+    let (mut last, mut last_port) = (None, None);
     let mut session: Option<Sql> = None;
     while !stop.is_cancelled() {
         if session.is_none() {
-            session = Sql::connect(address, &credentials, LIMIT).await.ok();
+            let opened = Sql::connect(address, &credentials, LIMIT).await;
+            let port = match &opened {
+                Err(SqlError::Refused { sqlstate, .. }) if sqlstate == "57P03" => Port::Refusing,
+                Err(SqlError::Broken { .. }) => Port::Closed,
+                _ => Port::Other,
+            };
+            keep_change(&samples, &mut last_port, SampleData::Port { node: node.clone(), port });
+            session = opened.ok();
         }
         let answer = match &session {
             Some(open) => open.run(WORD).await.map_err(Some),

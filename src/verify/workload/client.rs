@@ -13,6 +13,7 @@ use crate::Cancel;
 use crate::world::Dial;
 use labrun_observe::SqlError;
 use labrun_record::history::{Action, Op, Outcome};
+use labrun_record::outage::clients::NO_ANSWER;
 
 /// How long a client with several nodes waits for a session. A node that does not answer, such as the address of a
 /// stopped container, must not hide that another node accepts writes.
@@ -107,7 +108,15 @@ impl Client {
             Some(Ok(session)) => session,
             Some(Err(error)) => {
                 let op = self.invoke(count)?;
-                self.end(op, statement::never_sent(&error))?;
+                let outcome = match error {
+                    // The client does not know the address at which it waited.
+                    SqlError::TimedOut { ms, .. } => Outcome::Rejected {
+                        sqlstate: "08001".to_owned(),
+                        error: format!("{node}: {NO_ANSWER} {ms} ms"),
+                    },
+                    other => statement::never_sent(&other),
+                };
+                self.end(op, outcome)?;
                 return Ok(NextNode::Other);
             }
             None => return Ok(NextNode::Other),

@@ -18,6 +18,7 @@ use crate::Cancel;
 use crate::world::Session;
 use labrun_observe::{SqlError, SqlOutput};
 use labrun_record::history::{Action, Op, Outcome, Server};
+use labrun_record::outage::clients::NO_ANSWER;
 
 /// The time between two attempts to find a primary at one address. An outage ends at most this much too late.
 const RETRY: Duration = Duration::from_millis(100);
@@ -160,7 +161,7 @@ impl Seeker {
         };
         let unsent = |error: String| Outcome::Rejected { sqlstate: "08001".to_owned(), error };
         let answer = timeout(limit, asking).await;
-        let answer = answer.map_err(|_| unsent(format!("{target}: no answer within {} ms", limit.as_millis())))?;
+        let answer = answer.map_err(|_| unsent(format!("{target}: {NO_ANSWER} {} ms", limit.as_millis())))?;
         let (session, output) = answer.map_err(|error| statement::never_sent(&error))?;
         let probed =
             statement::probed(&output).ok_or_else(|| unsent("the server answered without a row".to_owned()))?;
