@@ -81,6 +81,12 @@ fn a_missing_value_can_fail_a_step_but_not_pass_it() {
 }
 
 #[test]
+fn the_largest_answer_can_be_compared() {
+    let context = json!({"body": "a".repeat(4 << 20)});
+    assert!(holds("body != '' and 'b' not in body", &context, Purpose::Expect).unwrap().holds);
+}
+
+#[test]
 fn captures_and_templates_follow_the_same_rules() {
     assert_eq!(value("[decimal, decimal > 100, lags | max]", &ctx()), Ok(json!(["1.5", false, "100.25"])));
     assert_eq!(render("{% if decimal > 100 or f %}big{% else %}small{% endif %}", &ctx()).as_deref(), Ok("small"));

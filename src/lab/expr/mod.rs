@@ -42,7 +42,7 @@ use crate::types::Type;
 use crate::types::language::{LAB, Language};
 
 /// The limit for an expression or a small template: about one unit for each step, and one for every 64 bytes of output.
-const FUEL: u64 = 200_000;
+const FUEL: u64 = 400_000;
 /// The limit for a whole page, such as a report or a configuration file.
 const PAGE_FUEL: u64 = 20_000_000;
 /// The recursion limit of templates.
@@ -380,7 +380,7 @@ mod tests {
         ] {
             assert!(render(template, &ctx()).is_err(), "{template}");
         }
-        assert!(value("range(100000) | map('string') | join('x') | length", &ctx()).is_err());
+        assert!(value("range(100000) | map('string') | map('upper') | map('lower') | join('x') | length", &ctx()).is_err());
     }
 
     #[test]
