@@ -380,7 +380,9 @@ mod tests {
         ] {
             assert!(render(template, &ctx()).is_err(), "{template}");
         }
-        assert!(value("range(100000) | map('string') | map('upper') | map('lower') | join('x') | length", &ctx()).is_err());
+        assert!(
+            value("range(100000) | map('string') | map('upper') | map('lower') | join('x') | length", &ctx()).is_err()
+        );
     }
 
     #[test]

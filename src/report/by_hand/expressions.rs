@@ -43,6 +43,9 @@ impl Expressions<'_> {
         }
         for (operator, test) in COMPARISONS {
             if let [left, right] = split(condition, operator)[..] {
+                if !self.is_same_in_shell(left, test, right) {
+                    return None;
+                }
                 let separator = if left.contains("map(") { "\n" } else { "|" };
                 return Some(format!("[ {} {test} {} ]", self.word(left)?, self.operand(right, separator)?));
             }
@@ -55,6 +58,18 @@ impl Expressions<'_> {
         let choices = split(right.strip_prefix('[')?.strip_suffix(']')?, ",");
         let choices: Option<Vec<String>> = choices.into_iter().map(|choice| self.word(choice)).collect();
         Some(format!("one_of {} {}", self.word(left)?, choices?.join(" ")))
+    }
+
+    /// `test` orders only integers, and for it `1.50` is not `1.5`.
+    fn is_same_in_shell(&self, left: &str, test: &str, right: &str) -> bool {
+        let printed = |side| as_output(&self.values.recorded(side, self.result)?, "|");
+        let (Some(left), Some(right)) = (printed(left), printed(right)) else { return true };
+        let are_integers = [&left, &right].iter().all(|side| side.trim().parse::<i64>().is_ok());
+        match test {
+            "=" => left == right || !(left.contains('.') || right.contains('.')),
+            "!=" => true,
+            _ => are_integers,
+        }
     }
 
     /// The word with the value of an expression.
@@ -90,7 +105,7 @@ impl Expressions<'_> {
         let mut commands = vec![self.source(source)?];
         while !filters.is_empty() {
             let (command, rest) = match filters {
-                ["int" | "list", rest @ ..] => (None, rest),
+                ["int" | "list" | "string", rest @ ..] => (None, rest),
                 ["trim", rest @ ..] => (Some("sed 's/^ *//; s/ *$//'".to_owned()), rest),
                 ["lines", "last", rest @ ..] => (Some("tail -n 1".to_owned()), rest),
                 ["map('first')", rest @ ..] => (Some("cut -d '|' -f 1".to_owned()), rest),
@@ -196,6 +211,7 @@ mod tests {
             ("rows == [['f', 2], ['t', 2]]", r#"[ "$(all_rows)" = $'f|2\nt|2' ]"#),
             ("first == before + 1", r#"[ "$(cell 1 1)" = "$(expr "$before" + 1)" ]"#),
             ("rows[0][0] in [before, standby]", r#"one_of "$(cell 1 1)" "$before" pg-b"#),
+            ("first | string == '8'", r#"[ "$(cell 1 1)" = 8 ]"#),
             ("['t', 'r'] in rows", r#"has "t|r""#),
             ("rows | map('first') | list == [standby]", r#"[ "$(all_rows | cut -d '|' -f 1)" = pg-b ]"#),
         ] {
@@ -211,6 +227,8 @@ mod tests {
             "not first == 1",
             "first not in [1, 2]",
             "first > acks",
+            "first < 8.5",
+            "first == 8.0",
             "workload.writers.direct.acked > 0",
             "rows | unique | list == [[8, 't']]",
             "node == standby",
