@@ -80,8 +80,9 @@ impl Action for WaitStep {
         ClusterStep::result_type()
     }
 
-    fn preview(&self, _: Fill<'_>) -> Preview {
-        let not_yet: Vec<Text> = self.until.iter().map(|(words, condition)| condition.not_yet(words)).collect();
+    fn preview(&self, fill: Fill<'_>) -> Preview {
+        let filled = |text: Text| locale::in_each(|| fill(text.get(locale::lang())));
+        let not_yet: Vec<Text> = self.until.iter().map(|(words, condition)| filled(condition.not_yet(words))).collect();
         let summary = || {
             let list = not_yet.iter().map(|text| text.get(locale::lang())).collect::<Vec<_>>().join("; ");
             localized!("ждёт, если верно хоть одно из условий: {list}", "waits while: {list}")
