@@ -92,6 +92,8 @@ fn equal(left: &Value, right: &Value, given: Given) -> Result<bool, Mismatch> {
         (Numeric | Bool, String) if given.right && right.as_str() == Some("") => Some(false),
         (String, Numeric | Bool) if given.left && left.as_str() == Some("") => Some(false),
         (Numeric | String, Numeric | String) => return order(left, right).map(Ordering::is_eq),
+        // Patroni's `synchronous_mode` is a boolean with a third value.
+        (Bool, String) | (String, Bool) if left.as_str().or(right.as_str()) == Some("quorum") => Some(false),
         (Bool, _) | (_, Bool) => boolean(left).zip(boolean(right)).map(|(left, right)| left == right),
         (Seq, Seq) if items(left).count() != items(right).count() => Some(false),
         (Seq, Seq) => return all_equal(items(left).zip(items(right)), given),

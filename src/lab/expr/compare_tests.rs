@@ -37,7 +37,7 @@ fn comparisons_with_a_meaning_are_true_and_their_opposites_are_false() {
         "lags | select('gt', 10) | list == [20, 100.25] and decimal is lt 2 and 9.5 in lags",
         "rows[0] == [1, 2.5, false] and [2, 10, 't'] in rows and 'x' not in rows[0] and [15, 10] > [15, 9]",
         "t == true and f == false and not f and not (f and t) and f is false and not f | bool and not '0.00'",
-        "rows | selectattr('2') | list | length == 1 and (1 if f else 2) == 2",
+        "rows | selectattr('2') | list | length == 1 and (1 if f else 2) == 2 and false != 'quorum'",
         "'0/10000000' > '0/9000000' and '10 MB' > '9 MB' and '2026-01-02' < '2026-10-01'",
         "'0000000100000000000000E1' < '000000010000000100000000' and 'a' < 'b'",
         "null is none and null == none and n != none and null in [none, 1] and null == params.unset",
