@@ -26,7 +26,7 @@ fn only_the_unplanned_move_to_another_site_loses_writes() {
 fn the_report_shows_a_standby_without_a_measured_lag(mut run: Run) {
     let lag = run.facts.iter_mut().rfind(|fact| fact.scope.ends_with("/site-lag/lag")).unwrap();
     lag.value["rows"][0][2] = Value::Null;
-    for (lang, cell) in [(Lang::En, "| not measured |"), (Lang::Ru, "| не измерено |")] {
+    for (lang, cell) in [(Lang::En, "| not reported |"), (Lang::Ru, "| нет данных |")] {
         let report = render(&run, lang, &Templates::builtin()).unwrap();
         assert!(report.failures.is_empty(), "{:?}", report.failures);
         assert!(report.markdown.contains(cell), "{}", report.markdown);
