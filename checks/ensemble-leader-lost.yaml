@@ -64,6 +64,20 @@ steps:
     capture:
       killed: node
 
+  - id: answers
+    title:
+      ru: Оставшиеся серверы отвечают
+      en: The remaining servers answer
+    cluster: {}
+    within: failover
+    expect:
+      - holds: cluster.dcs_seen
+        ru: хранилище отвечает без {{ killed }}
+        en: the store answers without {{ killed }}
+    hint:
+      ru: ансамбль работает, только пока работает большинство его серверов
+      en: an ensemble works only while a majority of its servers is running
+
   - id: unmoved
     title:
       ru: Лидер PostgreSQL не меняется, и другой узел не занимает ключ

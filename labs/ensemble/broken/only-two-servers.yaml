@@ -16,4 +16,4 @@ diagnosis:
   by: check
   check: ensemble-leader-lost
   verdict: fail
-  says: "expected: the leader is"
+  says: the store answers without
