@@ -72,6 +72,8 @@ impl<R: Rules> Controller<R> {
         let longest = Duration::from_millis(self.view.dcs.session_timeout);
         self.view.dcs.session_until = session_until.min(self.now + longest);
         self.members = cluster.members.keys().cloned().collect();
+        // A primary that was adopted, ran during a pause or is being bootstrapped needs time to acquire a lease.
+        let needed_no_lease = self.view.dcs.cluster.is_none() || self.view.settings.pause || self.view.pg.data.is_new();
         if self.view.dcs.cluster.is_none() {
             self.check_for_duplicate(&cluster);
         }
@@ -89,6 +91,9 @@ impl<R: Rules> Controller<R> {
         let data = std::mem::take(&mut self.view.pg.data);
         self.view.pg.data = self.finish_bootstrap(data);
         self.view.dcs.reachable = self.is_connected();
+        if self.view.leads() || needed_no_lease {
+            self.view.dcs.last_lease_until = self.view.key_until();
+        }
         if self.view.leads() && !self.view.leads_in_former_session() {
             // The members' promises of the failsafe mode are no longer needed.
             self.view.dcs.failsafe_until = Moment::default();
@@ -134,6 +139,19 @@ mod tests {
     use super::super::{Effect, Event};
     use crate::decide::Write;
     use crate::decide::testing::{NOW, primary, replica};
+
+    #[test]
+    fn a_session_without_the_leader_key_does_not_extend_the_time_of_a_primary() {
+        let mut controller = controller(primary());
+        let mut cluster = controller.cluster();
+        controller.effects_of(keys(cluster.clone()), after(5000));
+        let with_the_key = crate::decide::permit(&controller.view);
+        cluster.leader = None;
+        controller.effects_of(keys(cluster), after(25_000));
+        assert_eq!(crate::decide::permit(&controller.view), with_the_key);
+        assert!(crate::decide::guard(&controller.view, after(33_000)).is_none());
+        assert!(crate::decide::guard(&controller.view, after(34_000)).is_some());
+    }
 
     #[test]
     fn keys_that_change_while_they_are_read_are_read_again_before_the_next_decision() {

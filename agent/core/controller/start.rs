@@ -79,13 +79,15 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         data: inspection.data,
         ..Pg::default()
     };
+    // A primary that is already running may go on for this long until the keys have been read.
+    // (If a former agent left a guard, that guard knows when the lease ends, and stops PostgreSQL then.)
+    let first_read_until = now + settings.retry_timeout + decide::margin(settings.ttl);
     View {
         me: me(config),
         dcs: Dcs {
             name: config.dcs.name(),
-            // A primary that is already running may go on for this long until the keys have been read.
-            // (If a former agent left a guard, that guard knows when the lease ends, and stops PostgreSQL then.)
-            session_until: now + settings.retry_timeout + decide::margin(settings.ttl),
+            session_until: first_read_until,
+            last_lease_until: first_read_until,
             session_timeout: settings.ttl.as_millis() as u64,
             ..Dcs::default()
         },

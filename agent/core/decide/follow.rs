@@ -137,6 +137,11 @@ fn may_differ(
 pub(super) fn silent(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     let wait = Decision::wait("PostgreSQL does not answer yet").recheck(Duration::from_millis(100));
     if view.pg.is_primary() {
+        // Clients may be using all of its connections. While the promises last, no other node can have led.
+        if cluster.leader.is_none() && now < view.dcs.failsafe_until {
+            let status = "no leader: acquiring the lease, because this primary has led in failsafe mode";
+            return Decision::act(status, super::Write::acquire(cluster));
+        }
         return wait;
     }
     if let (Some(leader), Some(configured)) = (view.leader_upstream(cluster), &view.facts.standby_of)

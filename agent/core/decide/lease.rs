@@ -14,11 +14,11 @@ use crate::clock::Moment;
 pub enum Standing {
     /// The leader key is ours and certainly exists.
     Held,
-    /// The leader key is ours, but a clean stop must begin now to finish in time.
+    /// A clean stop must begin now to finish in time.
     Ending,
-    /// The leader key is ours as far as we know, but there is no time left for a clean stop.
+    /// There is no time left for a clean stop.
     Over,
-    /// The leader key does not exist, and the DCS is available.
+    /// The leader key does not exist, has not been read, or belongs to the previous agent. There is time to acquire it.
     Free,
     /// Another node holds it.
     Others,
@@ -59,35 +59,29 @@ fn margin(view: &View) -> Duration {
     margin_of(Duration::from_millis(view.dcs.session_timeout))
 }
 
-/// The time until which the lease is certain if it is ours: because of our session, or because of the promises of all
-/// members in failsafe mode.
+/// The time until which no other node can lead: because of our leader key, or because of the promises of all members in
+/// failsafe mode.
 fn until(view: &View) -> Moment {
-    view.key_until().max(view.dcs.failsafe_until)
+    let by_key = if view.leads() { view.key_until() } else { view.dcs.last_lease_until.min(view.dcs.session_until) };
+    by_key.max(view.dcs.failsafe_until)
 }
 
 pub(super) fn standing(view: &View, now: Moment) -> Standing {
-    let leader = view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref());
-    let granted = now < view.dcs.failsafe_until;
-    match leader {
-        Some(leader) if view.is_mine(leader) || (granted && leader.name == view.me.name && !view.dcs.reachable) => {
-            let left = now.until(until(view));
-            // Taking the key over from a former session is faster than a clean stop.
-            let is_renewing = view.dcs.reachable && view.leads_in_former_session();
-            if left > margin(view) || (is_renewing && left > margin(view) / 2) {
-                Standing::Held
-            } else if left > margin(view) / 2 {
-                Standing::Ending
-            } else {
-                Standing::Over
-            }
-        }
-        // The key contains our name but another session: the agent was restarted and is about to take it over.
-        Some(leader) if leader.name == view.me.name && view.dcs.reachable => Standing::Free,
-        Some(leader) if leader.name != view.me.name => Standing::Others,
-        _ if view.dcs.reachable => Standing::Free,
-        // We found a running primary and could not read the DCS yet: wait as long as a start may take.
-        _ if now.until(view.dcs.session_until) > margin(view) => Standing::Free,
-        _ => Standing::Ending,
+    let granted = now < view.dcs.failsafe_until && !view.dcs.reachable;
+    let in_time = match view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref()) {
+        Some(leader) if view.is_mine(leader) || (granted && leader.name == view.me.name) => Standing::Held,
+        Some(leader) if leader.name != view.me.name => return Standing::Others,
+        _ => Standing::Free,
+    };
+    let left = now.until(until(view));
+    // Writing the key is faster than a clean stop.
+    let is_renewing = view.dcs.reachable && (in_time == Standing::Free || view.leads_in_former_session());
+    if left > margin(view) || (is_renewing && left > margin(view) / 2) {
+        in_time
+    } else if left > margin(view) / 2 {
+        Standing::Ending
+    } else {
+        Standing::Over
     }
 }
 
@@ -171,7 +165,7 @@ pub(super) fn guard(view: &View, now: Moment) -> Option<Decision> {
         (Standing::Free, None) if running_stop(view).is_some() => {
             (at_once, "the lease was lost: stopping PostgreSQL without a prior checkpoint")
         }
-        // Our session would let it go on for ever, but another node may be able to write the key.
+        // Another node may be able to write the key.
         (Standing::Free, None)
             if view.facts.failed_writes.is_lease_refused(now) && left_by_promises(view, now).is_zero() =>
         {

@@ -73,6 +73,7 @@ pub fn replica() -> View {
             former_sessions: Vec::new(),
             former_until: Moment::default(),
             session_until: Moment(NOW.0 + 30_000),
+            last_lease_until: Moment(NOW.0 + 30_000),
             failsafe_until: Moment(0),
             session_timeout: 30_000,
         },

@@ -243,3 +243,12 @@ fn a_single_node_has_nobody_to_ask() {
     view.dcs.cluster.as_mut().unwrap().failsafe.as_mut().unwrap().value.shift_remove("pg2");
     assert!(matches!(first(&view), Action::AskFailsafe { members, .. } if members.is_empty()));
 }
+
+#[test]
+fn a_primary_that_does_not_answer_acquires_the_lease_only_while_the_promises_last() {
+    let mut view = in_failsafe_mode(primary());
+    (view.pg.server, view.dcs.cluster.as_mut().unwrap().leader) = (None, None);
+    assert_eq!(wanted(&view), []);
+    view.dcs.failsafe_until = NOW + Duration::from_secs(10);
+    assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
+}

@@ -85,6 +85,9 @@ pub struct Dcs {
     /// The time until which our session, and therefore its keys, certainly exist. How this follows from the answers of
     /// the store is documented in its client (`agent/src/dcs/`).
     pub session_until: Moment,
+    /// How long a primary may go on while the leader key is not ours: until the end of the lease that it last had. A
+    /// session that owns no leader key keeps no other node from leading, so it does not extend this.
+    pub last_lease_until: Moment,
     /// Failsafe mode: the time until which all other members have promised to follow us while the DCS is unavailable.
     pub failsafe_until: Moment,
     /// How long the session certainly exists after an answered request, in milliseconds.

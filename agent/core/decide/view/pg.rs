@@ -106,6 +106,11 @@ pub struct Phase {
 }
 
 impl DataDir {
+    /// Whether it has no complete data of a cluster that was announced.
+    pub fn is_new(&self) -> bool {
+        matches!(self, DataDir::Empty | DataDir::Unfinished | DataDir::Initialising { .. })
+    }
+
     pub fn system_identifier(&self) -> Option<u64> {
         match self {
             DataDir::Present { system_identifier }
