@@ -114,11 +114,11 @@ fn cluster_exists(view: &View, cluster: &Cluster, now: Moment) -> Option<Decisio
     waits_for_standby(view, cluster)
 }
 
-/// A running standby that may lead has the data of an existing cluster.
+/// A member that may lead has the data of an existing cluster, even if its PostgreSQL is not running at the moment.
 fn waits_for_standby(view: &View, cluster: &Cluster) -> Option<Decision> {
-    let others = cluster.members.values().filter(|member| member.name != view.me.name);
-    let mut standbys = others.filter(|member| member.data.role == MemberRole::Replica.as_str());
-    let standby = standbys.find(|member| member.data.is_running() && member.data.may_lead())?;
+    let roles = [MemberRole::Replica, MemberRole::Demoted].map(MemberRole::as_str);
+    let mut others = cluster.members.values().filter(|member| member.name != view.me.name);
+    let standby = others.find(|member| roles.contains(&member.data.role.as_str()) && member.data.may_lead())?;
     Some(Decision::wait(format!("not creating a new cluster, because {} has the data of one", standby.name)))
 }
 

@@ -9,6 +9,12 @@ pub(super) fn add(view: &View, now: Moment, decision: &mut Decision) {
     let ends = decision.actions.iter().any(|action| matches!(action, Action::Exit { .. }));
     let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable && !ends) else { return };
     if decision.actions.iter().any(|action| matches!(action, Action::Write(Write::Member(_)))) {
+        // A decision is repeated while its other writes must wait, and each write of this key would cause the next one.
+        let is_repeated = view.facts.failed_writes.holds_any_back(now);
+        decision.actions.retain(|action| match action {
+            Action::Write(Write::Member(data)) if is_repeated => member_needs_write(view, cluster, data, now),
+            _ => true,
+        });
         return;
     }
     if !decision.actions.iter().any(|action| matches!(action, Action::Write(Write::Status { .. }))) {
@@ -36,11 +42,13 @@ pub fn member(view: &View) -> MemberData {
     let leads = view.dcs.cluster.as_ref().and_then(|c| c.leader.as_ref()).is_some_and(|leader| view.is_mine(leader));
     let standby = view.settings.standby_cluster.is_some();
     let unready = server.is_some_and(|server| leads && !standby && (server.in_recovery || !server.checkpointed));
+    // Other roles tell the members that this node has a cluster's data, so that they create no new one.
+    let has_no_data = view.pg.process == Process::Down && view.pg.data.is_new();
     let mut data = MemberData {
         conn_url: view.me.conn_url.clone(),
         api_url: view.me.api_url.clone(),
         state: state(view).as_str().into(),
-        role: role(view).as_str().into(),
+        role: if has_no_data { MemberRole::Uninitialized } else { role(view) }.as_str().into(),
         version: PATRONI_VERSION.into(),
         proxy_url: view.me.proxy_url.clone(),
         checkpoint_after_promote: unready.then_some(false),

@@ -195,3 +195,25 @@ fn no_backup_is_restored_while_another_node_bootstraps() {
     initialize(&mut view, "7711190269678379076", 7);
     assert!(matches!(first(&view), Action::Run(Job::Clone { from: None, .. })));
 }
+
+#[test]
+fn a_member_with_data_prevents_a_new_cluster_while_its_postgres_is_down() {
+    for role in [Role::Replica, Role::Demoted] {
+        let (mut view, mut other) = (empty(), replica());
+        other.learn_postmaster_ended(NOW);
+        other.pg.role = role;
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data = member(&other);
+        assert_eq!(wanted(&view), []);
+        other.pg.data = DataDir::Empty;
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data = member(&other);
+        assert_eq!(first(&view), Write::CreateInitialize.into());
+    }
+}
+
+#[test]
+fn the_member_key_is_not_written_again_while_the_initialize_key_must_wait() {
+    let mut view = empty();
+    view.dcs.cluster.as_mut().unwrap().members["pg1"].data = member(&view);
+    while !view.learn_write_failed(&Write::CreateInitialize, NOW) {}
+    assert_eq!(decide(&view, NOW).actions, []);
+}
