@@ -36,7 +36,10 @@ pub(super) fn without_dcs(view: &View, now: Moment) -> Option<Decision> {
     let demoted = view.pg.process == Process::Down && view.pg.role == Role::Demoted && view.facts.stop_mode.is_some();
     let whole = matches!(view.pg.data, DataDir::Present { .. });
     let idle = view.job.is_none() && !view.settings.pause && !view.watchdog.failed;
-    (demoted && whole && idle).then(|| alone(view, now))
+    // A standby that holds the lease is promoted, which would undo the switchover.
+    let hands_over =
+        view.holds_lease(now) && view.dcs.cluster.as_ref().is_some_and(|cluster| failover::hands_over(view, cluster));
+    (demoted && whole && idle && !hands_over).then(|| alone(view, now))
 }
 
 /// While a job is running, only a start that takes too long is aborted, so that another node can take over. In pause

@@ -32,6 +32,20 @@ fn pg2() -> Upstream {
 }
 
 #[test]
+fn a_short_outage_of_the_store_does_not_undo_a_switchover() {
+    let mut view = down(primary(), ControlState::ShutDown);
+    let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
+    view.learn_job_begins(&stop, NOW);
+    view.learn_job_succeeded(&stop, NOW);
+    let request = Failover { leader: Some("pg1".into()), ..Failover::default() };
+    view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: request, version: 0 });
+    view.dcs.reachable = false;
+    assert_eq!(wanted(&view), []);
+    view.dcs.session_until = NOW;
+    assert_eq!(first(&view), Job::Start(StartAs::Standby(None)).into());
+}
+
+#[test]
 fn repeated_crashes_delay_the_next_start_and_then_cause_a_failover() {
     let mut view = down(primary(), ControlState::Unclean);
     view.dcs.cluster.as_mut().unwrap().members.shift_remove("pg2");
