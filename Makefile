@@ -52,10 +52,10 @@ lint: ## Check the formatting, the warnings of clippy, and the licences.
 
 SIMULATOR = CARGO="$(CARGO)" sh scripts/simulate.sh
 
-simulate: ## Simulate the agent with 20,000 seeds (LABRUN_SIM_COUNT), and check that weakened rules are detected.
+simulate: ## Simulate the agent in every focus and scenario (LABRUN_SIM_COUNT seeds), and check that weakened rules are detected.
 	$(SIMULATOR) -- --skip a_sample --nocapture
 
-replay: ## Simulate only LABRUN_SIM_SEED and print its events.
+replay: ## Simulate only LABRUN_SIM_SEED of LABRUN_SIM_FOCUS and print its events.
 	$(SIMULATOR) replay -- --nocapture
 
 soak: ## Simulate the agent with new seeds until you stop it.

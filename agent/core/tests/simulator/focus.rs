@@ -72,16 +72,11 @@ impl Focus {
         Focus::RANDOM.into_iter().chain(scenarios::all().map(Focus::Scenario))
     }
 
-    /// The focus of a seed. Half of the seeds have one. The faults of the store and the obstacles have seeds of their own.
-    pub fn for_seed(seed: u64) -> Focus {
-        match Focus::RANDOM[(seed % 10) as usize] {
-            Focus::Store | Focus::Obstacles | Focus::Losses => Focus::Anything,
-            focus => focus,
-        }
+    /// The number of its seeds in a run of this size. A scenario varies less than random faults.
+    pub fn seeds(self, count: u64) -> u64 {
+        if matches!(self, Focus::Scenario(_)) { count.div_ceil(30) } else { count }
     }
-}
 
-impl Focus {
     /// Changes the settings so that the situation can occur.
     pub fn prepare(self, plan: &mut Plan, seed: u64) {
         let mut set = |key: &str, value: Value| plan.dynamic.insert(key.into(), value);

@@ -45,7 +45,6 @@ mod wal;
 mod world;
 mod zookeeper;
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
@@ -54,9 +53,10 @@ use crate::focus::Focus;
 use crate::mutations::Mutation;
 use crate::run::{Schedule, Summary};
 
-/// The number of seeds that a run tries by default, and after which a mutation counts as undetected. Most are detected
-/// within a few.
-const SCHEDULES: u64 = 20_000;
+/// The number of seeds of each focus that a run tries by default.
+const SEEDS: u64 = 2000;
+/// The number of seeds after which a mutation counts as undetected. Most are detected within a few.
+const MUTATION_SEEDS: u64 = 20_000;
 
 fn number(variable: &str) -> Option<u64> {
     let value = std::env::var(variable).ok()?;
@@ -74,10 +74,9 @@ fn named_mutation() -> Option<Mutation> {
     from_variable("LABRUN_SIM_MUTATION", mutations::ALL.iter().map(|(mutation, ..)| *mutation))
 }
 
-/// The schedule of a seed. LABRUN_SIM_FOCUS sets its focus; otherwise the seed does.
-fn schedule_of(seed: u64) -> Schedule {
-    let focus = from_variable("LABRUN_SIM_FOCUS", Focus::all()).unwrap_or_else(|| Focus::for_seed(seed));
-    Schedule { seed, focus, mutation: None }
+/// The focus that LABRUN_SIM_FOCUS selects.
+fn named_focus() -> Option<Focus> {
+    from_variable("LABRUN_SIM_FOCUS", Focus::all())
 }
 
 /// The schedule of a seed, with this mutation.
@@ -110,85 +109,63 @@ fn try_seeds(
 #[test]
 fn replay() {
     let Some(seed) = number("LABRUN_SIM_SEED") else { return };
-    let schedule = named_mutation().map_or_else(|| schedule_of(seed), |mutation| with_mutation(seed, mutation));
+    let unchanged = Schedule { seed, focus: named_focus().unwrap_or(Focus::Anything), mutation: None };
+    let schedule = named_mutation().map_or(unchanged, |mutation| with_mutation(seed, mutation));
     let (outcome, trace) = run::run(schedule, true);
     println!("{trace}\n{outcome:?}");
     assert!(outcome.is_ok(), "{outcome:?}");
 }
 
-/// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST (0 by default).
+/// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST.
 #[test]
 fn schedules() {
-    let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(0), number("LABRUN_SIM_COUNT").unwrap_or(SCHEDULES));
-    no_invariant_is_violated(first, count, schedule_of);
+    let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(1000), number("LABRUN_SIM_COUNT").unwrap_or(SEEDS));
+    assert_none_failed(&failures_of_each_focus(first, count));
 }
 
-/// The same for the quick tier, with the seeds that follow those of `schedules`.
+/// The same for the quick tier. The seeds from 20 to 29 have the leases of etcd, so each scenario has both kinds.
 #[test]
 fn a_sample_of_schedules() {
-    no_invariant_is_violated(SCHEDULES, SCHEDULES / 20, schedule_of);
+    assert_none_failed(&failures_of_each_focus(17, 100));
 }
 
-/// The same while the store loses keys and rejects writes.
+/// Each of these seeds leads to a situation that is too rare for the samples.
 #[test]
-fn store_schedules() {
-    no_invariant_is_violated(0, 120, |seed| Schedule { seed, focus: Focus::Store, mutation: None });
-}
-
-/// The same with losses after which the store's keys would let the wrong node lead.
-#[test]
-fn loss_schedules() {
-    no_invariant_is_violated(0, 120, |seed| Schedule { seed, focus: Focus::Losses, mutation: None });
-}
-
-/// The same with shutdowns that never end and without free connections.
-#[test]
-fn obstacle_schedules() {
-    no_invariant_is_violated(0, 60, |seed| Schedule { seed, focus: Focus::Obstacles, mutation: None });
-}
-
-/// The same while others change and stop PostgreSQL, and data directories are damaged.
-#[test]
-fn intervention_schedules() {
-    no_invariant_is_violated(0, 60, |seed| Schedule { seed, focus: Focus::Interventions, mutation: None });
-}
-
-/// The same in a standby cluster.
-#[test]
-fn standby_cluster_schedules() {
-    no_invariant_is_violated(0, 60, |seed| Schedule { seed, focus: Focus::StandbyCluster, mutation: None });
-}
-
-/// The same in each scenario. The seeds from 20 to 29 have the leases of etcd.
-#[test]
-fn scenario_schedules() {
-    let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(17), number("LABRUN_SIM_COUNT").unwrap_or(4));
-    let failed = scenarios::all().flat_map(|scenario| {
-        failed_schedules(first, count, |seed| Schedule { seed, focus: Focus::Scenario(scenario), mutation: None })
+fn rare_schedules() {
+    let lines = include_str!("rare_seeds.txt").lines().filter(|line| !line.starts_with('#'));
+    let failed = lines.flat_map(|line| {
+        let (name, seed) = line.split_once(' ').expect("a line has a focus and a seed");
+        let focus = Focus::all().find(|focus| focus.to_string() == name).expect("the focus exists");
+        failures(focus, seed.parse().expect("the seed is a number"), 1)
     });
     assert_none_failed(&failed.collect::<Vec<_>>());
-}
-
-fn no_invariant_is_violated(first: u64, count: u64, schedule_of: fn(u64) -> Schedule) {
-    let begun = std::time::Instant::now();
-    let failed = failed_schedules(first, count, schedule_of);
-    println!("{count} schedules in {:?}", begun.elapsed());
-    assert_none_failed(&failed);
 }
 
 fn assert_none_failed(failed: &[String]) {
     assert!(failed.is_empty(), "failed schedules; `make replay` shows what happens in one:\n{}", failed.join("\n"));
 }
 
-fn failed_schedules(first: u64, count: u64, schedule_of: impl Fn(u64) -> Schedule + Sync) -> Vec<String> {
-    let failed = Mutex::new(BTreeMap::new());
+/// Runs every focus and scenario, or only LABRUN_SIM_FOCUS.
+fn failures_of_each_focus(first: u64, count: u64) -> Vec<String> {
+    match named_focus() {
+        Some(focus) => failures(focus, first, count),
+        None => Focus::all().flat_map(|focus| failures(focus, first, focus.seeds(count))).collect(),
+    }
+}
+
+fn failures(focus: Focus, first: u64, count: u64) -> Vec<String> {
+    let (failed, begun) = (Mutex::new(Vec::new()), std::time::Instant::now());
+    let schedule_of = |seed| Schedule { seed, focus, mutation: None };
     try_seeds(first..first + count, schedule_of, |schedule, outcome| {
         if let Err(why) = outcome {
-            failed.lock().expect("no thread has panicked").insert(schedule.seed, format!("{schedule}: {why}"));
+            println!("{schedule}: {why}");
+            failed.lock().expect("no thread has panicked").push(format!("{schedule}: {why}"));
         }
         true
     });
-    failed.into_inner().expect("no thread has panicked").into_values().collect()
+    let failed = failed.into_inner().expect("no thread has panicked");
+    println!("{focus}: {count} seeds from {first} in {:.0?}, {} failed", begun.elapsed(), failed.len());
+    failed
 }
 
 /// The expected invariant detects each mutation, or only LABRUN_SIM_MUTATION if it is set. Without the mutation, the
@@ -196,7 +173,7 @@ fn failed_schedules(first: u64, count: u64, schedule_of: impl Fn(u64) -> Schedul
 #[test]
 fn mutations() {
     let mut wrong = Vec::new();
-    let (only, within) = (named_mutation(), number("LABRUN_SIM_COUNT").unwrap_or(SCHEDULES));
+    let (only, within) = (named_mutation(), number("LABRUN_SIM_COUNT").unwrap_or(MUTATION_SEEDS));
     for &(mutation, expected, first_seed) in mutations::ALL {
         if only.is_some_and(|only| only != mutation) {
             continue;
@@ -237,15 +214,9 @@ fn detection(mutation: Mutation, expected: &str, seeds: Range<u64>) -> Option<(S
 fn soak() {
     let first =
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("it is after 1970").as_millis();
-    let done = AtomicU64::new(0);
-    try_seeds(first as u64 * 1000..u64::MAX, schedule_of, |schedule, outcome| {
-        if let Err(why) = outcome {
-            println!("{why}\n`{schedule} make replay` shows what happens");
-        }
-        let done = done.fetch_add(1, Ordering::Relaxed) + 1;
-        if done.is_multiple_of(10_000) {
-            println!("{done} schedules");
-        }
-        true
-    });
+    let mut failed = Vec::new();
+    for first in (first as u64 * 1000..).step_by(SEEDS as usize) {
+        failed.extend(failures_of_each_focus(first, SEEDS));
+        println!("{} failed so far; `make replay` shows what happens in one\n{}", failed.len(), failed.join("\n"));
+    }
 }

@@ -6,7 +6,9 @@
 //! 9. **The most advanced standby wins** (asynchronous mode). If nothing else has failed since the lease became free,
 //!    no other reachable standby that may lead is ahead of the winner on the same timeline.
 //! 11. **A running primary stays.** If the network works, no standby acquires the lease while another node still runs
-//!     as a primary without it. In pause mode, no standby acquires it without a request.
+//!     as a primary without it. In pause mode, no standby acquires it without a request. The primary of a bootstrap
+//!     that was not announced does not count: it has none of the cluster's commits, and it has never held the lease, so
+//!     neither `/primary` nor the leader key has led a client to it.
 //!
 //! 12. **No needless takeover.** A leader is replaced early only if something prevents it from answering.
 //!
@@ -153,7 +155,7 @@ impl World {
             return Some(format!("{name} acquires the lease in pause mode without a request"));
         }
         let standby = self.wins_unrequested(winner);
-        let primary = |node: usize| node != winner && self.is_member(node) && self.nodes[node].is_writable();
+        let primary = |node: usize| node != winner && self.is_member(node) && self.serves_clients(node);
         let other = (0..self.nodes.len()).find(|node| primary(*node)).filter(|_| standby && self.lease.undisturbed)?;
         Some(format!("{name} acquires the lease although {} is reachable and still a primary", self.names[other]))
     }

@@ -61,7 +61,9 @@ pub fn run(schedule: Schedule, trace: bool) -> (Result<Summary, String>, String)
         world.after(faults_end, Target::World, Event::FaultsEnd);
     }
     let outcome = run_to_end(&mut world);
-    world.log_state();
+    if trace {
+        world.log_state();
+    }
     (outcome, world.trace.text().to_owned())
 }
 

@@ -80,7 +80,7 @@ impl World {
         dispossessed.is_some_and(|(holder, _, until)| holder == node && self.now < until) && is_alone()
     }
 
-    fn serves_clients(&self, node: usize) -> bool {
+    pub fn serves_clients(&self, node: usize) -> bool {
         self.nodes[node].is_writable() && self.belongs_to_cluster(node)
     }
 

@@ -58,7 +58,8 @@ struct Scheduled {
     at: u64,
     sequence: u64,
     target: Target,
-    event: Event,
+    /// Events are large, and the heap moves its entries often.
+    event: Box<Event>,
 }
 
 impl PartialEq for Scheduled {
@@ -118,7 +119,12 @@ impl World {
     /// Schedules `event` for `target`, `delay` milliseconds from now.
     pub fn after(&mut self, delay: u64, target: Target, event: Event) {
         self.sequence += 1;
-        self.queue.push(Reverse(Scheduled { at: self.now + delay, sequence: self.sequence, target, event }));
+        self.queue.push(Reverse(Scheduled {
+            at: self.now + delay,
+            sequence: self.sequence,
+            target,
+            event: Box::new(event),
+        }));
     }
 
     /// Processes the next event. `None` if there is none.
@@ -126,9 +132,9 @@ impl World {
         let Scheduled { at, target, event, .. } = self.queue.pop()?.0;
         self.now = at;
         if self.is_frozen(target) {
-            self.deferred.push((target, event));
+            self.deferred.push((target, *event));
         } else if self.exists(target) {
-            self.dispatch(target, event);
+            self.dispatch(target, *event);
         }
         Some(())
     }

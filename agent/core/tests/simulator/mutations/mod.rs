@@ -136,6 +136,8 @@ pub enum Mutation {
     ServesWithoutAKey,
     /// In failsafe mode, such a primary begins to stop only when the members' promises have ended.
     OutstaysThePromises,
+    /// A primary without the leader key takes its session for a lease.
+    TakesASessionForALease,
     /// Competes for the lease as soon as the store has lost the leader key.
     IgnoresAForgottenLease,
     /// A standby's agent exits if the store has no initialize key.

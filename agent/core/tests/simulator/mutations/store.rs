@@ -20,6 +20,7 @@ impl Mutation {
             Mutation::OutstaysThePromises if cluster.leader.is_none() && now < seen.dcs.failsafe_until => {
                 seen.dcs.failsafe_until = seen.dcs.failsafe_until + margin(seen.settings.ttl);
             }
+            Mutation::TakesASessionForALease => seen.dcs.last_lease_until = seen.dcs.session_until,
             Mutation::IgnoresAForgottenLease if cluster.leader.is_none() => facts.loss.old_lease = None,
             Mutation::LeavesAnEmptyStore => facts.config.is_from_store = false,
             Mutation::TrustsARestoredLeaderKey if !primary && cluster.leader_name() == Some(&seen.me.name) => {

@@ -35,6 +35,7 @@ impl Mutation {
             Mutation::RetriesAtOnce
             | Mutation::ServesWithoutAKey
             | Mutation::OutstaysThePromises
+            | Mutation::TakesASessionForALease
             | Mutation::PausesDuringABootstrap
             | Mutation::IgnoresAForgottenLease
             | Mutation::LeavesAnEmptyStore
@@ -163,9 +164,9 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (ForgetsAPromotion, "accepts writes while", 427),
         (VotesAcrossTimelines, "the commit acknowledged", 86),
         (WaitsForTheExcluded, "there is no leader", 164),
-        (OutstaysItsSuccessor, "accepts writes while", 2),
+        (OutstaysItsSuccessor, "accepts writes while", 3),
         (TakesOverTooSoon, "accepts writes while", 5),
-        (TakesOverRegardless, "accepts writes while", 2),
+        (TakesOverRegardless, "accepts writes while", 3),
         (NeverRests, "binds itself again too soon", 7),
         (TrustsAReusedVersion, "before its watchdog has reset it", 285),
         (TakesOverAlone, "accepts writes while", 20),
@@ -183,11 +184,12 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (ReplacesAnyLeaderKey, "replaces a newer leader key", 0),
         (KeepsTheUsualWatchdogTimeout, "before its watchdog has reset it", 34),
         (RetriesAtOnce, "repeats writes without a pause", 1),
-        (ServesWithoutAKey, "accepts writes while", 77),
+        (ServesWithoutAKey, "accepts writes while", 322),
         (OutstaysThePromises, "accepts writes while", 322),
+        (TakesASessionForALease, "accepts writes while", 7_001_773),
         (IgnoresAForgottenLease, "accepts writes while", 6),
         (LeavesAnEmptyStore, "there is no leader", 39),
-        (WritesTheInitialConfig, "overwrites a setting of the operator", 1),
+        (WritesTheInitialConfig, "overwrites a setting of the operator", 11),
         (KeepsADamagedConfig, "a setting of the operator is lost", 34),
         (KeepsAStrayLeaderKey, "there is no leader", 58),
         (WaitsForTheArchiver, "although it only archives", 37),
