@@ -46,6 +46,7 @@ pub(super) fn check(r: &Reader, config: &Config, ignore_listen_port: bool) -> Ve
         wrong.push(r.wrong(&SUPERUSER, "is missing"));
     }
     wrong.extend(values(r));
+    wrong.extend(super::misread::lost_passwords(r));
     wrong.extend(tags(r));
     wrong.extend(programs(r, config));
     wrong.extend(data_directory(config).map(|reason| r.wrong(&["postgresql", "data_dir"], &reason)));

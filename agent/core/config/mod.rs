@@ -14,6 +14,7 @@ pub mod generate;
 pub mod keys;
 mod local;
 mod log;
+mod misread;
 mod no_effect;
 mod older;
 mod options;
@@ -199,6 +200,7 @@ fn merged(texts: &[(String, String)], environment: &[(String, String)]) -> Resul
     let older_keys = older::modernize(&mut value);
     let mut warnings = Vec::new();
     for Source { file, tree } in &sources {
+        warnings.extend(misread::warnings(file, tree));
         warnings.extend(keys::check(file, tree, &older_keys));
         warnings.extend(tree.root.repeated().into_iter().map(|key| Warning {
             file: file.clone(),

@@ -102,7 +102,7 @@ impl Reader<'_> {
         let misplaced = path.len() > 1 && self.sources.iter().any(at_top);
         let source = place.map(|(source, _)| source).or(self.sources.first());
         let file = source.map_or("the environment", |source| source.file.as_str());
-        let text = source.map(|source| source.tree.text.clone()).unwrap_or_default();
+        let text = source.map(|source| super::misread::without_secrets(&source.tree.text)).unwrap_or_default();
         Error::Invalid(Box::new(Invalid {
             file: file.into(),
             line: place.map_or(1, |(_, key)| key.line),

@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_saphyr::Spanned;
 
-use super::{Error, plain};
+use super::{Error, misread, plain};
 
 /// Larger files are rejected.
 const MAX_SIZE: usize = 1 << 20;
@@ -50,11 +50,22 @@ pub(super) fn parse(file: &str, text: &str) -> Result<Tree, Error> {
     options.alias_limits.max_total_replayed_events = 20_000;
     // As in PyYAML, the last one counts.
     options.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::PassThrough;
-    let mut root: Node = serde_saphyr::from_str_with_options(text, options).map_err(|error| fail(error.to_string()))?;
+    let mut root: Node =
+        serde_saphyr::from_str_with_options(text, options).map_err(|error| fail(describe(&error, text)))?;
     root.set_types(text);
     match root {
         Node::Map(_) => Ok(Tree { text: text.to_owned(), root }),
         _ => Err(fail("the top level must be a mapping (`key: value`)".into())),
+    }
+}
+
+/// The parser's own excerpt would show the passwords in the lines around the error.
+fn describe(error: &serde_saphyr::Error, text: &str) -> String {
+    let number = error.location().map_or(0, |location| location.line() as usize);
+    let line = number.checked_sub(1).and_then(|index| text.lines().nth(index));
+    match line.and_then(misread::secret_in) {
+        Some(_) => format!("line {number}, which has a password, is not valid YAML; {}", misread::REMEDY),
+        None => error.without_snippet().to_string(),
     }
 }
 
