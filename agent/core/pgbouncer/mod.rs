@@ -4,12 +4,14 @@
 mod entry;
 mod hold;
 mod ini;
+mod overrides;
 mod select;
 mod usable;
 
 pub use entry::{Address, Mark, Pool, rewrite};
 pub use hold::{Cause, Hold, Step};
 pub use ini::{Configuration, Error, password, read};
+pub use overrides::{Overrides, Setting};
 pub use select::{Members, Selection, Selector, Way};
 pub use usable::Unusable;
 

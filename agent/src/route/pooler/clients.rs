@@ -89,6 +89,7 @@ impl Clients {
         let (Some(leader), None) = (leader_address(keys), &self.held) else { return false };
         self.served = self.served.take().or(keys.leader().map(str::to_owned));
         let Some(databases) = self.complaint.check(self.pgbouncer.databases().await) else { return false };
+        self.complaint.check(self.pgbouncer.read_settings().await);
         self.pools.try_logins(&self.pgbouncer).await;
         self.unloaded.is_some() || databases.iter().any(|database| self.pools.is_misdirected(database, leader))
     }
@@ -114,7 +115,7 @@ impl Clients {
         // opening connections.
         let all = self.pools.are_all(&databases);
         let own = databases.into_iter().filter(|one| !all && !one.is_paused && self.pools.way(&one.name).is_some());
-        let wanted = Record { hold, all, databases: own.map(|database| database.name).collect() };
+        let wanted = Record { hold, all, databases: own.map(|database| database.name).collect(), retry: None };
         let paused = self.pgbouncer.pause(wanted).await;
         // The former one would act if it ended while the record is still its own.
         self.releaser = Some(releaser);

@@ -10,12 +10,18 @@ use tokio_postgres::{Config, SimpleQueryRow};
 
 use super::files;
 use super::session::{Session, message};
-use crate::pgbouncer::{Address, CONSOLE, Configuration};
+use crate::pgbouncer::{Address, CONSOLE, Configuration, Setting};
 
 /// PgBouncer answers within milliseconds.
 const LIMIT: Duration = Duration::from_secs(2);
 const PASSWORD: &str = "LABRUN_PGBOUNCER_PASSWORD";
 const DEFAULT_PORT: u16 = 6432;
+/// The default of `pkt_buf`. A larger value in the file may not be in force, since it needs a restart.
+const BUFFER: usize = 4096;
+/// What the protocol adds to a command.
+const FRAME: usize = 6;
+/// Follows the last `PAUSE`.
+const CONFIRMATION: &str = "SHOW VERSION";
 
 /// Why PgBouncer has not executed a command, or is not known to have done so.
 #[derive(Debug, thiserror::Error)]
@@ -102,7 +108,19 @@ impl Console {
         Ok(rows.iter().map(servers).collect())
     }
 
-    /// Executes the commands together. Returns the message of each that PgBouncer rejects.
+    /// Those that `SET` can change.
+    pub async fn settings(&self) -> Result<Vec<Setting>, Error> {
+        let rows = limited(async { Ok(self.0.rows("SHOW CONFIG").await?) }).await?;
+        let setting = |row: &SimpleQueryRow| Setting {
+            name: text(row, "key").to_owned(),
+            value: text(row, "value").to_owned(),
+            // Old versions do not show defaults, so every value may be one from `SET`.
+            default: row.try_get("default").unwrap_or(Some("")).map(str::to_owned),
+        };
+        Ok(rows.iter().filter(|row| text(row, "changeable") == "yes").map(setting).collect())
+    }
+
+    /// Executes one of the [`batches`]. Returns the message of each that PgBouncer rejects.
     pub async fn execute(&self, commands: &[String]) -> Result<Vec<Option<String>>, Error> {
         limited(async {
             let mut rejections = Vec::new();
@@ -121,7 +139,7 @@ impl Console {
     /// when all paused pools are idle, also those of other clusters, which may never happen. But it goes on reading
     /// commands, so the first answer with a row shows that they are in force. The session is useless after that.
     pub async fn pause(self, mut commands: Vec<String>) -> Result<Vec<String>, Error> {
-        commands.push("SHOW VERSION".into());
+        commands.push(CONFIRMATION.into());
         limited(async {
             let mut rejections = Vec::new();
             for answer in self.0.send(&commands).await {
@@ -136,6 +154,24 @@ impl Console {
         })
         .await
     }
+}
+
+/// Splits commands into groups that can be sent together. PgBouncer closes the console if a command lies across the end of
+/// its buffer.
+pub fn batches(commands: &[String], configuration: &Configuration) -> Vec<Vec<String>> {
+    let buffer = configuration.setting("pkt_buf").and_then(|size| size.parse().ok()).unwrap_or(BUFFER).min(BUFFER);
+    let (mut batches, mut used) = (Vec::<Vec<String>>::new(), 0);
+    for command in commands {
+        used += command.len() + FRAME;
+        match batches.last_mut().filter(|_| used + CONFIRMATION.len() + FRAME < buffer) {
+            Some(batch) => batch.push(command.clone()),
+            None => {
+                batches.push(vec![command.clone()]);
+                used = command.len() + FRAME;
+            }
+        }
+    }
+    batches
 }
 
 /// The ways to log in that may work, in order.

@@ -18,6 +18,8 @@ pub struct Record {
     /// `PAUSE` was sent without a name.
     pub all: bool,
     pub databases: Vec<String>,
+    /// The value that an administrator had set for `server_login_retry`.
+    pub retry: Option<String>,
 }
 
 impl Record {
