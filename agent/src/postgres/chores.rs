@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard};
 
 use crate::cluster::Lsn;
 use crate::config::{Config, Settings};
@@ -12,7 +12,7 @@ use crate::decide::Upstream;
 use super::conf::{self, Wanted};
 use super::conf_files::ConfFiles;
 use super::sql::Connection;
-use super::{Error, control, kept, login, postmaster};
+use super::{Error, control, kept, login, own_files, postmaster};
 
 /// The interval and time limit for checking whether a changed setting has taken effect.
 const LOOK: Duration = Duration::from_millis(10);
@@ -25,6 +25,13 @@ const CHECKPOINTER_BUSY: Duration = Duration::from_secs(2);
 /// Each change of the files keeps the rest of them. Two changes at the same time could undo each other, and commits would
 /// no longer wait for a standby in the sync key.
 static FILES: Mutex<()> = Mutex::const_new(());
+
+/// What a change keeps is read from the files, so lost ones are restored first. The loop reports if that fails.
+async fn lock_files(config: &Config) -> MutexGuard<'static, ()> {
+    let files = FILES.lock().await;
+    let _ = own_files::restore(config).await;
+    files
+}
 
 /// Sets `synchronous_standby_names`. Returns a WAL position from which on every commit follows the new setting, or
 /// `None` on a standby, which has no commits, and if another file overrides the setting.
@@ -71,7 +78,7 @@ pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, p
 }
 
 async fn write_sync_names(config: &Config, settings: &Settings, names: &str) -> Result<bool, Error> {
-    let _files = FILES.lock().await;
+    let _files = lock_files(config).await;
     let (standby, at_least) = (standby(config), at_least(config).await);
     conf::write(config, settings, &Wanted { sync_names: names.to_owned(), standby, at_least, ..Wanted::default() })
         .await
@@ -143,7 +150,7 @@ pub async fn reload(config: &Config, settings: &Settings, pid: i32) {
 /// Writes the configuration files for changed settings, without changing what the agent manages. Returns true if a file
 /// has changed.
 pub async fn rewrite(config: &Config, settings: &Settings) -> Result<bool, Error> {
-    let _files = FILES.lock().await;
+    let _files = lock_files(config).await;
     let wanted = Wanted { sync_names: sync_names_in_file(config), standby: standby(config), ..Wanted::default() };
     conf::write(config, settings, &wanted).await
 }

@@ -9,6 +9,7 @@ use crate::config::{CMDLINE_OPTIONS, Config, Parameters, RestoredRecovery, Setti
 use crate::decide::{self, Upstream};
 
 use super::conf_files::ConfFiles;
+use super::own_files::{self, Purpose};
 use super::{Error, accept, auto_conf, conninfo, durable, off_the_loop, pgpass};
 
 /// What the files contain in addition to the settings.
@@ -34,7 +35,9 @@ pub async fn write(config: &Config, settings: &Settings, wanted: &Wanted) -> Res
 
 /// Jobs, chores and reloads write the same files through the same temporary ones. One could put the half-written file of
 /// another in place, or an older version could win. The turn lasts even if the caller gives up.
-async fn in_turn<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+pub(super) async fn in_turn<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
     static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let turn = TURN.lock().await;
     off_the_loop(move || {
@@ -50,8 +53,9 @@ fn write_now(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<bo
     if let Some(Some(upstream)) = &wanted.standby {
         pgpass::write(config, upstream)?;
     }
-    let mut changed =
-        replace_file(&files, &files.main(), &text(config, settings, accept::accepted(config, settings), wanted))?;
+    let main = text(config, settings, accept::accepted(config, settings), wanted);
+    let mut changed = replace_file(&files, &files.main(), &main)?;
+    own_files::note(Purpose::Parameters, &files.main(), Some(main));
     if wanted.standby.is_some() {
         changed |= auto_conf::remove_overrides(&config.data_dir, &recovery(config, settings, None))?;
     }
@@ -59,10 +63,13 @@ fn write_now(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<bo
     let is_ours = |name: &str, file: &Path| settings.parameters.get(name).is_none_or(|named| Path::new(named) == file);
     let rules = settings.pg_hba.as_ref().filter(|_| is_ours("hba_file", &files.hba()));
     let maps = settings.pg_ident.as_ref().filter(|_| is_ours("ident_file", &files.ident()));
-    for (file, lines) in [(files.hba(), rules), (files.ident(), maps)] {
-        if let Some(lines) = lines {
-            changed |= replace_file(&files, &file, &format!("{HEAD}{}\n", lines.join("\n")))?;
+    for (purpose, file, lines) in [(Purpose::AccessRules, files.hba(), rules), (Purpose::UserMaps, files.ident(), maps)]
+    {
+        let text = lines.map(|lines| format!("{HEAD}{}\n", lines.join("\n")));
+        if let Some(text) = &text {
+            changed |= replace_file(&files, &file, text)?;
         }
+        own_files::note(purpose, &file, text);
     }
     if changed {
         files.back_up()?;
@@ -121,7 +128,7 @@ pub fn arguments(config: &Config, settings: &Settings, wanted: &Wanted) -> Vec<S
 /// Saves the dynamic configuration in the data directory, for a start while the DCS is unavailable.
 pub async fn cache_dynamic(data_dir: &Path, json: String) -> Result<(), Error> {
     let path = data_dir.join("patroni.dynamic.json");
-    in_turn(move || replace(&path, &json).map(|_| ())).await
+    in_turn(move || replace(&path, &json).map(|_| own_files::note(Purpose::DynamicConfig, &path, Some(json)))).await
 }
 
 /// Atomically replaces the file if its contents have changed. Like everything in a data directory, the file is private,

@@ -75,6 +75,7 @@ impl ConfFiles {
         }
         // A file that an agent has written would include itself. Patroni has no base file if `custom_conf` is set.
         if is_generated(&main) {
+            tracing::warn!("{} is missing: creating an empty one", base.display());
             return replace(&base, "").map(drop);
         }
         std::fs::rename(&main, &base).map_err(Error::file("rename", main))

@@ -2,8 +2,9 @@
 //! there is a service file (`<pgpass>.service`) beside the password file.
 
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use crate::config::{Config, Credentials};
 use crate::decide::Upstream;
@@ -15,12 +16,33 @@ use super::{Error, rewind_user};
 pub(super) const REPLICATION: &str = "replication";
 pub(super) const REWIND: &str = "rewind";
 
+/// The path and the text of the last password file. It is locked while the file is written.
+static WRITTEN: Mutex<Option<(PathBuf, String)>> = Mutex::new(None);
+
 /// Writes the passwords for `upstream`: those of the replication user and of pg_rewind's user. Without passwords, as
 /// with Kerberos or certificates, no file is needed.
 pub(super) fn write(config: &Config, upstream: &Upstream) -> Result<(), Error> {
     let text: String = users(config).into_iter().filter_map(|(_, user)| line(upstream, user)).collect();
+    let mut written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
     replace(&config.pgpass, &text)?;
+    *written = Some((config.pgpass.clone(), text));
     write_services(config)
+}
+
+/// The WAL receiver reads the password file at each connection. The service file is written before each use.
+pub(super) fn restore() -> Result<(), Error> {
+    let written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((path, text)) = written.as_ref().filter(|(path, text)| !is_intact(path, text)) {
+        replace(path, text)?;
+        tracing::warn!("repaired {}: it was lost, changed or not private, and is written again", path.display());
+    }
+    Ok(())
+}
+
+/// libpq ignores a password file to which others have access.
+fn is_intact(path: &Path, text: &str) -> bool {
+    let is_private = path.metadata().is_ok_and(|found| found.permissions().mode() & 0o077 == 0);
+    text.is_empty() || (is_private && std::fs::read_to_string(path).is_ok_and(|old| old == text))
 }
 
 /// Writes the passwords of the users' keys.
@@ -48,8 +70,12 @@ fn service_file(config: &Config) -> PathBuf {
 }
 
 fn replace(path: &Path, text: &str) -> Result<(), Error> {
-    if text.is_empty() || std::fs::read_to_string(path).is_ok_and(|old| old == text) {
+    if is_intact(path, text) {
         return Ok(());
+    }
+    if let Some(folder) = path.parent() {
+        // A failure shows below, with the name of the file.
+        let _ = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
     }
     // Replaced atomically, so that a WAL receiver reads either the old or the new file.
     let fresh = with_suffix(path, ".new");
@@ -102,11 +128,12 @@ mod tests {
     fn without_passwords_no_file_is_written_and_libpq_uses_its_own() {
         let mut config = crate::config::read("f", include_str!("../../tests/data/postgres0.yml"), []).unwrap().0;
         let dir = tempfile::tempdir().unwrap();
-        config.pgpass = dir.path().join("missing/pgpass");
+        std::fs::write(dir.path().join("file"), "").unwrap();
+        config.pgpass = dir.path().join("file/pgpass");
         let upstream = Upstream { host: "h".into(), port: 1 };
         config.authentication.superuser.password = None;
         assert_eq!(environment(&config, rewind_user(&config)), []);
-        assert!(write(&config, &upstream).unwrap_err().to_string().contains("missing/pgpass"));
+        assert!(write(&config, &upstream).unwrap_err().to_string().contains("file/pgpass"));
         config.authentication.replication.password = None;
         write(&config, &upstream).unwrap();
     }

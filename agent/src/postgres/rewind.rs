@@ -9,12 +9,13 @@ use super::conf_files::ConfFiles;
 use super::login::{self, Login};
 use super::sql::Connection;
 use super::{Error, archive, conf, conninfo, datadir, durable, pending, pgpass, postmaster, program, start};
-use super::{rewind_user, timeline};
+use super::{repair, rewind_user, timeline};
 
 /// Runs crash recovery in single-user mode. Archiving is set to a command that fails, so that WAL that the leader never
 /// received is not archived or recycled.
 pub async fn crash_recover(config: &Config, settings: &Settings) -> Result<(), Error> {
     postmaster::wait_for_orphans(&config.data_dir).await;
+    repair::data_directory(config, false).await?;
     // A restarted agent compares them with the sync key.
     let sync_names = super::chores::sync_names_in_file(config);
     conf::write(config, settings, &conf::Wanted { sync_names, ..conf::Wanted::default() }).await?;
@@ -41,6 +42,8 @@ const CHECKPOINT: Duration = Duration::from_secs(600);
 
 /// Runs pg_rewind on the data directory, which must have been stopped cleanly.
 pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Result<(), Error> {
+    repair::data_directory(config, true).await?;
+    repair::for_rewind(config).await?;
     pgpass::write(config, from)?;
     // The configuration of a standby contains the restore_command.
     let wanted = start::wanted(config, &StartAs::Standby(Some(from.clone())), "").await;
@@ -88,13 +91,15 @@ fn login_of(config: &Config, from: &Upstream) -> Login {
     Login { server, database, user: rewind_user(config).clone(), section }
 }
 
-/// How pg_rewind's errors begin while it connects, and while it reads our WAL. It changes files only after that.
-const EARLY_ERRORS: [&str; 10] = [
+/// How pg_rewind's errors begin while it connects, lists the files and reads our WAL. It changes files only after that.
+const EARLY_ERRORS: [&str; 12] = [
     "connection to server at",
     "connection to server on",
     "could not connect",
     "could not translate",
     "FATAL:",
+    "could not fetch file list",
+    "could not open directory",
     "could not find common ancestor",
     "could not find previous WAL record",
     "could not read WAL record",

@@ -86,7 +86,15 @@ pub async fn logical(
         result = result.and(created);
     }
     for slot in advance {
-        let moved = in_its_database(config, settings, slot, &advance_statement(&slot.name, slot.lsn)).await;
+        let statement = advance_statement(&slot.name, slot.lsn);
+        let mut moved = in_its_database(config, settings, slot, &statement).await;
+        // Another copy would cost a restart, and might lack the same WAL.
+        if moved.as_ref().is_err_and(|error| error.has_code("58P01"))
+            && let Some(upstream) = super::chores::standby(config).flatten()
+            && super::slot_wal::complete(config, settings, &upstream).await.is_ok()
+        {
+            moved = in_its_database(config, settings, slot, &statement).await;
+        }
         if let Err(error) = &moved {
             tracing::error!("Failed to advance logical replication slot '{}': {error}", slot.name);
             // The WAL that the slot needs no longer exists, or the slot is invalidated: it has to be copied from the
@@ -152,7 +160,7 @@ pub async fn fetch(
     }
 }
 
-fn from_hex(text: &str) -> Option<Vec<u8>> {
+pub(super) fn from_hex(text: &str) -> Option<Vec<u8>> {
     let pairs = text.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).ok());
     pairs.map(|pair| u8::from_str_radix(pair?, 16).ok()).collect()
 }

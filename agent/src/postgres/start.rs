@@ -7,7 +7,7 @@ use crate::decide::StartAs;
 
 use super::conf::{self, Wanted};
 use super::postmaster::{self, Postmaster, Readiness};
-use super::{Error, control, kept, login};
+use super::{Error, control, kept, login, repair};
 
 /// The interval of checks whether PostgreSQL has started.
 const LOOK: Duration = Duration::from_millis(15);
@@ -33,28 +33,15 @@ pub async fn wanted(config: &Config, how: &StartAs, sync_names: &str) -> Wanted 
 
 /// Writes the configuration and starts the postmaster, without waiting until it is ready.
 pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Postmaster, Error> {
+    repair::data_directory(config, wanted.standby.is_some()).await?;
     conf::write(config, settings, wanted).await?;
-    create_directories(config, settings);
+    repair::for_clients(config, settings).await;
     login::retry_all();
     // After a custom bootstrap, the required signal files already exist.
     if wanted.restored.is_none() {
         conf::set_standby_signal(&config.data_dir, wanted.standby.is_some())?;
     }
     postmaster::spawn(config, settings, wanted)
-}
-
-/// These directories are often in /run, which is empty after a reboot. If one cannot be created, PostgreSQL decides
-/// whether that matters.
-fn create_directories(config: &Config, settings: &Settings) {
-    for name in ["unix_socket_directories", "stats_temp_directory"] {
-        let listed = settings.parameters.get(name).into_iter().flat_map(|list| list.split(','));
-        // A name with `@` is an abstract socket.
-        for dir in listed.map(|dir| dir.trim().trim_matches('"')).filter(|dir| !dir.starts_with('@')) {
-            if let Err(error) = std::fs::create_dir_all(config.data_dir.join(dir)) {
-                tracing::warn!("cannot create {dir}, which is in `{name}`: {error}");
-            }
-        }
-    }
 }
 
 /// Waits until the postmaster accepts connections or, as a standby, only waits for WAL.
