@@ -10,6 +10,7 @@ mod error;
 mod failsafe;
 mod inquire;
 mod jobs;
+mod key_reader;
 mod node;
 mod perform;
 mod platform;
@@ -20,6 +21,7 @@ mod startup;
 mod succession;
 mod systemd;
 mod tasks;
+mod upkeep;
 mod vanished;
 
 use tokio::sync::mpsc::Receiver;

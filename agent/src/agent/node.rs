@@ -4,16 +4,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc::Sender;
+use tokio::sync::mpsc::{Sender, UnboundedSender};
 use tokio::sync::{oneshot, watch};
 use tokio::task::AbortHandle;
 
 use super::Event;
 use super::callbacks::Callbacks;
+use super::key_reader::Question;
 use crate::api::poolers::Poolers;
 use crate::api::{Rest, peers};
 use crate::clock::{self, Moment};
-use crate::config::Dcs;
+use crate::config::{Config, Dcs};
 use crate::controller::{self, Controller, Failure, WatchdogUse};
 use crate::dcs::{self, Store};
 use crate::decide::{self, Process, View};
@@ -29,6 +30,9 @@ pub(super) struct Agent {
     pub(super) former: Option<Store>,
     pub(super) events: Sender<Event>,
     pub(super) published: watch::Sender<Arc<View>>,
+    /// The node's configuration, for the repairs in the background.
+    pub(super) configs: watch::Sender<Arc<Config>>,
+    pub(super) key_reader: UnboundedSender<Question>,
     /// The settings of the REST API, and of requests to peers.
     pub(super) rest: watch::Sender<Arc<Rest>>,
     pub(super) peers: watch::Sender<peers::Access>,
@@ -90,7 +94,7 @@ impl Agent {
                 self.pass_on(controller::Event::JobDone { id, job, result, runs });
             }
             Event::Request(request) => self.request(request),
-            Event::Reload => self.reload(),
+            Event::Reload => self.reload(None),
         }
     }
 

@@ -62,7 +62,7 @@ impl Agent {
             Effect::AskLeader { from, created } => self.ask_leader(from, created),
             Effect::SetTtl(ttl) => drop(self.ttl.send_replace(ttl)),
             Effect::ApplySettings { json, postmaster, force } => self.apply_settings(json, postmaster, force),
-            Effect::CheckPendingRestart => self.check_pending_restart(),
+            Effect::CheckPendingRestart => self.check_pending_restart(|| ()),
             Effect::RemoveBootstrapMarker => self.remove_bootstrap_marker(),
             Effect::RemoveOldData => self.remove_old_data(),
             Effect::Callback { event, role } => {
@@ -71,7 +71,8 @@ impl Agent {
             }
             Effect::AnswerRestart(result) => {
                 if let Some(answer) = self.restart_answer.take() {
-                    let _ = answer.send(result);
+                    // The next request must not find the restart still pending.
+                    self.check_pending_restart(|| drop(answer.send(result)));
                 }
             }
         }

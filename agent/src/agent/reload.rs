@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tokio::sync::oneshot::Sender;
+
 use super::node::Agent;
 use super::systemd;
 use crate::api::{Rest, peers};
@@ -9,18 +11,18 @@ use crate::config::{self, Config, Dcs, Etcd};
 use crate::controller::Event;
 
 impl Agent {
-    /// Reloads the configuration file. If it is invalid, nothing changes.
-    pub(super) fn reload(&mut self) {
+    /// Reloads the configuration file. If it is invalid, nothing changes. `done` is dropped at the end.
+    pub(super) fn reload(&mut self, done: Option<Sender<()>>) {
         // For systemd, a service that stops must not become ready again.
         if self.controller.view().stopping {
-            return self.read_configuration();
+            return self.read_configuration(done);
         }
         systemd::reloading();
-        self.read_configuration();
+        self.read_configuration(done);
         systemd::ready();
     }
 
-    fn read_configuration(&mut self) {
+    fn read_configuration(&mut self, done: Option<Sender<()>>) {
         match config::reload(&self.config_path, config::environment()) {
             Ok((config, warnings)) => {
                 warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -28,7 +30,8 @@ impl Agent {
                 self.watchdog.configure(&config.watchdog);
                 crate::logging::configure(&config.log);
                 self.apply_dcs_settings(&config.dcs);
-                self.apply_rest_settings(config.clone());
+                self.apply_rest_settings(config.clone(), done);
+                self.configs.send_replace(config.clone());
                 self.pass_on(Event::Configured(config));
                 tracing::info!("reloaded the configuration");
             }
@@ -48,7 +51,7 @@ impl Agent {
     }
 
     /// Also reloads the certificates. Settings that cannot be used are not applied.
-    fn apply_rest_settings(&self, config: Arc<Config>) {
+    fn apply_rest_settings(&self, config: Arc<Config>, done: Option<Sender<()>>) {
         match peers::Access::new(&config.peers) {
             Ok(access) => drop(self.peers.send_replace(access)),
             Err(error) => tracing::error!("ctl: {error}"),
@@ -59,6 +62,7 @@ impl Agent {
                 Ok(new) => drop(rest.send_replace(Arc::new(new))),
                 Err(error) => tracing::error!("restapi: {error}"),
             }
+            drop(done);
         });
     }
 }

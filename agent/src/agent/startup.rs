@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::callbacks::Callbacks;
 use super::node::{Agent, QUEUE};
 use super::tasks::inspection;
-use super::{Error, Event, by_hand, jobs, platform, promise, systemd};
+use super::{Error, Event, by_hand, jobs, key_reader, platform, promise, systemd, upkeep};
 use crate::api::{self, Rest, Shared, peers};
 use crate::clock;
 use crate::cluster::{DynamicConfig, Paths};
@@ -63,6 +63,8 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     let (events, queue) = mpsc::channel(QUEUE);
     let (published, views) = watch::channel(Arc::new(controller.view().clone()));
     by_hand::watch(config.data_dir.clone(), views.clone(), events.clone());
+    let configs = watch::Sender::new(config.clone());
+    upkeep::start(configs.subscribe(), views.clone());
     let (ttl, ttls) = watch::channel(controller.view().settings.ttl);
     let (rest, rest_settings) = watch::channel(Arc::new(Rest::new(&config.restapi).await?));
     let (peers, access) = watch::channel(peers::Access::new(&config.peers)?);
@@ -84,6 +86,8 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         former: None,
         events,
         published,
+        configs,
+        key_reader: key_reader::start(),
         rest,
         peers,
         restart_answer: None,

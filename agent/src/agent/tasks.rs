@@ -124,10 +124,14 @@ impl Agent {
         });
     }
 
-    pub(super) fn check_pending_restart(&self) {
+    /// Calls `then` when the result is in the queue of events.
+    pub(super) fn check_pending_restart(&self, then: impl FnOnce() + Send + 'static) {
         let (config, settings) = (self.controller.config().clone(), self.controller.view().settings.clone());
-        self.report(async move {
-            Event::Pending(pending::look(&config, &settings).await.map_err(|error| error.to_string()))
+        let events = self.events.clone();
+        crate::task::spawn(async move {
+            let found = pending::look(&config, &settings).await.map_err(|error| error.to_string());
+            let _ = events.send(Event::Pending(found).into()).await;
+            then();
         });
     }
 

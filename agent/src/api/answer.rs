@@ -45,7 +45,7 @@ impl Answer {
         Answer { code, body: Body::None, headers: Vec::new() }
     }
 
-    fn json(code: u16, value: &impl serde::Serialize) -> Answer {
+    pub(super) fn json(code: u16, value: &impl serde::Serialize) -> Answer {
         Answer { code, body: Body::Json(json::spaced(value)), headers: Vec::new() }
     }
 }

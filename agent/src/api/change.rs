@@ -1,13 +1,20 @@
 //! The requests that change something. Those that can be answered immediately are handled here.
 
+use std::time::Duration;
+
 use serde_json::{Map, Value};
 use tokio::sync::oneshot;
 
-use super::answer::{Answer, Body};
+use super::answer::Answer;
+use super::current::{self, Plan};
 use super::{Request as Ask, Shared, http, restart, switchover};
+use crate::cluster::{Cluster, DynamicConfig};
 use crate::config::dynamic::{self, Mistake};
-use crate::decide::failsafe;
 use crate::decide::takeover::Readiness;
+use crate::decide::{ANY_VERSION, Write, failsafe};
+
+/// How long the answer waits for a reload, which resolves the host names in the allowlist.
+const RELOAD: Duration = Duration::from_secs(2);
 
 /// The requests, identified by method and first part of the path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,10 +70,12 @@ impl Call {
 
 pub(super) async fn perform(call: Call, request: &mut http::Request, shared: &Shared) -> Answer {
     let done = match call {
-        Call::PatchConfig => config(request, shared, patch).await,
-        Call::PutConfig => config(request, shared, replace).await,
+        Call::PatchConfig => patch(request, shared).await,
+        Call::PutConfig => replace(request, shared).await,
         Call::Reload => {
-            let _ = shared.requests.send(Ask::Reload).await;
+            let (sender, done) = oneshot::channel();
+            let _ = shared.requests.send(Ask::Reload(sender)).await;
+            let _ = tokio::time::timeout(RELOAD, done).await;
             Ok(Answer::text(202, "reload scheduled"))
         }
         // In Patroni, this request also has an effect only on Windows, where it is used for tests.
@@ -83,15 +92,11 @@ pub(super) async fn perform(call: Call, request: &mut http::Request, shared: &Sh
         Call::Failover => switchover::ask(false, request, shared).await,
         Call::CancelSwitchover => Ok(switchover::cancel(shared).await),
     };
-    done.unwrap_or_else(|refusal| refusal)
-}
-
-async fn config(
-    request: &mut http::Request,
-    shared: &Shared,
-    change: impl AsyncFnOnce(Map<String, Value>, &Shared) -> Answer,
-) -> Result<Answer, Answer> {
-    Ok(change(request.json(false).await?, shared).await)
+    let answer = done.unwrap_or_else(|refusal| refusal);
+    if answer.code < 300 && matches!(call, Call::Reload | Call::Restart | Call::CancelRestart | Call::Reinitialize) {
+        current::published(shared).await;
+    }
+    answer
 }
 
 /// A leader that has lost the connection to the DCS asks whether we accept it as the leader.
@@ -133,35 +138,37 @@ fn refuse(mistakes: &[Mistake]) -> Answer {
     Answer::text(400, &lines.join("\n"))
 }
 
-async fn patch(patch: Map<String, Value>, shared: &Shared) -> Answer {
-    let stored = shared.view.borrow().dcs.cluster.as_ref().and_then(|cluster| cluster.config.clone());
-    let Some(mut patched) = stored.map(|config| config.value) else {
-        return Answer::error(503, "Service Unavailable");
-    };
-    patched.patch(&patch);
-    let mistakes = dynamic::mistakes_of_patch(&patched.0, &patch);
-    if !mistakes.is_empty() {
-        return refuse(&mistakes);
+async fn patch(request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
+    let patch = request.json(false).await?;
+    if shared.view.borrow().dcs.cluster.is_none() {
+        return Err(Answer::error(503, "Service Unavailable"));
     }
-    let (sender, receiver) = oneshot::channel();
-    let _ = shared.requests.send(Ask::PatchConfig(patch, sender)).await;
-    match receiver.await {
-        Ok(Some(json)) => Answer { code: 200, body: Body::Json(json), headers: Vec::new() },
-        _ => Answer::error(409, "Conflict"),
-    }
+    current::change(shared, &|cluster| patched(cluster, &patch)).await.ok_or_else(|| Answer::error(409, "Conflict"))
 }
 
-async fn replace(config: Map<String, Value>, shared: &Shared) -> Answer {
-    let mistakes = dynamic::mistakes(&config);
+fn patched(cluster: &Cluster, patch: &Map<String, Value>) -> Plan {
+    let Some(stored) = &cluster.config else { return (None, Answer::error(503, "Service Unavailable")) };
+    let mut config = stored.value.clone();
+    config.patch(patch);
+    let mistakes = dynamic::mistakes_of_patch(&config.0, patch);
     if !mistakes.is_empty() {
-        return refuse(&mistakes);
+        return (None, refuse(&mistakes));
     }
-    let (sender, receiver) = oneshot::channel();
-    let _ = shared.requests.send(Ask::ReplaceConfig(config, sender)).await;
-    match receiver.await {
-        Ok(Some(json)) => Answer { code: 200, body: Body::Json(json), headers: Vec::new() },
-        _ => Answer::error(502, "Bad Gateway"),
+    let write = Write::Config { json: config.to_json(), version: Some(stored.version) };
+    ((config != stored.value).then_some(write), Answer::json(200, &config.0))
+}
+
+async fn replace(request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
+    let config = DynamicConfig(request.json(false).await?);
+    let mistakes = dynamic::mistakes(&config.0);
+    if !mistakes.is_empty() {
+        return Err(refuse(&mistakes));
     }
+    let plan = |cluster: &Cluster| {
+        let version = cluster.config.as_ref().map(|_| ANY_VERSION);
+        (Some(Write::Config { json: config.to_json(), version }), Answer::json(200, &config.0))
+    };
+    current::change(shared, &plan).await.ok_or_else(|| Answer::error(502, "Bad Gateway"))
 }
 
 #[cfg(test)]
@@ -179,14 +186,9 @@ mod tests {
         assert_eq!((Call::Mpp.is_guarded(), Call::Failsafe.is_guarded()), (None, Some(false)));
     }
 
-    #[tokio::test]
-    async fn a_patch_does_not_create_a_missing_dynamic_configuration() {
-        let mut view = crate::decide::testing::replica();
-        view.dcs.cluster.as_mut().unwrap().config = None;
-        let (requests, mut sent) = tokio::sync::mpsc::channel(1);
-        let view = tokio::sync::watch::channel(std::sync::Arc::new(view)).1;
-        let shared = Shared { view, requests, ..crate::api::read::tests::shared(&[]) };
-        assert_eq!(patch(Map::from_iter([("ttl".to_owned(), 40.into())]), &shared).await.code, 503);
-        assert!(sent.try_recv().is_err());
+    #[test]
+    fn a_patch_does_not_create_a_missing_dynamic_configuration() {
+        let (write, answer) = patched(&Cluster::default(), &Map::from_iter([("ttl".to_owned(), 40.into())]));
+        assert_eq!((write, answer.code), (None, 503));
     }
 }

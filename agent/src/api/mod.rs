@@ -1,11 +1,12 @@
 //! The REST API, with Patroni's routes and answers. Requests are answered from the agent's last view and do not wait
 //! for the database. The one exception is a request for WAL positions from another member, which may briefly wait for a
-//! new query of PostgreSQL.
+//! new query of PostgreSQL. Requests that read or change the cluster's keys first wait for a current view (`current.rs`).
 
 mod access;
 mod answer;
 mod change;
 mod connections;
+mod current;
 mod health;
 mod http;
 mod listener;
@@ -22,18 +23,17 @@ mod switchover;
 
 use std::sync::Arc;
 
-use serde_json::{Map, Value};
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use answer::{Answer, Body, answer};
 pub use listener::bind;
 pub use server::{Rest, serve};
 
-use crate::cluster::{Failover, Lsn};
-use crate::decide::View;
+use crate::cluster::{Cluster, Lsn};
 use crate::decide::failsafe::Call;
 use crate::decide::requests::{Filter, ScheduledRestart};
 use crate::decide::takeover;
+use crate::decide::{View, Write};
 
 /// Data shared between the request handlers and the agent's main loop.
 #[derive(Clone)]
@@ -53,18 +53,14 @@ pub struct Shared {
 pub enum Request {
     /// Query PostgreSQL now.
     Observe,
-    /// Reload the configuration, like SIGHUP.
-    Reload,
-    /// Apply a patch to the dynamic configuration. The answer is the new configuration, or `None` if another client
-    /// changed it at the same time.
-    PatchConfig(Map<String, Value>, oneshot::Sender<Option<String>>),
-    /// Replace the dynamic configuration regardless of its current contents.
-    ReplaceConfig(Map<String, Value>, oneshot::Sender<Option<String>>),
-    /// Request a switchover or failover through the failover key.
-    Failover(Failover, oneshot::Sender<bool>),
-    /// Delete a scheduled switchover from the failover key. The answer is `None` if there is none, and false if another
-    /// client changed the key at the same time.
-    CancelSwitchover(oneshot::Sender<Option<bool>>),
+    /// Reload the configuration, like SIGHUP. The sender is dropped when that is done.
+    Reload(oneshot::Sender<()>),
+    /// Read the keys as they are now. There is no answer if that fails.
+    ReadKeys(oneshot::Sender<Arc<Cluster>>),
+    /// Write a key. The answer is true if it is stored.
+    Write(Box<Write>, oneshot::Sender<bool>),
+    /// Answer when the view contains the effects of all earlier requests.
+    Publish(oneshot::Sender<()>),
     /// A leader that has lost the connection to the DCS asks whether we accept it as the leader. The answer is our WAL
     /// position, or the reason for a rejection.
     Failsafe(Call, oneshot::Sender<Result<Option<Lsn>, &'static str>>),

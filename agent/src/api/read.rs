@@ -1,12 +1,12 @@
 //! Requests that only read. They are answered from the last view. Requests for WAL positions may wait until PostgreSQL
-//! has been queried again.
+//! has been queried again, and those for the cluster's keys until the store has.
 
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::answer::{Answer, Body, answer};
-use super::{Request as Ask, Shared, http};
+use super::{Request as Ask, Shared, current, http};
 use crate::clock::{self, Moment};
 use crate::cluster::json;
 use crate::decide::{self, Process};
@@ -21,7 +21,8 @@ pub(super) async fn respond(request: &mut http::Request, shared: &Shared) -> Ans
     let for_peers = is_for_peers(&request.path);
     let age = if for_peers { Duration::ZERO } else { MAX_AGE };
     let fresh = !wants_positions(&request.path) || wait_for_query(shared, asked, age).await;
-    let mut view = shared.view.borrow().clone();
+    let shows_keys = request.method == "GET" && matches!(request.route(), "config" | "cluster");
+    let mut view = if shows_keys { current::or_last(shared).await } else { shared.view.borrow().clone() };
     // If a health check failed now, HAProxy could end the transactions that the stop is going to wait for.
     if !for_peers && shared.poolers.is_before_stop() {
         std::sync::Arc::make_mut(&mut view).job = None;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use tokio::sync::oneshot;
 
 use super::answer::Answer;
-use super::{Request as Ask, Shared, http, schedule};
+use super::{Request as Ask, Shared, current, http, schedule};
 use crate::decide::requests::{Filter, ScheduledRestart};
 
 /// How long stopping PostgreSQL may take, in addition to the time limit for its start.
@@ -22,7 +22,7 @@ struct Options {
 
 pub(super) async fn restart(request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
     let body = request.json(true).await?;
-    let view = shared.view.borrow().clone();
+    let view = current::or_last(shared).await;
     if view.settings.pause && body.contains_key("schedule") {
         return Ok(Answer::text(500, "Can't schedule restart in the paused state"));
     }
@@ -104,6 +104,8 @@ pub(super) async fn cancel(shared: &Shared) -> Answer {
 
 pub(super) async fn reinitialize(request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
     let body = request.json(true).await?;
+    // The controller must know the current leader.
+    current::or_last(shared).await;
     let flag = |key: &str| crate::config::flag(body.get(key)).unwrap_or(false);
     let (sender, receiver) = oneshot::channel();
     let (force, from_leader) = (flag("force"), flag("from_leader"));

@@ -62,13 +62,12 @@ pub fn serve(listener: TcpListener, settings: watch::Receiver<Arc<Rest>>, shared
 
 async fn accept(mut listener: TcpListener, mut settings: watch::Receiver<Arc<Rest>>, shared: Shared) {
     let connections = Connections::new();
-    let mut rest = settings.borrow_and_update().clone();
-    let mut address = rest.listen.clone();
+    let mut address = settings.borrow_and_update().listen.clone();
     loop {
         tokio::select! {
             accepted = listener.accept() => match accepted {
                 Ok((stream, from)) => {
-                    let (rest, shared) = (rest.clone(), shared.clone());
+                    let (rest, shared) = (settings.borrow().clone(), shared.clone());
                     let (place, closed) = connections.enter(from.ip());
                     crate::task::spawn(async move {
                         tokio::select! {
@@ -87,7 +86,7 @@ async fn accept(mut listener: TcpListener, mut settings: watch::Receiver<Arc<Res
                 if changed.is_err() {
                     return;
                 }
-                rest = settings.borrow_and_update().clone();
+                let rest = settings.borrow_and_update().clone();
                 if rest.listen != address {
                     (listener, address) = listener::moved(listener, address, &rest.listen).await;
                 }

@@ -4,18 +4,15 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value};
-use tokio::sync::oneshot;
 
 use super::answer::Answer;
-use super::{Request as Ask, Shared, http, peers, schedule};
+use super::{Shared, current, http, peers, schedule};
 use crate::cluster::{Cluster, Failover};
 use crate::config::SyncMode;
-use crate::decide::View;
+use crate::decide::{ANY_VERSION, View, Write};
 
 /// The result is awaited for twice this time, or twice loop_wait if that is longer.
 const OUTCOME_TIMEOUT: Duration = Duration::from_secs(10);
-/// The maximum time until our view contains the key that was just written.
-const VIEW_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A request for a switchover or failover.
 #[derive(Debug)]
@@ -34,7 +31,7 @@ impl Handover {
 
 pub(super) async fn ask(switchover: bool, request: &mut http::Request, shared: &Shared) -> Result<Answer, Answer> {
     let body = request.json(false).await?;
-    let view = shared.view.borrow().clone();
+    let view = current::or_last(shared).await;
     let handover = read(switchover, &body, view.settings.pause)?;
     tracing::info!(
         "received {} request with leader={} candidate={} scheduled_at={}",
@@ -134,29 +131,23 @@ fn candidates(handover: &Handover, view: &View, cluster: &Cluster) -> Result<(Ve
 async fn perform(handover: Handover, cluster: &Cluster, shared: &Shared) -> Answer {
     let scheduled_at = handover.schedule.as_ref().map(|schedule| schedule.text.clone());
     let failover = Failover { leader: handover.leader.clone(), candidate: handover.candidate.clone(), scheduled_at };
-    let before = cluster.failover.as_ref().map(|failover| failover.version);
-    let (sender, receiver) = oneshot::channel();
-    let _ = shared.requests.send(Ask::Failover(failover, sender)).await;
-    if receiver.await != Ok(true) {
-        return Answer::text(503, "failed to write failover key into DCS");
+    let plan = |cluster: &Cluster| {
+        // As in Patroni, a user's request replaces the key regardless of its content.
+        let version = cluster.failover.as_ref().map(|_| ANY_VERSION);
+        (Some(Write::Failover { failover: failover.clone(), version }), Answer::text(202, "Switchover scheduled"))
+    };
+    match current::change(shared, &plan).await {
+        None => Answer::text(503, "failed to write failover key into DCS"),
+        Some(scheduled) if handover.schedule.is_some() => scheduled,
+        Some(_) => watch(&handover, cluster.leader_name(), shared).await,
     }
-    if handover.schedule.is_some() {
-        return Answer::text(202, "Switchover scheduled");
-    }
-    watch(&handover, cluster.leader_name(), before, shared).await
 }
 
-/// Waits for the result and reports it with Patroni's messages. `before` is the version of the failover key before it
-/// was written. Until the view contains a newer version, it does not reflect this request.
-async fn watch(handover: &Handover, from: Option<&str>, before: Option<i64>, shared: &Shared) -> Answer {
+/// Waits for the result and reports it with Patroni's messages. The view already contains the request.
+async fn watch(handover: &Handover, from: Option<&str>, shared: &Shared) -> Answer {
     let mut views = shared.view.clone();
     let patience = views.borrow().settings.loop_wait.max(OUTCOME_TIMEOUT) * 2;
     let led_by_another = |cluster: &Cluster| cluster.leader_name().is_some_and(|leader| from != Some(leader));
-    let seen = views.wait_for(|view| {
-        let Some(cluster) = &view.dcs.cluster else { return false };
-        led_by_another(cluster) || cluster.failover.as_ref().map(|failover| failover.version) != before
-    });
-    let _ = tokio::time::timeout(VIEW_TIMEOUT, seen).await;
     let outcome = views.wait_for(|view| {
         let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable) else { return false };
         led_by_another(cluster) || (cluster.failover().is_none() && cluster.leader.is_some())
@@ -180,13 +171,14 @@ async fn watch(handover: &Handover, from: Option<&str>, before: Option<i64>, sha
 }
 
 pub(super) async fn cancel(shared: &Shared) -> Answer {
-    let (sender, receiver) = oneshot::channel();
-    let _ = shared.requests.send(Ask::CancelSwitchover(sender)).await;
-    match receiver.await {
-        Ok(Some(true)) => Answer::text(200, "scheduled switchover deleted"),
-        Ok(Some(false)) => Answer::error(409, "Conflict"),
-        _ => Answer::text(404, "no switchover is scheduled"),
-    }
+    let plan = |cluster: &Cluster| match cluster.failover.as_ref().filter(|key| key.value.scheduled_at.is_some()) {
+        Some(key) => {
+            let write = Write::Failover { failover: Failover::default(), version: Some(key.version) };
+            (Some(write), Answer::text(200, "scheduled switchover deleted"))
+        }
+        None => (None, Answer::text(404, "no switchover is scheduled")),
+    };
+    current::change(shared, &plan).await.unwrap_or_else(|| Answer::error(409, "Conflict"))
 }
 
 #[cfg(test)]

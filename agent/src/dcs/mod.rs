@@ -77,6 +77,14 @@ impl Store {
         })
     }
 
+    /// Reads the cluster's keys, with every write that any server has confirmed so far. It says nothing about the lease.
+    pub async fn current(&self, members: Vec<String>) -> Result<Cluster, Error> {
+        Ok(match self {
+            Store::ZooKeeper(store) => store.current(members).await?,
+            Store::Etcd(store) => store.current().await?,
+        })
+    }
+
     /// Writes a key. If the result is uncertain (no answer, or another client was faster), an error is returned, and the
     /// caller reads the keys again.
     pub async fn write(&self, write: &Write) -> Result<Written, Error> {

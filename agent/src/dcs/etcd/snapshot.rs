@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Error, Store};
 use crate::clock::{self, Moment};
-use crate::cluster::Paths;
+use crate::cluster::{Cluster, Paths};
 use crate::dcs::Snapshot;
 use crate::dcs::keys::{self, Entry};
 
@@ -32,6 +32,12 @@ impl Store {
             }
         }
         Err(Error::NewLeader)
+    }
+
+    /// Reads in etcd are linearizable by default.
+    pub async fn current(&self) -> Result<Cluster, Error> {
+        let answer = self.client.call("kv/range", &below(&self.paths.key("")), Repeat::Always).await?;
+        Ok(keys::cluster(&entries(&self.paths, &answer)))
     }
 
     /// Sends a keep-alive. Returns the time until which the lease exists if the newest leader has answered, and the term

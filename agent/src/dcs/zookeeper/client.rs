@@ -26,6 +26,7 @@ pub(super) mod operation {
     pub const GET: i32 = 4;
     pub const SET: i32 = 5;
     pub const CHILDREN: i32 = 8;
+    pub const SYNC: i32 = 9;
     pub const PING: i32 = 11;
     pub const CHILDREN_AND_STAT: i32 = 12;
     pub const CHECK: i32 = 13;

@@ -60,6 +60,11 @@ impl Client {
         self.ask(operation::DELETE, Writer::path(path).int(version)).await.map(drop)
     }
 
+    /// Waits until our server has caught up with the leader of the ensemble.
+    pub async fn sync(&self, path: &str) -> Result<(), Error> {
+        self.ask(operation::SYNC, Writer::path(path)).await.map(drop)
+    }
+
     /// Reports all changes below `path` from now on.
     pub async fn watch(&self, path: &str) -> Result<(), Error> {
         const PERSISTENT_AND_RECURSIVE: i32 = 1;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::requests::Read;
 use super::wire::Stat;
 use super::{Error, Refusal, Store, within};
-use crate::clock;
+use crate::clock::{self, Moment};
 use crate::cluster::Cluster;
 use crate::dcs::Snapshot;
 use crate::dcs::keys::{self, Entry, KEYS};
@@ -22,22 +22,8 @@ impl Store {
         let mut names = expected;
         let mut agreed = if leads { Some(self.confirm_session().await?) } else { None };
         loop {
-            let sent = clock::now();
-            let mut answers = self.read(&names).await?.into_iter();
+            let (cluster, sent) = self.keys(&mut names).await?;
             let session_until = sent + self.timeout();
-            let present = match answers.next() {
-                Some(Read::Children(mut children)) => {
-                    children.sort();
-                    children
-                }
-                Some(Read::Refused(refusal)) => missing("members", refusal).map(|()| Vec::new())?,
-                _ => Vec::new(),
-            };
-            if present != names {
-                names = present;
-                continue;
-            }
-            let cluster = picture(&names, answers)?;
             let leads = cluster.leader.as_ref().is_some_and(|leader| leader.session == self.session());
             if !leads {
                 return Ok(Snapshot { cluster, session_until });
@@ -46,6 +32,32 @@ impl Store {
                 return Ok(Snapshot { cluster, session_until });
             }
             agreed = Some(self.confirm_session().await?);
+        }
+    }
+
+    /// Our server may not have applied a write yet that another one has confirmed.
+    pub async fn current(&self, mut expected: Vec<String>) -> Result<Cluster, Error> {
+        within(self.client.sync(self.paths.base())).await?;
+        Ok(self.keys(&mut expected).await?.0)
+    }
+
+    /// Reads until `names` are those of the members. Also returns when the last request was sent.
+    async fn keys(&self, names: &mut Vec<String>) -> Result<(Cluster, Moment), Error> {
+        loop {
+            let sent = clock::now();
+            let mut answers = self.read(names).await?.into_iter();
+            let present = match answers.next() {
+                Some(Read::Children(mut children)) => {
+                    children.sort();
+                    children
+                }
+                Some(Read::Refused(refusal)) => missing("members", refusal).map(|()| Vec::new())?,
+                _ => Vec::new(),
+            };
+            if present == *names {
+                return Ok((picture(names, answers)?, sent));
+            }
+            *names = present;
         }
     }
 
