@@ -51,6 +51,8 @@ scenarios! {
     rest::rest_wire;
     rest::rest_config;
     rest::rest_restart_filters;
+    rest_order::changes_of_one_client (labrun);
+    rest_order::changes_of_several_clients (labrun);
     replication::replication;
     replication::slots_on_replicas;
     replication::late_member;
@@ -143,6 +145,7 @@ scenarios! {
     slots::permanent_slots_change;
     slots::ignore_slots;
     slots::member_slots_ttl;
+    slot_wal::logical_slot_on_a_new_standby (labrun);
     slot_upkeep::slots_with_unusual_tags (labrun);
     slot_upkeep::logical_slot_in_a_busy_database (labrun);
     standby_faults::standby_cluster_follows_a_raised_limit (labrun);
@@ -167,6 +170,10 @@ scenarios! {
     data_directories::parent_is_not_writable (labrun);
     data_directories::data_directory_comes_and_goes (labrun);
     data_directories::damaged_data_is_repaired_or_copied (labrun);
+    repairs::own_files_are_written_again (labrun);
+    repairs::repairs_before_a_start (labrun);
+    repairs::repairs_before_a_rewind (labrun);
+    repairs::misread_password (labrun);
     data_logins::superuser_logs_in_only_locally (labrun);
     data_logins::user_of_pg_rewind (labrun);
     data_logins::recovery_settings_of_a_standby (labrun);
@@ -268,6 +275,8 @@ scenarios! {
     pooler::pooler_without_route (labrun);
     pooler::pooler_failover (labrun);
     pooler::pooler_other_pools (labrun);
+    pooler::pooler_long_names (labrun);
+    pooler::pooler_keeps_settings (labrun);
     pooler::pooler_before_haproxy (labrun);
     pooler::pooler_before_other_haproxy (labrun);
     pooler::pooler_with_patroni (labrun, ctl);

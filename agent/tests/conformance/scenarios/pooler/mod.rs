@@ -1,6 +1,7 @@
 //! `labrun-agent route --pgbouncer` beside a real PgBouncer.
 
 mod bouncer;
+mod console;
 mod faults;
 mod load;
 mod planned;
@@ -10,6 +11,7 @@ mod proxied;
 use serde_json::json;
 
 use crate::harness::Cluster;
+pub use console::{pooler_keeps_settings, pooler_long_names};
 pub use faults::{pooler_limits, pooler_mistakes, pooler_without_route};
 pub use planned::{pooler_planned_stops, pooler_switchovers, pooler_with_a_released_agent, pooler_with_patroni};
 pub use pools::{pooler_failover, pooler_other_pools};
