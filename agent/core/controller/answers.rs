@@ -48,7 +48,9 @@ impl<R: Rules> Controller<R> {
             }
             Observation::ShuttingDown(report) if Some(report.postmaster) == self.postmaster => {
                 refusals.note("", self.now, ASK_AGAIN);
-                self.view.learn_shutdown(report, self.now);
+                if let Some(awaited) = self.view.learn_shutdown(report, self.now) {
+                    tracing::info!("the shutdown waits for {}", awaited.describe());
+                }
             }
             Observation::ShuttingDown(_) => {}
         }

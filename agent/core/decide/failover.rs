@@ -2,16 +2,20 @@
 
 use std::time::Duration;
 
-use super::{Action, Decision, Job, JobKind, Peers, Server, StopMode, View, Write};
+use super::{Action, Decision, Job, JobKind, Peers, Server, StopMode, View, Write, race, sync};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Failover, Member};
+use crate::config::SyncMode;
 
 /// A scheduled request expires after this many loop_waits.
 const STALE_AFTER: f64 = 1.5;
 /// How long the answers of candidates are valid.
 const ANSWERS_VALID: Duration = Duration::from_secs(3);
+/// How long a request waits until the voters that do not answer have left the quorum.
+const SMALLER_QUORUM: Duration = Duration::from_secs(10);
 
-/// The leader's reaction to a request; `None` if there is none or its time has not come.
+/// The leader's reaction to a request; `None` if there is none or its time has not come. A decision that neither stops
+/// nor refuses needs the leader's regular work beside it.
 pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Option<Decision> {
     let failover = cluster.failover()?;
     if view.settings.pause && failover.scheduled_at.is_some() {
@@ -36,7 +40,9 @@ pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Mo
     if able.is_empty() {
         return Some(clear(cluster, "no member can take over"));
     }
-    let asked: Vec<_> = able.iter().map(|member| (member.name.clone(), member.data.api_url.clone())).collect();
+    let others = race::rivals(view, cluster, now).filter(|rival| able.iter().all(|member| member.name != rival.name));
+    let asked = able.iter().copied().chain(others);
+    let asked: Vec<_> = asked.map(|member| (member.name.clone(), member.data.api_url.clone())).collect();
     // Answers from before this request, to a leader race or an earlier request, may be outdated.
     let answers = view.peers.as_ref().filter(|peers| {
         now.since(peers.asked) < ANSWERS_VALID
@@ -46,17 +52,35 @@ pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Mo
     let Some(answers) = answers else {
         return Some(Decision::act("switchover requested: querying the candidates", Action::AskPeers(asked)));
     };
-    let ready = able.iter().filter(|member| is_ready(view, cluster, server, answers, member)).count();
-    if ready == 0 {
-        return Some(clear(cluster, "no candidate answers with a sufficient WAL position"));
+    let objection = |member: &&Member| {
+        let why = why_unready(view, cluster, server, answers, member)
+            .or_else(|| race::why_it_would_lose(view, cluster, server, answers, member, now))?;
+        Some(format!("{}: {why}", member.name))
+    };
+    let Some(objections) = able.iter().map(objection).collect::<Option<Vec<_>>>() else {
+        let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
+        return Some(Decision::act("switchover requested: stopping PostgreSQL to hand over", stop));
+    };
+    let mut silent = cluster.sync().standbys;
+    silent.retain(|name| is_silent_voter(view, cluster, name));
+    let has_ready = able.iter().any(|member| why_unready(view, cluster, server, answers, member).is_none());
+    // A scheduled request expires by itself.
+    let has_time = failover.scheduled_at.is_some() || now.since(view.facts.failover_changed) < SMALLER_QUORUM;
+    if !silent.is_empty() && has_ready && has_time && sync::next_step(view, cluster, server).pending {
+        let silent = silent.join(", ");
+        return Some(Decision::wait(format!("switchover requested: no vote from {silent}; reducing the quorum first")));
     }
-    // The new leader needs the votes of the others.
-    let quorum = cluster.sync().quorum as usize;
-    if failover.candidate.is_none() && ready <= quorum {
-        return Some(clear(cluster, &format!("Quorum requirement {quorum} can not be reached")));
-    }
-    let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
-    Some(Decision::act("switchover requested: stopping PostgreSQL to hand over", stop))
+    Some(clear(cluster, &format!("no candidate would take over ({})", objections.join("; "))))
+}
+
+/// Whether this member would not vote in the race that is requested now, because it has not told the leader its position.
+pub(super) fn is_silent_voter(view: &View, cluster: &Cluster, name: &str) -> bool {
+    let is_due = cluster.failover().is_some_and(|request| matches!(due(view, request), Due::Now));
+    let answers = view.peers.as_ref().filter(|peers| is_due && peers.asked >= view.facts.failover_changed);
+    let answer = answers.and_then(|peers| peers.answers.get(name));
+    matches!(view.settings.sync_mode, SyncMode::Quorum { .. })
+        && view.pg.is_primary()
+        && answer.is_some_and(|peer| peer.as_ref().is_none_or(|peer| peer.position.is_none()))
 }
 
 /// Whether PostgreSQL on this leader was stopped to hand over.
@@ -95,14 +119,26 @@ pub(super) fn candidates<'a>(
     })
 }
 
-fn is_ready(view: &View, cluster: &Cluster, server: &Server, answers: &Peers, member: &Member) -> bool {
-    let Some(peer) = answers.answers.get(&member.name).and_then(Option::as_ref) else { return false };
+/// What a leader that still works demands of a candidate, besides winning the race.
+fn why_unready(view: &View, cluster: &Cluster, server: &Server, answers: &Peers, member: &Member) -> Option<String> {
+    let Some(peer) = answers.answers.get(&member.name).and_then(Option::as_ref) else {
+        return Some("it does not answer".into());
+    };
     // Under load a candidate is always behind the current position. If it streams, the shutdown sends it the rest.
     let streams = server.wal_senders.iter().any(|s| s.application_name == member.name && s.state == "streaming");
     let goal = if streams { server.position().min(cluster.optime()) } else { server.position() };
     let near = peer.position.is_some_and(|position| goal.since(position) <= view.settings.maximum_lag_on_failover);
     let outdated = view.settings.check_timeline && !server.in_recovery && peer.timeline < Some(server.timeline);
-    !peer.is_primary && peer.may_lead && near && !outdated
+    let cut_off = format!("it cannot reach {}", view.dcs.name);
+    let obstacles = [
+        (peer.is_primary, "it is a primary"),
+        (!peer.may_lead, "its tags or its watchdog do not let it lead"),
+        (peer.lacks_the_store, &cut_off),
+        (peer.position.is_none(), "it does not report its WAL position"),
+        (!near, "it lags by more than maximum_lag_on_failover"),
+        (outdated, "it is on an earlier timeline"),
+    ];
+    obstacles.into_iter().find(|(applies, _)| *applies).map(|(_, why)| why.to_owned())
 }
 
 /// Whether a user has chosen the node `name` in a manual failover, and so accepts that WAL is lost.
@@ -140,6 +176,8 @@ fn due(view: &View, failover: &Failover) -> Due {
     let late = view.wall - at.as_second();
     match late {
         ..0 => Due::Later,
+        // The members may need this long to answer.
+        late if late as u64 <= ANSWERS_VALID.as_secs() => Due::Now,
         late if late as f64 > STALE_AFTER * view.settings.loop_wait.as_secs_f64() => Due::Stale,
         _ => Due::Now,
     }
@@ -259,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn in_quorum_mode_the_leader_needs_enough_candidates_unless_one_is_named() {
+    fn in_quorum_mode_a_candidate_needs_votes_even_if_it_is_named() {
         let mut view = asked(switchover());
         view.settings.sync_mode = crate::config::SyncMode::Quorum { strict: false };
         set_sync(&mut view, Sync { quorum: 1, ..Sync::new("pg1", ["pg2".into(), "pg3".into()]) });
@@ -267,7 +305,7 @@ mod tests {
         assert!(is_cleared(&view));
         let mut crashed = view.clone();
         view.dcs.cluster.as_mut().unwrap().failover.as_mut().unwrap().value.candidate = Some("pg2".into());
-        assert_eq!(first(&view), stop());
+        assert!(is_cleared(&view));
         // Nor does it leave the lease after a crash to a standby that could not get its votes.
         crashed.dcs.cluster.as_mut().unwrap().failover = None;
         (crashed.pg.process, crashed.pg.server) = (Process::Down, None);

@@ -33,15 +33,20 @@ pub(super) fn with_lease(view: &View, cluster: &Cluster, server: &Server, now: M
     if server.in_recovery {
         return promote(view, cluster, server);
     }
+    as_primary(view, cluster, server, &format!("no action. I am ({}), the leader with the lock", view.me.name), now)
+}
+
+/// Hands over if that is requested, and does the regular work until then.
+pub(super) fn as_primary(view: &View, cluster: &Cluster, server: &Server, status: &str, now: Moment) -> Decision {
     match failover::requested(view, cluster, server, now).filter(|decision| !retry::must_wait(view, decision, now)) {
         // If a candidate does not answer, this takes seconds, and users may repeat the request.
-        Some(ask) if matches!(ask.actions[..], [Action::AskPeers(_)]) => {
+        Some(ask) if matches!(ask.actions[..], [] | [Action::AskPeers(_)]) => {
             let mut decision = upkeep(view, cluster, server, &ask.status);
             decision.actions.splice(0..0, ask.actions);
             decision
         }
         Some(decision) => decision,
-        None => upkeep(view, cluster, server, &format!("no action. I am ({}), the leader with the lock", view.me.name)),
+        None => upkeep(view, cluster, server, status),
     }
 }
 

@@ -54,6 +54,9 @@ impl View {
 
     /// A write has been sent. It may take effect even if there is no answer.
     pub fn learn_write_begins(&mut self, write: &Write) {
+        if matches!(write, Write::AcquireLeader { .. } | Write::TakeOver { .. }) {
+            self.facts.has_all_commits = super::race::has_all_commits(self);
+        }
         match write {
             Write::Failsafe { members, version } => self.facts.failsafe_sent = Some((members.clone(), *version)),
             Write::TakeOver { sync, config, .. } => {
@@ -206,6 +209,7 @@ impl View {
             }
             // The answer to an earlier query may still arrive and report a standby.
             Job::Promote => {
+                facts.has_all_commits = false;
                 (self.pg.role, facts.may_be_promoting, facts.failsafe_promise) = (Role::Primary, true, None)
             }
             Job::CopySlots { .. } => facts.slots_copied = Some(now),

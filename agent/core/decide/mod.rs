@@ -42,7 +42,7 @@ pub use race::{answers_within, may_report_position, why_race_was_lost};
 pub use recover::describe;
 pub use requests::UserRequests;
 pub use retry::FailedWrites;
-pub use shutdown::{Shutdown, ShutdownReport};
+pub use shutdown::{Awaited, Shutdown, ShutdownReport};
 pub use slots::{needs_feedback, newly_lost, slot_name};
 pub use standby::{remote, upstream_slot};
 pub use view::{

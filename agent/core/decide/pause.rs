@@ -125,10 +125,7 @@ fn with_lease(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> D
             Write::ReleaseLeader,
         );
     }
-    if let Some(decision) = failover::requested(view, cluster, server, now) {
-        return decision;
-    }
-    lead::upkeep(view, cluster, server, "paused: primary with the lease")
+    lead::as_primary(view, cluster, server, "paused: primary with the lease", now)
 }
 
 #[cfg(test)]

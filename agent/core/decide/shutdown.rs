@@ -6,8 +6,11 @@
 //! * After the checkpoint nothing can be committed. A leader that hands over releases the lease as soon as another node
 //!   has all WAL. Its archiver may go on, because nobody else archives those files.
 //! * Otherwise a shutdown may take as long as it reads or writes. When it has stalled, it becomes an immediate one.
+//! * A switchover whose candidate does not get the WAL is called off.
 
 use std::time::Duration;
+
+use indexmap::IndexMap;
 
 use super::{Action, Control, ControlState, Decision, Job, JobKind, Process, StopMode, View, Write};
 use super::{failover, final_status, health};
@@ -20,9 +23,37 @@ const USUAL: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(300);
 /// An immediate shutdown ends within 5 s, unless the postmaster hangs.
 const IMMEDIATE: Duration = Duration::from_secs(8);
-/// A stalled leader waits this many times longer for a candidate that lacks WAL, since commits are at stake. With the
+/// The time for the candidates' answers, before a stalled switchover is called off.
+const LAST_ANSWERS: Duration = Duration::from_secs(3);
+/// A leader that cannot stay waits this many times longer for a candidate that lacks WAL: commits are at stake. With the
 /// shortest ttl that is about the default of `wal_sender_timeout`, after which PostgreSQL itself gives up on a standby.
 const PATIENCE_WITH_CANDIDATES: u32 = 4;
+
+/// What a shutdown waits for, in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Awaited {
+    Sessions,
+    Replay,
+    Consumers,
+    Checkpoint,
+    StandbysAndArchiver,
+    Standbys,
+    Archiver,
+}
+
+impl Awaited {
+    pub fn describe(self) -> &'static str {
+        match self {
+            Awaited::Sessions => "sessions or background workers to end",
+            Awaited::Replay => "the replay of WAL to end",
+            Awaited::Consumers => "consumers of logical slots",
+            Awaited::Checkpoint => "its checkpoint",
+            Awaited::StandbysAndArchiver => "standbys to confirm the last WAL, and for `archive_command`",
+            Awaited::Standbys => "standbys to confirm the last WAL",
+            Awaited::Archiver => "`archive_command`",
+        }
+    }
+}
 
 /// What the files and the processes show of a PostgreSQL that is shutting down.
 #[derive(Debug, Clone, Default)]
@@ -31,8 +62,9 @@ pub struct ShutdownReport {
     pub control: Option<Control>,
     /// A number that changes while the shutdown reads or writes. `None` if that cannot be ruled out.
     pub work: Option<u64>,
-    /// The archiver runs, and no WAL sender does.
-    pub only_archives: bool,
+    /// The WAL file that each sender reads, by its pid.
+    pub sending: Vec<(i32, String)>,
+    pub awaited: Option<Awaited>,
 }
 
 /// The shutdown in progress.
@@ -45,25 +77,36 @@ pub struct Shutdown {
     reported: Moment,
     /// The position of a primary's shutdown checkpoint, once it is on disk.
     checkpoint: Option<Lsn>,
-    pub only_archives: bool,
+    /// The furthest WAL file of each sender. One that waits for its consumer reads the same page again and again.
+    sent: IndexMap<i32, String>,
+    pub awaited: Option<Awaited>,
+    logged: Option<Awaited>,
     /// When it was turned into an immediate one.
     pub ended_by_force: Option<Moment>,
 }
 
 impl View {
-    pub fn learn_shutdown(&mut self, report: ShutdownReport, now: Moment) {
+    /// Returns what a slow shutdown waits for, if that is news.
+    pub fn learn_shutdown(&mut self, report: ShutdownReport, now: Moment) -> Option<Awaited> {
         let pg = &mut self.pg;
         (pg.silent_since, pg.wal_stuck_since, pg.recovering_since) = (None, None, None);
         let shutdown = pg.shutdown.get_or_insert(Shutdown { since: now, progressed: now, ..Shutdown::default() });
         if report.work.is_none() || report.work != shutdown.work {
             shutdown.progressed = now;
         }
-        (shutdown.work, shutdown.reported, shutdown.only_archives) = (report.work, now, report.only_archives);
+        for (pid, file) in report.sending {
+            let furthest = shutdown.sent.entry(pid).or_default();
+            if file > *furthest {
+                (*furthest, shutdown.progressed) = (file, now);
+            }
+        }
+        (shutdown.work, shutdown.reported, shutdown.awaited) = (report.work, now, report.awaited);
         if let Some(control) = report.control.filter(|control| control.state == ControlState::ShutDown) {
             shutdown.checkpoint = Some(control.checkpoint);
             // The last answer has an older position, which must not be published any more.
             (pg.control, pg.server) = (Some(control), None);
         }
+        report.awaited.filter(|it| now.since(shutdown.since) >= USUAL && shutdown.logged.replace(*it) != Some(*it))
     }
 }
 
@@ -129,8 +172,10 @@ fn end_if_stalled(view: &View, shutdown: &Shutdown, now: Moment) -> Option<Decis
         None => view.facts.leaderless_since.is_some_and(|since| now.since(since) < patience(view)),
     };
     // As a standby, it would remove the files without archiving them.
-    if shutdown.checkpoint.is_some() && (view.stopping || is_replaced) {
-        let status = "PostgreSQL has shut down, and waits for `archive_command` or for a standby";
+    let may_archive = shutdown.awaited != Some(Awaited::Standbys);
+    if shutdown.checkpoint.is_some() && may_archive && (view.stopping || is_replaced) {
+        let awaited = shutdown.awaited.map_or("its last processes to end", Awaited::describe);
+        let status = format!("PostgreSQL has shut down, and waits for {awaited}");
         return (now.since(shutdown.since) >= USUAL).then(|| Decision::wait(status));
     }
     (shutdown.reported.since(shutdown.progressed) >= patience(view)).then(end_by_force)
@@ -149,9 +194,10 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     let switchover = request.is_some_and(|request| request.leader.is_some());
     let candidates: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
     let has = |position| candidates.iter().any(|member| has_received(view, member, position, shutdown.since));
-    let is_hopeless = stalled >= patience(view) * PATIENCE_WITH_CANDIDATES;
+    let must_lose_nothing = switchover && !view.stopping;
+    let is_hopeless = !must_lose_nothing && stalled >= patience(view) * PATIENCE_WITH_CANDIDATES;
     match shutdown.checkpoint {
-        Some(_) if shutdown.only_archives => {
+        Some(_) if shutdown.awaited == Some(Awaited::Archiver) => {
             return release("PostgreSQL has shut down and only archives WAL: releasing the lease");
         }
         Some(checkpoint) if has(Lsn(checkpoint.0 + 1)) => {
@@ -167,6 +213,10 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
                 return Some(end_by_force());
             }
         }
+    }
+    // In a pause, nobody would start PostgreSQL again.
+    if must_lose_nothing && !view.settings.pause && stalled >= patience(view) + LAST_ANSWERS {
+        return Some(failover::clear(cluster, "no candidate has received the last WAL"));
     }
     let wait = Decision::wait("stop in progress: waiting until a candidate has all WAL");
     if candidates.is_empty() || view.peers.as_ref().is_some_and(|peers| now.since(peers.asked) < LOOK_EVERY) {

@@ -135,6 +135,7 @@ fn parse(body: &[u8], arrived: Moment) -> Peer {
         timeline: status.get("timeline").and_then(Value::as_u64).map(|timeline| timeline as u32),
         may_lead: data.may_lead() && !watchdog_failed,
         priority: data.failover_priority(),
+        lacks_the_store: status["dcs_unreachable"] == true,
         // The answer was given before it arrived, so the silence has not begun later than this.
         silence: silence["ms"]
             .as_u64()

@@ -53,6 +53,9 @@ pub fn status(health: &Health, scope: &str) -> Value {
         put("leader_silence", json!({"ms": now.since(silence.since).as_millis() as u64, "detached": silence.detached}));
     }
     put("dcs_last_seen", health.dcs_last_seen().into());
+    if !view.dcs.reachable {
+        put("dcs_unreachable", true.into());
+    }
     let tags = decide::tags(view);
     if !tags.is_empty() {
         put("tags", json!(tags));

@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use super::{control, off_the_loop, postmaster};
 use crate::config::Config;
-use crate::decide::ShutdownReport;
-use crate::supervise::processes_in;
+use crate::decide::{Awaited, ControlState, ShutdownReport};
+use crate::supervise::{Process, processes_in};
 
 /// Several checks fit into the shortest time after which a server counts as hung, which is 2.5 s.
 const LOOK_EVERY: Duration = Duration::from_millis(400);
@@ -45,23 +45,58 @@ pub(super) async fn shutdown(config: &Config) -> Option<ShutdownReport> {
     // In this order. The control file also says "shut down" at the beginning of a start, and WAL senders that have ended
     // before the checkpoint say nothing about it.
     let postmaster = postmaster::stopping(&config.data_dir)?;
-    let control = control::read(config).await.ok().map(|read| read.control);
+    let read = control::read(config).await.ok();
     let dir = config.data_dir.clone();
-    let (work, only_archives) = off_the_loop(move || Ok(work(&dir))).await.unwrap_or_default();
-    Some(ShutdownReport { postmaster, control, work, only_archives })
+    let look = off_the_loop(move || {
+        let processes = processes_in(&dir);
+        let awaited = read.as_ref().and_then(|read| awaited(&processes, read));
+        // A sender that waits for its logical consumer reads without end. All of these have ended before the checkpoint.
+        let sends = matches!(awaited, Some(Awaited::Standbys | Awaited::StandbysAndArchiver));
+        let kinds = ["checkpointer", "archiver", "startup"].into_iter().chain(sends.then_some("walsender"));
+        let sending = of("walsender", &processes).filter_map(|pid| Some((pid, open_wal_file(pid)?))).collect();
+        let (work, control) = (work(&processes, kinds), read.map(|read| read.control));
+        Ok(ShutdownReport { postmaster, control, work, sending, awaited })
+    });
+    Some(look.await.unwrap_or(ShutdownReport { postmaster, ..ShutdownReport::default() }))
 }
 
-/// The bytes that the processes which a shutdown waits for have read and written, and whether only the archiver is left.
+fn awaited(processes: &[Process], read: &control::Read) -> Option<Awaited> {
+    let runs = |kind| of(kind, processes).next().is_some();
+    let is_session = |title: &str| {
+        let lasting = ["checkpointer", "archiver", "walsender", "startup", "logger", "stats", "io"];
+        title.starts_with("postgres: ") && !lasting.iter().any(|kind| is_a(kind, title))
+    };
+    Some(match read.control.state {
+        ControlState::ShutDown | ControlState::ShutDownInRecovery => match (runs("walsender"), runs("archiver")) {
+            (true, true) => Awaited::StandbysAndArchiver,
+            (true, false) => Awaited::Standbys,
+            (false, true) => Awaited::Archiver,
+            (false, false) => return None,
+        },
+        _ if processes.iter().any(|process| is_session(&process.command)) => Awaited::Sessions,
+        _ if runs("startup") => Awaited::Replay,
+        ControlState::Unclean if !read.is_shutting_down && runs("walsender") => Awaited::Consumers,
+        _ => Awaited::Checkpoint,
+    })
+}
+
+fn of(kind: &str, processes: &[Process]) -> impl Iterator<Item = i32> {
+    processes.iter().filter(move |process| is_a(kind, &process.command)).map(|process| process.pid)
+}
+
+/// The bytes that the processes of these kinds have read and written; `None` if they may work without showing it.
 /// Linux adds the bytes of each `archive_command` when it has ended, and does not count those in sockets, such as
-/// keepalives. The other processes are left out because they log every client that is refused.
-fn work(data_dir: &Path) -> (Option<u64>, bool) {
-    let processes = processes_in(data_dir);
-    let of = |kind: &'static str| processes.iter().filter(move |one| is_a(kind, &one.command)).map(|one| one.pid);
-    let waited_for = ["checkpointer", "archiver", "walsender", "startup"].into_iter().flat_map(of);
-    let bytes: Option<u64> = waited_for.map(bytes_moved).sum();
+/// keepalives. Other processes say nothing about progress, because they log every client that is refused.
+pub(super) fn work(processes: &[Process], kinds: impl IntoIterator<Item = &'static str>) -> Option<u64> {
+    let bytes: Option<u64> = kinds.into_iter().flat_map(|kind| of(kind, processes)).map(bytes_moved).sum();
     // A single fsync can take very long.
-    let syncs = of("checkpointer").any(|pid| state(pid) == Some('D'));
-    (bytes.filter(|_| !syncs), of("archiver").count() > 0 && of("walsender").count() == 0)
+    bytes.filter(|_| of("checkpointer", processes).all(|pid| state(pid) != Some('D')))
+}
+
+fn open_wal_file(pid: i32) -> Option<String> {
+    let open = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten();
+    let names = open.filter_map(|entry| Some(entry.path().read_link().ok()?.file_name()?.to_str()?.to_owned()));
+    names.filter(|name| name.len() == 24 && name.bytes().all(|byte| byte.is_ascii_hexdigit())).max()
 }
 
 /// A title is `postgres: [CLUSTER_NAME: ]KIND [ACTIVITY]`.

@@ -11,6 +11,8 @@ use super::{Error, program};
 pub struct Read {
     pub system_identifier: u64,
     pub control: Control,
+    /// A primary has begun its shutdown checkpoint.
+    pub is_shutting_down: bool,
     /// Whether wal_log_hints or data checksums are enabled, which pg_rewind needs.
     pub can_rewind: bool,
     /// Settings that must not be lower on a standby than on its primary.
@@ -63,6 +65,7 @@ fn parse(text: &str) -> Option<Read> {
             min_recovery_timeline: number("Min recovery ending loc's timeline").unwrap_or(0) as u32,
             backup_label: false,
         },
+        is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),
         redo_file: field("Latest checkpoint's REDO WAL file").map(str::to_owned),
         at_least: AT_LEAST.iter().filter_map(|(printed, name)| Some((*name, number(printed)?))).collect(),

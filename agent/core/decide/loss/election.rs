@@ -92,6 +92,7 @@ fn own_answer(view: &View, server: &Server) -> Peer {
         timeline: Some(server.timeline),
         may_lead: view.may_lead() && !view.watchdog.unusable,
         priority: MemberData { tags: view.me.tags.clone(), ..MemberData::default() }.failover_priority(),
+        lacks_the_store: false,
         silence: None,
     }
 }

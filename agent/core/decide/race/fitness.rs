@@ -13,6 +13,8 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
         return Some("following a different leader because I am not allowed to promote".into());
     }
     let failed = view.facts.failure.as_ref().filter(|failure| failure.kind == JobKind::Promote);
+    // The leader does not know about the failure, and has stopped for a request that came after it.
+    let failed = failed.filter(|failure| handover.is_none() || view.facts.failover_changed <= failure.at);
     if failed.is_some_and(|failure| now.since(failure.at) < view.settings.ttl) {
         let what = "backoff: skip leader race after pre_promote script failure and releasing the lock voluntarily";
         return Some(what.into());
@@ -20,7 +22,8 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
     if handover.is_some_and(|failover| failover.leader.as_deref() == Some(&view.me.name)) {
         return Some("a switchover from this node to another one is in progress".into());
     }
-    if handover.is_none() && view.watchdog.unusable {
+    let named = handover.is_some_and(|failover| failover.candidate.as_ref() == Some(&view.me.name));
+    if !named && view.watchdog.unusable {
         return Some("Watchdog device is not usable".into());
     }
     if let Some(reason) = failsafe::why_excluded(view, cluster, now) {
@@ -48,7 +51,6 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
         return Some(format!("My timeline {} is behind last known cluster timeline {newest}", server.timeline));
     }
     let lag = cluster.optime().since(server.position());
-    let named = handover.is_some_and(|failover| failover.candidate.as_ref() == Some(&view.me.name));
     if server.in_recovery && !named && !has_all && lag > view.settings.maximum_lag_on_failover {
         return Some(format!(
             "My wal position exceeds maximum replication lag (by {lag} bytes behind the last leader)"

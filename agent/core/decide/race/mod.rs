@@ -1,7 +1,9 @@
 //! Leader race: there is no leader, and this decides whether this node acquires the lease.
 
+mod archive;
 mod ballot;
 mod fitness;
+mod forecast;
 
 use std::time::Duration;
 
@@ -9,9 +11,11 @@ use super::{Action, Decision, Job, Peer, Peers, Server, StopMode, View, Write, f
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Sync};
 use crate::config::SyncMode;
+pub(super) use archive::has_all_commits;
 use ballot::Verdict;
 pub(super) use ballot::rivals;
 pub(super) use fitness::{is_overtaken, may_lead_by_sync_key, unfit};
+pub(super) use forecast::why_it_would_lose;
 
 /// How long the answers of other members are valid after they were requested. A member that does not answer takes 2 s
 /// of this time.

@@ -96,3 +96,15 @@ fn the_candidate_of_a_scheduled_switchover_is_preferred_however_long_the_shutdow
     view.wall = 1_798_761_600 - 120;
     assert_eq!(first(&view), acquire(), "the leader has failed before that time");
 }
+
+#[test]
+fn a_node_competes_in_a_switchover_if_the_leader_has_counted_on_it() {
+    let mut view = orphan();
+    request(&mut view, Some("pg2"), None, NOW);
+    fail(&mut view, JobKind::Promote);
+    assert_eq!(wanted(&view), [], "its promotion has failed for this request");
+    view.facts.failure.as_mut().unwrap().at = Moment(NOW.0 - 1000);
+    assert_eq!(first(&view), acquire());
+    view.watchdog.unusable = true;
+    assert_eq!(wanted(&view), []);
+}

@@ -40,7 +40,7 @@ fn releases(view: &View) -> bool {
 #[test]
 fn a_leader_that_only_archives_publishes_its_last_position_and_releases_the_lease() {
     let mut view = switchover(ControlState::ShutDown, 0);
-    view.pg.shutdown.as_mut().unwrap().only_archives = true;
+    view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Archiver);
     let actions = wanted(&view);
     let [Action::Write(Write::Status { status, .. }), Action::Write(Write::ReleaseLeader)] = &actions[..] else {
         panic!("{actions:?}")
@@ -55,7 +55,7 @@ fn a_leader_that_only_archives_publishes_its_last_position_and_releases_the_leas
 #[test]
 fn the_lease_is_kept_until_the_checkpoint_is_written() {
     let mut view = switchover(ControlState::Unclean, 5);
-    view.pg.shutdown.as_mut().unwrap().only_archives = true;
+    view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Archiver);
     answer(&mut view, "pg2", CHECKPOINT + 120);
     assert_eq!(wanted(&view), []);
     assert!(matches!(permit(&view), Permit::Until(_)));
@@ -73,7 +73,6 @@ fn while_wal_is_being_sent_the_named_candidate_must_have_the_checkpoint() {
     assert_eq!(wanted(&view), []);
     answer(&mut view, "pg2", CHECKPOINT + 120);
     assert!(releases(&view));
-    assert!(!releases(&switchover(ControlState::ShutDown, 89)) && releases(&switchover(ControlState::ShutDown, 90)));
 }
 
 #[test]
@@ -110,7 +109,6 @@ fn a_switchover_that_stalls_before_the_checkpoint_is_forced_once_the_candidate_h
     assert_eq!(wanted(&view), []);
     answer(&mut view, "pg2", POSITION);
     assert_eq!(first(&view), Action::EndShutdown);
-    assert_eq!(first(&switchover(ControlState::Unclean, 90)), Action::EndShutdown);
 }
 
 #[test]
@@ -141,4 +139,47 @@ fn a_promotion_does_not_wait_for_a_shutdown_that_others_have_begun() {
     lead_by(&mut candidate, "pg1");
     let view = stalled(candidate, Some(JobKind::Promote), ControlState::InArchiveRecovery, 1);
     assert_eq!(first(&view), Job::Stop { mode: StopMode::Fast { checkpoint: false } }.into());
+}
+
+#[test]
+fn a_switchover_is_called_off_if_the_candidate_does_not_get_the_wal() {
+    for (state, seconds) in [(ControlState::ShutDown, 26), (ControlState::Unclean, 26), (ControlState::ShutDown, 900)] {
+        let mut view = switchover(state, seconds);
+        answer(&mut view, "pg2", POSITION - 1);
+        assert_eq!(wanted(&view), [Write::Failover { failover: Failover::default(), version: Some(1) }.into()]);
+        view.dcs.cluster.as_mut().unwrap().failover = None;
+        assert_eq!(first(&view), Action::EndShutdown);
+    }
+}
+
+#[test]
+fn an_agent_that_ends_waits_longer_for_a_candidate_that_lacks_wal() {
+    let ending = |state, seconds| View { stopping: true, ..switchover(state, seconds) };
+    assert!(!releases(&ending(ControlState::ShutDown, 89)) && releases(&ending(ControlState::ShutDown, 90)));
+    assert_eq!(first(&ending(ControlState::Unclean, 90)), Action::EndShutdown);
+}
+
+#[test]
+fn a_former_leader_does_not_wait_for_a_stalled_standby() {
+    let mut view = stalled(primary(), Some(JobKind::Stop), ControlState::ShutDown, 23);
+    lead_by(&mut view, "pg2");
+    let report = |awaited| ShutdownReport { work: Some(7), awaited: Some(awaited), ..ShutdownReport::default() };
+    view.learn_shutdown(report(Awaited::StandbysAndArchiver), NOW);
+    assert_eq!(wanted(&view), []);
+    let news = [(); 2].map(|()| view.learn_shutdown(report(Awaited::Standbys), NOW));
+    assert_eq!((first(&view), news), (Action::EndShutdown, [Some(Awaited::Standbys), None]));
+}
+
+#[test]
+fn a_sender_makes_progress_only_when_it_reaches_another_file() {
+    let mut view = stalled(primary(), Some(JobKind::Restart), ControlState::Unclean, 60);
+    let mut reads = |file: &str, at| {
+        let report = ShutdownReport { work: Some(7), sending: vec![(9, file.into())], ..ShutdownReport::default() };
+        view.learn_shutdown(report, at);
+        wanted(&view).contains(&Action::EndShutdown)
+    };
+    assert_eq!(
+        [reads("0B", ago(30)), reads("0A", NOW), reads("0B", NOW), reads("0C", NOW)],
+        [false, true, true, false]
+    );
 }

@@ -1,6 +1,6 @@
 //! Selects the standbys that may be synchronous, the best first (like Patroni's `_ReplicaList`).
 
-use super::super::{View, WalSender};
+use super::super::{View, WalSender, failover};
 use super::names::Names;
 use crate::cluster::{Cluster, Lsn, Member};
 
@@ -61,7 +61,10 @@ pub(super) fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, sende
     }
     // Commits would wait for a lost machine until its member key expires. Its agent's silence is only a reason to replace
     // it, and never to do without a synchronous standby.
-    let responds = |able: &Able| !view.facts.succession.is_unresponsive(&able.member.name);
+    let responds = |able: &Able| {
+        let name = &able.member.name;
+        !view.facts.succession.is_unresponsive(name) && !failover::is_silent_voter(view, cluster, name)
+    };
     if able.iter().filter(|able| responds(able)).count() >= view.settings.sync_node_count {
         able.retain(responds);
     }

@@ -74,6 +74,8 @@ pub struct Facts {
     pub takeover_begun: Option<Versions>,
     /// This node became the leader by an early takeover.
     pub took_over: bool,
+    /// It had all acknowledged commits when it requested the lease, so its promotion needs no WAL from an archive.
+    pub has_all_commits: bool,
     /// Since when there has been no leader, as far as we know.
     pub leaderless_since: Option<Moment>,
     /// When a query last found that this standby had received or replayed WAL since the query before.

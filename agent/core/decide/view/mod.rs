@@ -142,6 +142,8 @@ pub struct Peer {
     pub timeline: Option<u32>,
     pub may_lead: bool,
     pub priority: i64,
+    /// Its agent cannot reach the store, and so cannot acquire the lease. Patroni does not tell.
+    pub lacks_the_store: bool,
     /// It no longer gets the leader's requests to wait.
     pub silence: Option<Silence>,
 }

@@ -2,7 +2,7 @@
 //! that waits while the server works. `obstacle_invariants` says what must be true in spite of them.
 
 use labrun_agent_core::controller::Observation;
-use labrun_agent_core::decide::ShutdownReport;
+use labrun_agent_core::decide::{Awaited, ShutdownReport};
 
 use crate::event::{Event, Target};
 use crate::faults::Fault;
@@ -134,7 +134,13 @@ impl World {
                 postmaster: epoch as i32,
                 control: self.nodes[node].data.control(&self.wal),
                 work: Some(0),
-                only_archives: self.only_archives(node),
+                sending: Vec::new(),
+                awaited: Some(match self.server(node).and_then(|server| server.shutdown) {
+                    None => Awaited::Sessions,
+                    Some(_) if self.only_archives(node) => Awaited::Archiver,
+                    Some(_) if self.has(node, Obstacle::HungArchiver) => Awaited::StandbysAndArchiver,
+                    Some(_) => Awaited::Standbys,
+                }),
             }),
             _ => Observation::Refusal("the connection is closed".into()),
         }

@@ -125,6 +125,7 @@ impl World {
             timeline: server.map(|server| server.timeline),
             may_lead: data.may_lead(),
             priority: data.failover_priority(),
+            lacks_the_store: !agent.view().dcs.reachable,
             // `since` is the length of the silence until the answer arrives.
             silence: takeover::silence(agent.view(), now).map(|it| Silence { since: Moment(now.0 - it.since.0), ..it }),
         };

@@ -74,7 +74,11 @@ impl Mutation {
                     key.value.extend(answered().map(|name| (name.clone(), String::new())));
                 }
             }
-            Mutation::ReleasesBeforeTheWalIsSent => seen.pg.shutdown.iter_mut().for_each(|it| it.only_archives = true),
+            Mutation::ReleasesBeforeTheWalIsSent => seen
+                .pg
+                .shutdown
+                .iter_mut()
+                .for_each(|it| it.awaited = Some(labrun_agent_core::decide::Awaited::Archiver)),
             Mutation::IgnoresSignsOfLife => seen.pg.worked_at = Moment(0),
             Mutation::WaitsForWhoLags => seen.settings.maximum_lag_on_syncnode = None,
             _ => {}
