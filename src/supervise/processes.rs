@@ -32,8 +32,8 @@ pub fn processes_in(dir: &Path) -> Vec<Process> {
     all
 }
 
-/// A supervisor adopts orphans, so its descendants include daemons.
-fn descendants(mut parents: Vec<i32>) -> Vec<i32> {
+/// Each comes after its parent. A supervisor adopts orphans, so its descendants include daemons.
+pub fn descendants(mut parents: Vec<i32>) -> Vec<i32> {
     if parents.is_empty() {
         return Vec::new();
     }

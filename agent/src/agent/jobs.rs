@@ -13,8 +13,10 @@ use crate::controller;
 use crate::decide::{Chore, DataDir, Job, StartAs, StopMode, Upstream};
 use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;
+use crate::postgres::consumers::Afterwards;
 use crate::postgres::postmaster::{self, Postmaster};
 use crate::postgres::{Error, archive, chores, clone, custom, datadir, initdb, promote, rewind, slots, start, stop};
+use crate::postgres::{replay, unarchived};
 
 pub(super) struct Context {
     pub(super) config: Arc<Config>,
@@ -25,6 +27,7 @@ pub(super) struct Context {
     pub(super) synchronous: bool,
     /// A user has asked for a new copy from the leader, and so not from a backup.
     pub(super) from_leader: bool,
+    pub(super) archive: promote::Archive,
     /// The guard's last order, which covers this job.
     pub(super) guarded: SentOrder,
 }
@@ -54,19 +57,23 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
             if let Some(pid) = context.pid {
-                stop::stop_when(config, settings, pid, *mode, limit, hold_clients(planned)).await;
+                stop::stop_when(config, settings, pid, *mode, limit, Afterwards::Elsewhere, hold_clients(planned))
+                    .await;
             } else {
                 clone::clean_up(config, settings).await;
             }
             Ok(())
         }
         Job::Promote => match context.pid {
-            Some(pid) => promote::promote(config, settings, pid).await,
+            Some(pid) => promote::promote(config, settings, pid, context.archive).await,
             None => Err(Error::Other("PostgreSQL is down".into())),
         },
         Job::CrashRecover => rewind::crash_recover(config, settings).await,
         Job::Rewind { from, .. } => rewind::rewind(config, settings, from).await,
-        Job::SetAside => datadir::set_aside(config).await,
+        Job::SetAside => {
+            unarchived::keep(config).await;
+            datadir::set_aside(config).await
+        }
         Job::CopySlots { names, from, follow } => copy_slots(context, names, from, follow).await,
         Job::Restart(how) => restart(context, how, planned).await,
         Job::Discard => discard(context).await,
@@ -175,15 +182,32 @@ async fn start_with(context: &Context, settings: &Settings, wanted: &Wanted) -> 
     let postmaster = start::spawn(config, settings, wanted).await?;
     let pid = postmaster.pid;
     watch(postmaster, &config.data_dir, context.events.clone());
+    if let Some(Some(_)) = wanted.standby {
+        begins_to_follow(config, settings, pid);
+    }
     start::ready(config, settings, wanted, pid).await?;
     Ok(pid)
+}
+
+fn begins_to_follow(config: &Config, settings: &Settings, pid: i32) {
+    replay::hurry_to_stream(config, settings, pid);
+    unarchived::rescue(config, pid);
 }
 
 async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>) -> Result<(), Error> {
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
-        stop::stop_when(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, hold_clients(planned)).await;
+        stop::stop_when(
+            config,
+            settings,
+            pid,
+            StopMode::Fast { checkpoint: true },
+            limit,
+            Afterwards::Here,
+            hold_clients(planned),
+        )
+        .await;
     } else {
         // While it exists, health checks ignore this job.
         drop(planned);
@@ -230,6 +254,12 @@ pub(super) async fn chore(config: &Config, settings: &Settings, chore: &Chore, p
             Ok(None)
         }
         Chore::ResumeReplay => chores::resume_replay(config, settings).await.map(|()| None),
-        Chore::Follow(upstream) => chores::follow(config, settings, upstream.clone(), pid).await.map(|()| None),
+        Chore::Follow(upstream) => {
+            chores::follow(config, settings, upstream.clone(), pid).await?;
+            if upstream.is_some() {
+                begins_to_follow(config, settings, pid);
+            }
+            Ok(None)
+        }
     }
 }

@@ -8,6 +8,7 @@ use crate::controller::{Effect, Event};
 use crate::decide::{Job, Permit};
 use crate::guard::{self, Order};
 use crate::postgres::postmaster;
+use crate::postgres::promote::Archive;
 
 impl Agent {
     /// Carries out all effects in order.
@@ -83,7 +84,10 @@ impl Agent {
         let timeout = settings.pooler_pause_timeout;
         let is_planned = jobs::is_planned_stop(&job) && self.controller.view().leads() && !timeout.is_zero();
         let planned = is_planned.then(|| self.poolers.plan_stop(timeout));
+        let view = self.controller.view();
+        let complete = view.pg.server.as_ref().filter(|_| view.facts.has_all_commits);
         let context = jobs::Context {
+            archive: complete.map_or(Archive::Needed, |server| Archive::ForTimeline(server.timeline + 1)),
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,
             from_leader: self.controller.view().requests.reinitialize.is_some_and(|request| request.from_leader),

@@ -15,7 +15,7 @@ use std::time::Duration;
 use crate::config::Config;
 use crate::decide::ControlState;
 
-use super::{Error, control, pending, program};
+use super::{Error, control, pending, program, unarchived};
 
 const STATUS: &str = "pg_wal/archive_status";
 
@@ -27,7 +27,30 @@ pub(super) async fn ready(config: &Config, limit: Duration) {
         && let Some(line) = command(config).await
     {
         store_all(&config.data_dir, &line, &waiting, limit).await;
+        waiting.iter().filter(|name| is_done(config, name)).for_each(|name| unarchived::forget(config, name));
     }
+}
+
+/// Archives the oldest file that is marked as ready. Returns whether that has worked.
+pub(super) async fn next(config: &Config, limit: Duration) -> bool {
+    let waiting = waiting(&config.data_dir);
+    let (Some(name), Some(line)) = (waiting.first(), command(config).await) else { return false };
+    store_all(&config.data_dir, &line, &waiting[..1], limit).await;
+    let is_done = is_done(config, name);
+    if is_done {
+        unarchived::forget(config, name);
+    }
+    is_done
+}
+
+/// Called before the files in pg_wal are replaced.
+pub async fn ready_or_keep(config: &Config, limit: Duration) {
+    ready(config, limit).await;
+    unarchived::keep(config).await;
+}
+
+fn is_done(config: &Config, name: &str) -> bool {
+    config.data_dir.join(STATUS).join(format!("{name}.done")).exists()
 }
 
 async fn store_all(data_dir: &Path, line: &str, names: &[String], limit: Duration) {
@@ -77,7 +100,8 @@ enum Outcome {
 /// The command is not logged, because it may contain the archive's password.
 async fn store(data_dir: &Path, line: &str, name: &str, limit: Duration) -> Outcome {
     tracing::info!("Trying to archive {name}");
-    let (outcome, error) = match tokio::time::timeout(limit, program::shell(&expand(line, name), data_dir)).await {
+    let line = expand(line, name, &format!("pg_wal/{name}"));
+    let (outcome, error) = match tokio::time::timeout(limit, program::shell(&line, data_dir)).await {
         Ok(Ok(())) => return Outcome::Stored,
         Ok(Err(error)) => (Outcome::Failed, error),
         Err(_) => (Outcome::Hung, Error::Other(format!("archive_command did not end within {} s", limit.as_secs()))),
@@ -87,7 +111,7 @@ async fn store(data_dir: &Path, line: &str, name: &str, limit: Duration) -> Outc
 }
 
 /// The completed files that are waiting for the archiver and exist, in order.
-fn waiting(data_dir: &Path) -> Vec<String> {
+pub(super) fn waiting(data_dir: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(data_dir.join(STATUS)).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| Some(entry.file_name().to_str()?.strip_suffix(".ready")?.to_owned()));
     let segment = |name: &String| {
@@ -102,13 +126,13 @@ fn waiting(data_dir: &Path) -> Vec<String> {
 
 /// Replaces `%p` with the file's path in the data directory, `%f` with its name and `%%` with a percent sign. Other
 /// sequences are unchanged.
-fn expand(line: &str, name: &str) -> String {
+pub(super) fn expand(line: &str, name: &str, path: &str) -> String {
     let mut text = String::new();
     let mut chars = line.chars();
     while let Some(c) = chars.next() {
         let mut rest = chars.clone();
         match (c, rest.next()) {
-            ('%', Some('p')) => text += &format!("pg_wal/{name}"),
+            ('%', Some('p')) => text += path,
             ('%', Some('f')) => text += name,
             ('%', Some('%')) => text.push('%'),
             _ => {
@@ -130,7 +154,7 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced_as_in_postgresql() {
-        assert_eq!(expand("cp %p /a/%f # %% %x %", FIRST), format!("cp pg_wal/{FIRST} /a/{FIRST} # % %x %"));
+        assert_eq!(expand("cp %p /a/%f # %% %x %", FIRST, "pg_wal/x"), format!("cp pg_wal/x /a/{FIRST} # % %x %"));
     }
 
     #[tokio::test]

@@ -192,7 +192,11 @@ pub async fn follow(config: &Config, settings: &Settings, upstream: Option<Upstr
     loop {
         let now = connection.text("SELECT current_setting('primary_conninfo')").await?.unwrap_or_default();
         if super::conninfo::upstream(config, &now) == expected {
-            return Ok(());
+            return if expected.is_none() {
+                super::replay::end_former_receiver(config, settings).await
+            } else {
+                Ok(())
+            };
         }
         if begun.elapsed() > TAKES_EFFECT {
             return Err(Error::Other("primary_conninfo has not taken effect".into()));

@@ -10,7 +10,7 @@ use crate::decide::{self, Upstream};
 
 use super::conf_files::ConfFiles;
 use super::own_files::{self, Purpose};
-use super::{Error, accept, auto_conf, conninfo, durable, off_the_loop, pgpass};
+use super::{Error, accept, auto_conf, conninfo, durable, off_the_loop, pgpass, restore};
 
 /// What the files contain in addition to the settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -178,7 +178,10 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
     let method = if durable::can_syncfs(&config.data_dir) { "recovery_init_sync_method = 'syncfs'\n" } else { "" };
     let mut text = format!("{HEAD}{method}include '{}'\n\n", escaped(&base));
     for (name, value) in &parameters {
-        setting(&mut text, name, value);
+        match wanted.standby {
+            Some(_) => setting(&mut text, name, &restore::interruptible(config, settings, name, value)),
+            None => setting(&mut text, name, value),
+        }
     }
     for (name, file) in [("hba_file", files.hba()), ("ident_file", files.ident())] {
         if !parameters.contains_key(name) {
@@ -188,7 +191,7 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
     if let Some(upstream) = &wanted.standby {
         text.push_str("\n# recovery.conf\n");
         for (name, value) in recovery(config, settings, upstream.as_ref()) {
-            setting(&mut text, &name, &value);
+            setting(&mut text, &name, &restore::interruptible(config, settings, &name, &value));
         }
     }
     if let Some(RestoredRecovery::Replaced(recovery)) = &wanted.restored {

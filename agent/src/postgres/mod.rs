@@ -20,6 +20,7 @@ pub mod clone;
 pub mod conf;
 pub mod conf_files;
 mod conninfo;
+pub mod consumers;
 mod control;
 pub mod custom;
 pub mod datadir;
@@ -38,6 +39,8 @@ pub mod postmaster;
 pub(crate) mod program;
 pub mod promote;
 mod repair;
+pub mod replay;
+mod restore;
 pub mod rewind;
 mod rewind_options;
 mod silent_clients;
@@ -48,6 +51,7 @@ pub mod start;
 pub mod stop;
 mod tablespaces;
 pub mod timeline;
+pub mod unarchived;
 
 use std::path::PathBuf;
 

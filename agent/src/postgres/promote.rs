@@ -1,27 +1,44 @@
-//! Promotes a standby to a primary.
+//! Promotes a standby to a primary. PostgreSQL first replays all WAL that it has or can restore, and the cluster has no
+//! writes meanwhile.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
 use crate::config::{Config, Settings};
+use crate::decide::StopMode;
+use crate::supervise::processes_in;
 
-use super::{Error, kept, postmaster, program};
+use super::{Error, activity, kept, off_the_loop, postmaster, program, replay, restore, stop};
 
 const LOOK: Duration = Duration::from_millis(10);
+/// The same once the promotion is slow. Each check then reads all of /proc.
+const LOOK_CLOSELY: Duration = Duration::from_millis(50);
 /// PostgreSQL logs every login and every statement that fails.
 const AFTER_AN_ERROR: Duration = Duration::from_millis(250);
+/// How long an archive that is not needed for WAL has to tell that the number of the next timeline is taken.
+const ARCHIVE: Duration = Duration::from_secs(1);
+const PROGRESS: Duration = Duration::from_secs(1);
 
-/// Whether the server is still a standby, and the pid of its startup process if that is only waiting to request WAL
-/// again. In that case it notices the promotion, but still sleeps until wal_retrieve_retry_interval (5 s) has passed
-/// since its last request. Only a signal wakes it earlier. This happens when the former primary has just stopped. In
-/// PostgreSQL 10 to 12 this wait event has another name.
-const STATE: &str = "SELECT pg_is_in_recovery()::text, (SELECT pid FROM pg_stat_get_activity(NULL) \
-                     WHERE backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))";
+const STATE: &str = "SELECT pg_is_in_recovery()::text, pid, wait_event, pg_last_wal_replay_lsn(), \
+    current_setting('restore_command') \
+    FROM (SELECT) AS server LEFT JOIN pg_stat_get_activity(NULL) ON backend_type = 'startup'";
+
+/// What the promotion needs from the WAL archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Archive {
+    /// It may have commits that this node lacks.
+    Needed,
+    /// Only whether this timeline exists already.
+    ForTimeline(u32),
+    Unneeded,
+}
 
 /// Requests the promotion like `pg_ctl promote`, and waits until the server accepts writes.
-pub async fn promote(config: &Config, settings: &Settings, pid: i32) -> Result<(), Error> {
+pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Archive) -> Result<(), Error> {
+    replay::stop_hurrying();
     if let Some(line) = &settings.hooks.pre_promote {
+        tracing::info!("the promotion waits for the script pre_promote");
         let ended = program::call(line, &[], &[]).await;
         let status = ended.as_ref().map_or_else(ToString::to_string, |()| "0".into());
         tracing::info!("pre_promote script `{line}` exited with {status}");
@@ -30,20 +47,101 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32) -> Result<(
     let trigger = config.data_dir.join("promote");
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
     postmaster::signal(pid, Signal::SIGUSR1);
+    let begun = Instant::now();
+    let mut wait = Wait { config, settings, archive, logged: Vec::new(), work: None, progressed: begun };
     loop {
         if !postmaster::is_alive(pid) {
             return Err(Error::Other("PostgreSQL stopped during the promotion; see its log for the reason".into()));
         }
-        let state = async { kept::connection(config, settings).await?.rows(STATE).await };
-        match state.await.as_deref() {
-            Ok([row]) if row.get(0) == Some("false") => return Ok(()),
-            // This wakes the process, which then continues with the promotion.
-            Ok([row]) => {
-                let startup = row.get(1).and_then(|pid| pid.parse().ok());
-                startup.into_iter().for_each(|startup| postmaster::signal(startup, Signal::SIGHUP));
-                tokio::time::sleep(LOOK).await;
-            }
-            _ => tokio::time::sleep(AFTER_AN_ERROR).await,
+        let state = async { kept::connection(config, settings).await?.rows(STATE).await }.await;
+        let Ok([row]) = state.as_deref() else {
+            wait.log("PostgreSQL to answer");
+            tokio::time::sleep(AFTER_AN_ERROR).await;
+            continue;
+        };
+        let text = |column: usize| row.get(column).unwrap_or_default();
+        if text(0) == "false" {
+            return Ok(());
         }
+        let is_slow = begun.elapsed() >= replay::GRACE;
+        match (text(1).parse(), text(2)) {
+            // The process notices the promotion, but still sleeps until wal_retrieve_retry_interval (5 s) has passed since
+            // it last requested WAL. This happens when the former primary has just stopped.
+            (Ok(startup), "RecoveryRetrieveRetryInterval" | "RecoveryWalStream") => {
+                postmaster::signal(startup, Signal::SIGHUP);
+            }
+            (Ok(startup), event) if is_slow => wait.shorten(startup, event, text(4)).await,
+            _ => {}
+        }
+        let limit = settings.primary_start_timeout.max(settings.ttl);
+        // In a pause, nobody would start PostgreSQL again.
+        if wait.stalled_for(text(3)).await >= limit && !settings.pause {
+            // Only a stop takes the request back.
+            stop::stop(config, settings, pid, StopMode::Immediate, None).await;
+            return Err(Error::Other(format!("no progress for {} s; PostgreSQL was stopped", limit.as_secs())));
+        }
+        tokio::time::sleep(if is_slow { LOOK_CLOSELY } else { LOOK }).await;
+    }
+}
+
+/// The wait for the end of the promotion.
+struct Wait<'a> {
+    config: &'a Config,
+    settings: &'a Settings,
+    archive: Archive,
+    logged: Vec<&'static str>,
+    /// The replayed position, and the bytes that the recovery has read and written.
+    work: Option<(String, u64)>,
+    progressed: Instant,
+}
+
+impl Wait<'_> {
+    fn log(&mut self, awaited: &'static str) {
+        if !self.logged.contains(&awaited) {
+            tracing::info!("the promotion waits for {awaited}");
+            self.logged.push(awaited);
+        }
+    }
+
+    /// Names what the startup process waits for, and ends it if that is safe. `line` is the `restore_command`.
+    async fn shorten(&mut self, startup: i32, event: &str, line: &str) {
+        match event {
+            "RecoveryEndCommand" => return self.log("`recovery_end_command`"),
+            "CheckpointStart" | "CheckpointDone" => return self.log("a checkpoint"),
+            "RestoreCommand" => {}
+            // Before PostgreSQL 15, commands have no wait event.
+            "" if !line.is_empty() && restore::is_running(startup).await => {}
+            _ => {
+                self.log("the replay of WAL");
+                let _ = replay::end_blocking_sessions(self.config, self.settings, "the promotion").await;
+                return;
+            }
+        }
+        match self.archive {
+            Archive::Needed => {
+                self.log("`restore_command`: the archive may have WAL or a timeline that this node lacks")
+            }
+            _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
+            Archive::ForTimeline(next) => {
+                let is_taken = restore::finds_timeline(self.config, line, next, ARCHIVE).await;
+                self.archive = if is_taken { Archive::Needed } else { Archive::Unneeded };
+            }
+            Archive::Unneeded => match restore::interrupt(startup).await {
+                true => self.log("`restore_command`: interrupting it, because this node has all acknowledged commits"),
+                false => self.log("`restore_command`"),
+            },
+        }
+    }
+
+    async fn stalled_for(&mut self, replayed: &str) -> Duration {
+        if self.progressed.elapsed() >= PROGRESS {
+            let dir = self.config.data_dir.clone();
+            let bytes = off_the_loop(move || Ok(activity::work(&processes_in(&dir), ["startup", "checkpointer"])));
+            let work = bytes.await.ok().flatten().map(|bytes| (replayed.to_owned(), bytes));
+            if work.is_none() || work != self.work {
+                (self.work, self.progressed) = (work, Instant::now());
+            }
+        }
+        self.progressed.elapsed()
     }
 }

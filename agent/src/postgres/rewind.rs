@@ -48,7 +48,7 @@ pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Re
     // The configuration of a standby contains the restore_command.
     let wanted = start::wanted(config, &StartAs::Standby(Some(from.clone())), "").await;
     conf::write(config, settings, &wanted).await?;
-    archive::ready(config, settings.ttl).await;
+    archive::ready_or_keep(config, settings.ttl).await;
     if settings.standby_cluster.is_some() {
         request_checkpoint(config, from).await;
     }

@@ -7,6 +7,7 @@ use nix::sys::signal::Signal;
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
 
+use super::consumers::{self, Afterwards};
 use super::{chores, pidfd, postmaster, program, silent_clients};
 
 /// The time limit for a checkpoint before the shutdown.
@@ -19,7 +20,7 @@ const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Stops the postmaster and returns when it has ended. If `limit` is exceeded, the shutdown becomes an immediate one.
 pub async fn stop(config: &Config, settings: &Settings, pid: i32, mode: StopMode, limit: Option<Duration>) {
-    stop_when(config, settings, pid, mode, limit, std::future::ready(())).await;
+    stop_when(config, settings, pid, mode, limit, Afterwards::Here, std::future::ready(())).await;
 }
 
 /// The same, but a fast shutdown awaits `ready` as the last step before it disconnects the clients. Its result is dropped
@@ -30,9 +31,11 @@ pub async fn stop_when<T>(
     pid: i32,
     mode: StopMode,
     limit: Option<Duration>,
+    afterwards: Afterwards,
     ready: impl Future<Output = T>,
 ) {
-    if mode == (StopMode::Fast { checkpoint: true }) {
+    let is_planned = mode == StopMode::Fast { checkpoint: true };
+    if is_planned {
         // A checkpoint in advance shortens the shutdown, during which clients are disconnected.
         let _ = tokio::time::timeout(limit.unwrap_or(CHECKPOINT).min(CHECKPOINT), chores::checkpoint(config, settings))
             .await;
@@ -40,10 +43,12 @@ pub async fn stop_when<T>(
     if let StopMode::Fast { .. } = mode {
         before_stop(settings).await;
         let ready = ready.await;
+        let consumers = if is_planned { consumers::find(config, settings, afterwards).await } else { Vec::new() };
         postmaster::signal(pid, Signal::SIGINT);
         drop(ready);
         let is_stopped = tokio::select! {
             is_stopped = has_ended(pid, limit) => is_stopped,
+            never = consumers::disconnect(consumers) => match never {},
             never = silent_clients::disconnect(&config.data_dir, pid) => match never {},
         };
         if is_stopped {
@@ -70,6 +75,7 @@ pub async fn stop_when<T>(
 /// to expire and nothing may delay the shutdown. (Patroni runs it even then.)
 async fn before_stop(settings: &Settings) {
     let Some(line) = &settings.hooks.before_stop else { return };
+    tracing::info!("the stop waits for the script before_stop");
     match program::call(line, &[], &[]).await {
         Ok(()) => tracing::info!("before_stop script `{line}` exited with 0"),
         Err(error) => tracing::warn!("before_stop script `{line}`: {error}"),

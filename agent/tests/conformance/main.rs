@@ -237,6 +237,16 @@ scenarios! {
     lease::killed_agent_without_store;
     lease::paused_node;
     lease::hung_postgres;
+    waits::quorum_switchover_with_a_lost_standby (labrun);
+    waits::switchover_is_called_off (labrun);
+    waits::consumer_does_not_confirm (labrun);
+    waits::consumer_stalls_a_shutdown (labrun);
+    waits::switchover_with_blocked_replay (labrun);
+    waits::takeover_with_blocked_replay (labrun);
+    waits::takeover_with_a_hung_archive (labrun);
+    waits::hung_archive_in_asynchronous_mode (labrun);
+    waits::slow_archive_has_the_next_timeline (labrun);
+    waits::failing_archive_loses_no_wal (labrun);
     shutdown::archiver_hangs (labrun);
     shutdown::shutdown_waits_for_a_frozen_standby (labrun);
     shutdown::shutdown_stalls (labrun);

@@ -16,6 +16,7 @@ pub mod front;
 pub mod machine;
 pub mod network;
 pub mod node;
+pub mod obstacles;
 pub mod process;
 pub mod reader;
 pub mod rest;

@@ -63,6 +63,7 @@ pub mod sync;
 pub mod sync_names;
 pub mod takeover;
 pub mod versions;
+pub mod waits;
 pub mod watchdog;
 pub mod zookeeper;
 pub mod zookeeper_client;

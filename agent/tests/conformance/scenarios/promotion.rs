@@ -50,7 +50,8 @@ pub async fn promotion_without_retry_interval(stage: &Stage) {
     .await;
     let (config, _) = config::load(&standby.yaml(), []).unwrap();
     let settings = Settings::new(&config, &serde_json::Map::new());
-    let promoted = tokio::time::timeout(LIMIT, promote::promote(&config, &settings, postmaster));
+    let promoted =
+        tokio::time::timeout(LIMIT, promote::promote(&config, &settings, postmaster, promote::Archive::Needed));
     let goes_on = async {
         let file = standby.data().join("promote");
         until("the promotion is requested", async || ensure(file.exists(), || "there is no file".to_owned())).await;

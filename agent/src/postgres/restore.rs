@@ -1,0 +1,91 @@
+//! Interrupts `restore_command`.
+//!
+//! A standby asks the archive several times before it is promoted or streams from a new leader, and nothing in PostgreSQL
+//! cancels a call. If a signal ends the command, the whole server stops. So the agent lets the command's shell turn a
+//! signal into the exit code for "not in the archive".
+
+use std::os::unix::fs::DirBuilderExt;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+
+use super::{archive, durable, off_the_loop, postmaster, program};
+use crate::config::{Config, Settings};
+use crate::supervise::descendants;
+
+/// A process without this trap ignores the signal. (The commands of PostgreSQL cannot catch SIGURG.)
+const TRAP: &str = "trap 'exit 1' WINCH; ";
+/// PostgreSQL removes files with this prefix when it starts, and its programs do not copy them.
+const PROBE: &str = "base/pgsql_tmp/pgsql_tmp.history";
+
+/// The value of a setting in postgresql.conf. PostgreSQL 13 needs a restart for another `restore_command`, which Patroni
+/// would do when it takes the node back. A standby cluster always needs its archive.
+pub(super) fn interruptible(config: &Config, settings: &Settings, name: &str, value: &str) -> String {
+    let applies = name == "restore_command"
+        && !value.trim().is_empty()
+        && settings.standby_cluster.is_none()
+        && durable::major_version(&config.data_dir) >= Some(14);
+    if applies { format!("{TRAP}{value}") } else { value.to_owned() }
+}
+
+pub(super) fn is_interruptible(line: &str) -> bool {
+    line.starts_with(TRAP)
+}
+
+/// Whether the startup process waits for a command.
+pub(super) async fn is_running(startup: i32) -> bool {
+    off_the_loop(move || Ok(!descendants(vec![startup]).is_empty())).await.unwrap_or_default()
+}
+
+/// Makes the call that runs below this process fail. Returns false if there is none.
+pub(super) async fn interrupt(ancestor: i32) -> bool {
+    let work = off_the_loop(move || {
+        let Some(shell) = descendants(vec![ancestor]).into_iter().find(|pid| has_trap(*pid)) else { return Ok(false) };
+        postmaster::signal(shell, Signal::SIGWINCH);
+        // The shell acts on the signal when the program that it waits for has ended.
+        descendants(vec![shell]).into_iter().for_each(|pid| postmaster::signal(pid, Signal::SIGKILL));
+        Ok(true)
+    });
+    work.await.unwrap_or_default()
+}
+
+/// False before the shell has set the trap, and after an `exec` in the command.
+fn has_trap(pid: i32) -> bool {
+    let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+    let catches =
+        |mask: &str| u64::from_str_radix(mask, 16).is_ok_and(|mask| mask & (1 << (Signal::SIGWINCH as i32 - 1)) != 0);
+    read("cmdline").split('\0').any(is_interruptible)
+        && read("status").lines().any(|line| line.strip_prefix("SigCgt:\t").is_some_and(catches))
+}
+
+/// Whether the command `line` delivers the history of `timeline` within `limit`. Then that number is taken.
+pub(super) async fn finds_timeline(config: &Config, line: &str, timeline: u32, limit: Duration) -> bool {
+    let file = config.data_dir.join(PROBE);
+    let _ = file.parent().map(|dir| std::fs::DirBuilder::new().mode(0o750).create(dir));
+    // As in PostgreSQL, this value of `%r` lets the command remove nothing.
+    let line = line.split("%%").map(|part| part.replace("%r", &"0".repeat(24))).collect::<Vec<_>>().join("%%");
+    let line = archive::expand(&line, &format!("{timeline:08X}.history"), PROBE);
+    let result = tokio::time::timeout(limit, program::shell(&line, &config.data_dir)).await;
+    std::fs::remove_file(file).is_ok() && matches!(result, Ok(Ok(())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_interrupted_command_ends_as_if_the_file_were_missing() {
+        for shell in ["sh", "bash"] {
+            for line in ["sleep 600", "sleep 600; true", "sleep 600 | cat", "(sleep 600 || sleep 600) && true"] {
+                let mut startup = tokio::process::Command::new("sh");
+                startup.args(["-c", "\"$@\"; exit $?", "-", shell, "-c", &format!("{TRAP}{line}")]);
+                let mut startup = startup.kill_on_drop(true).spawn().unwrap();
+                let pid = startup.id().unwrap() as i32;
+                while startup.try_wait().unwrap().is_none() {
+                    interrupt(pid).await;
+                }
+                assert_eq!(startup.wait().await.unwrap().code(), Some(1), "{shell}: {line}");
+            }
+        }
+    }
+}
