@@ -1,16 +1,18 @@
 //! The faults: how each is injected, when it has had its effect, and how it is undone.
 
+use std::process::Command;
 use std::time::Instant;
 
 use nix::sys::signal::Signal;
 use serde_json::json;
 use tokio::time::{sleep_until, timeout};
 
+use crate::harness::obstacles::{Obstacle, SLOT};
 use crate::harness::rest::Ask;
 use crate::harness::writer::Writer;
-use crate::harness::{Cast, Stage, until, wait};
+use crate::harness::{Cast, Stage, process, until, wait};
 use crate::lab::Lab;
-use crate::results::plan::{FROZEN, Fault, GIVE_UP, Mode, STORE_DOWN, TAKEOVER_AFTER, TTL, Table};
+use crate::results::plan::{FROZEN, Fault, GIVE_UP, Mode, SLOW_ARCHIVE, STORE_DOWN, TAKEOVER_AFTER, TTL, Table};
 
 impl Fault {
     /// Whether the old leader stops, so that its rejoin can be measured.
@@ -23,13 +25,30 @@ impl Fault {
         match self.table() {
             Table::Modes => enter_mode(lab, self.mode(), stage.cast == Cast::Labrun).await,
             Table::Faults => self.change_settings(lab, true).await,
+            Table::Obstacles => {}
         }
+    }
+
+    /// What holds up the switchover.
+    pub async fn obstacle(self, lab: &Lab, leader: usize) -> Option<Obstacle> {
+        let cluster = &lab.cluster;
+        Some(match self {
+            Fault::Consumer => {
+                let consumer = Obstacle::consumer(cluster, leader).await;
+                let sender = format!("select active_pid from pg_replication_slots where slot_name = '{SLOT}'");
+                lower_priority(&cluster[leader].value(&sender).await.expect("the consumer streams"));
+                consumer
+            }
+            Fault::BlockedReplay => Obstacle::lock(cluster, leader, 1 - leader).await,
+            Fault::SlowArchive => Obstacle::slow(cluster, &["archive_command", "restore_command"], SLOW_ARCHIVE),
+            _ => return None,
+        })
     }
 
     /// Makes the cluster ready to be prepared for the next fault.
     pub async fn clean_up(self, lab: &Lab) {
         // With three nodes, the next fault has its own mode. Patroni would need several loops to restore this one first.
-        if self.table() == Table::Faults {
+        if self.table() != Table::Modes {
             self.change_settings(lab, false).await;
             lab.whole(Mode::Synchronous).await;
         }
@@ -52,7 +71,7 @@ impl Fault {
         }
     }
 
-    /// Injects the fault and waits for its effect. Returns whether that came within [`GIVE_UP`].
+    /// Injects the fault and waits for its effect. Returns whether that came within [`Self::give_up`].
     pub async fn happen(self, stage: &Stage, lab: &Lab, leader: usize, writer: &Writer) -> bool {
         let node = &lab.cluster[leader];
         let (start, sessions) = (tokio::time::Instant::now(), writer.sessions_on(leader));
@@ -60,7 +79,7 @@ impl Fault {
             Fault::Stop => node.signal(Signal::SIGTERM),
             Fault::Crash => node.signal_postmaster(Signal::SIGKILL),
             Fault::Kill | Fault::KillEarly | Fault::KillSync | Fault::KillQuorum | Fault::KillAsync => node.kill(),
-            Fault::Switchover => switchover(lab, leader),
+            Fault::Switchover | Fault::Consumer | Fault::BlockedReplay | Fault::SlowArchive => switchover(lab, leader),
             Fault::HungPostgres | Fault::HungPostgresEarly => node.signal_postgres(Signal::SIGSTOP),
             Fault::FrozenAgent => node.signal(Signal::SIGSTOP),
             Fault::CutOff | Fault::CutOffAsync => lab.cut_off(stage, Some(leader)),
@@ -82,7 +101,7 @@ impl Fault {
         let restarted = || self == Fault::Crash && writer.sessions_on(leader) > sessions;
         let replaced = || lab.others(leader).any(|other| writer.count_on(other) > 0);
         let effect = async || wait::ensure(replaced() || restarted(), String::new);
-        wait::attempt(GIVE_UP, effect).await.is_ok()
+        wait::attempt(self.give_up(), effect).await.is_ok()
     }
 
     /// When the lease of a killed leader ends.
@@ -106,8 +125,18 @@ impl Fault {
             Fault::FrozenAgent | Fault::FrozenAgentAsync => node.signal(Signal::SIGCONT),
             Fault::CutOff | Fault::CutOffAsync => lab.cut_off(stage, None),
             Fault::Crash | Fault::Switchover | Fault::StoreDown => {}
+            Fault::Consumer | Fault::BlockedReplay | Fault::SlowArchive => {}
         }
     }
+}
+
+/// A WAL sender spins while it waits for its consumer, which would slow the other clusters down.
+fn lower_priority(pid: &str) {
+    let mut command = Command::new("renice");
+    command.args(["-n", "19", "-p", pid]);
+    process::run_as_self(command, "");
+    // Linux may divide the processor time between sessions first, and each process of PostgreSQL has its own.
+    let _ = std::fs::write(format!("/proc/{pid}/autogroup"), "19");
 }
 
 /// Changes the replication mode of three nodes.

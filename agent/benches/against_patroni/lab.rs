@@ -10,9 +10,9 @@ use tokio_postgres::Client;
 use crate::harness::network::{self, Network, Party};
 use crate::harness::wait::ensure;
 use crate::harness::writer::{self, Target, Writer};
-use crate::harness::{Cluster, Stage, sql, until};
+use crate::harness::{Cluster, Stage, obstacles, sql, until};
 use crate::proxy::{self, Proxy};
-use crate::results::plan::{Fault, LOOP_WAIT, Mode, RETRY_TIMEOUT, TTL};
+use crate::results::plan::{Fault, LOOP_WAIT, Mode, RETRY_TIMEOUT, TTL, Table};
 
 /// How long a client behind the proxy waits for a write before it opens another session.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -35,9 +35,11 @@ pub struct Lab {
 
 impl Lab {
     /// Starts all nodes at the same time, and then HAProxy.
-    pub async fn start(stage: &Stage, nodes: usize) -> Lab {
+    pub async fn start(stage: &Stage, table: Table) -> Lab {
+        let nodes = table.nodes();
+        let dcs = if table == Table::Obstacles { obstacles::settings() } else { json!({}) };
         let network = Network::new().ok();
-        let cluster = stage.cluster(nodes).with(settings()).with_network(network.as_ref()).prepared();
+        let cluster = stage.cluster(nodes).with(settings()).dcs(dcs).with_network(network.as_ref()).prepared();
         let start = Instant::now();
         for node in &cluster.nodes {
             node.start();

@@ -112,7 +112,7 @@ impl Arguments {
     /// Whether the figures are meant for the page, and not only a trial.
     fn is_for_the_page(&self) -> bool {
         let has_both = self.has(Subject::Labrun) && self.has(Subject::Patroni);
-        let has_idle = self.idle > 0 || self.table == Some(Table::Modes);
+        let has_idle = self.idle > 0 || !self.tables().contains(&Table::Faults);
         self.docs || (self.rounds >= ROUNDS && self.faults.is_empty() && has_idle && has_both)
     }
 
@@ -159,7 +159,7 @@ fn publish(figures: &Figures, table: Table, may_be_incomplete: bool) -> bool {
         None => {
             let published = std::fs::read_to_string(docs.join("benchmark.md"));
             let published = published.unwrap_or_else(|error| {
-                refuse(&format!("docs/benchmark.md cannot be read: {error}. Restore it; it holds the other table."))
+                refuse(&format!("docs/benchmark.md cannot be read: {error}. Restore it; it holds the other tables."))
             });
             write(docs, "benchmark.md", &page::page(figures, &[table], &published));
             if table == Table::Faults {
@@ -206,7 +206,7 @@ fn measure_table(arguments: &Arguments, archive: &Archive, table: Table, stores:
         parts.retain(|part| !figures.has(round, *part));
         // Each round begins with another of the faults that run side by side, which evens out the load. The modes keep
         // their order, because each change of the mode takes time.
-        if table == Table::Faults {
+        if table != Table::Modes {
             let first = parts.partition_point(|part| Phase::of(*part, round.subject) < Phase::Beside);
             let beside = &mut parts[first..];
             beside.rotate_left((round.number as usize - 1) % beside.len().max(1));

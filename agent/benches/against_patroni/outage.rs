@@ -12,7 +12,7 @@ use crate::logs::Logs;
 use crate::machine::Meter;
 use crate::results::busy::Usage;
 use crate::results::figures::Values;
-use crate::results::plan::{Fault, GIVE_UP, LOOP_WAIT, PACE_ALONE, PACE_BESIDE, Table, name};
+use crate::results::plan::{Fault, LOOP_WAIT, PACE_ALONE, PACE_BESIDE, Table, name};
 use crate::schedule::Schedule;
 
 /// How long before the fault the clients start, in a cluster that is measured alone and in one beside others.
@@ -44,6 +44,7 @@ impl<'a> Outage<'a> {
         let leader = lab.leader().await;
         let writer = lab.writer(leader, ways, if is_alone { PACE_ALONE } else { PACE_BESIDE }).await;
         all_ways_work(&writer, ways).await;
+        let obstacle = fault.obstacle(lab, leader).await;
         sleep_until(due.into()).await;
 
         let injected = Instant::now();
@@ -54,16 +55,17 @@ impl<'a> Outage<'a> {
         // time too, so it waits until the clients that are not behind a slow proxy are back.
         sleep(Duration::from_millis(500)).await;
         let early = meter.usage();
-        let left = GIVE_UP.saturating_sub(injected.elapsed());
+        let left = fault.give_up().saturating_sub(injected.elapsed());
         let _ = wait::attempt(left, async || all_work(&writer, ways, &before)).await;
         let recovered = working(&writer, ways, &before);
         assert!(had_effect || !recovered[0], "the fault had no effect: the old leader still acknowledges writes");
 
-        if !is_alone && fault != Fault::FrozenAgentAsync {
+        if !is_alone && fault != Fault::FrozenAgentAsync && obstacle.is_none() {
             self.schedule.repairs.pass().await;
         }
         let undone = Instant::now();
         self.mark(undone, "undone");
+        drop(obstacle);
         fault.undo(stage, lab, leader).await;
         // The clients go on, because an old leader that comes back may acknowledge writes that are then lost.
         lab.streams().await;
@@ -117,6 +119,11 @@ impl<'a> Outage<'a> {
         // An early takeover does not wait for a loop, and without moments no time passes between two turns.
         if self.is_alone && self.fault.table() == Table::Modes {
             return Some(self.schedule.turn.lock().await);
+        }
+        // Nor does a switchover, because its request wakes the leader.
+        if self.fault.table() == Table::Obstacles {
+            self.schedule.repairs.pass().await;
+            return None;
         }
         let cluster = &self.lab.cluster;
         loop {

@@ -23,8 +23,8 @@ use crate::schedule::{Phase, Schedule};
 
 /// How long after the start of one cluster with Patroni the next one starts.
 const NEXT_PATRONI: Duration = Duration::from_secs(7);
-/// The same for all clusters with three nodes. Their start is not measured, so they may slow each other down.
-const NEXT_OF_THREE: Duration = Duration::from_millis(2500);
+/// The same for the clusters of the other tables. Their start is not measured, so they may slow each other down.
+const NEXT_UNMEASURED: Duration = Duration::from_millis(2500);
 
 /// The work of one thread.
 pub struct Job<'a> {
@@ -52,8 +52,8 @@ impl Job<'_> {
         let kind = if store == Store::ZooKeeper { Kind::ZooKeeper } else { Kind::Etcd };
         let (mut failed_starts, mut is_first) = (0, true);
         while !self.parts.is_empty() {
-            let (phase, turn) = if std::mem::take(&mut is_first) && self.table == Table::Modes {
-                std::thread::sleep(NEXT_OF_THREE * self.place as u32);
+            let (phase, turn) = if std::mem::take(&mut is_first) && self.table != Table::Faults {
+                std::thread::sleep(NEXT_UNMEASURED * self.place as u32);
                 (Phase::LabrunStarts, None)
             } else {
                 (schedule.enter(self.place, Phase::of(Part::Start, subject)), Some(schedule.turn.blocking_lock()))
@@ -85,7 +85,7 @@ impl Job<'_> {
     async fn start(&mut self, stage: &Stage, phase: Phase, turn: Option<MutexGuard<'_, ()>>) -> Lab {
         install(self.agent, &stage.labrun);
         let meter = Meter::start();
-        let mut starting = std::pin::pin!(Lab::start(stage, self.table.nodes()));
+        let mut starting = std::pin::pin!(Lab::start(stage, self.table));
         let limit = if phase == Phase::PatroniStarts { NEXT_PATRONI } else { Duration::MAX };
         let early = tokio::time::timeout(limit, &mut starting).await;
         drop(turn);

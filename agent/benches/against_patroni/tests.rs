@@ -124,7 +124,7 @@ fn a_failure_leaves_the_measurement_incomplete() {
 fn a_fault_that_needs_root_may_be_missing_altogether() {
     let mut figures = complete();
     figures.measurements.retain(|done| !done.part.fault().is_some_and(Fault::needs_root));
-    assert_eq!(Table::ALL.map(|table| figures.refusal(table, false)), [None, None]);
+    assert_eq!(Table::ALL.map(|table| figures.refusal(table, false)), [None, None, None]);
     assert!(!page(&figures).contains("cut off"));
 }
 
@@ -136,9 +136,9 @@ fn the_page_has_both_stores_and_stays_short() {
         "{text}"
     );
     assert!(text.contains("| quorum mode | **3.0** (1.0–5.0) | **3.0** (1.0–5.0) | **3.0** (1.0–5.0) | **3.0**"));
-    assert_eq!(text.matches(" 5 rounds").count(), 2);
-    assert_eq!(text.matches("no acknowledged write was lost").count(), 2);
-    assert!(text.lines().count() <= 75, "{text}");
+    assert_eq!(text.matches(" 5 rounds").count(), 3);
+    assert_eq!(text.matches("no acknowledged write was lost").count(), 3);
+    assert!(text.lines().count() <= 95, "{text}");
 }
 
 #[test]
@@ -194,8 +194,8 @@ fn a_repetition_hides_no_lost_write_and_no_second_primary() {
 #[test]
 fn each_table_is_refused_on_its_own() {
     let refusals = |figures: &Figures, excuse| Table::ALL.map(|table| figures.refusal(table, excuse));
-    assert_eq!(refusals(&changed(QUORUM, |done| done.usage.others = 0.9), false), [Some(Refusal::Busy(1)), None]);
-    assert!(matches!(refusals(&complete().of(Table::Modes), true), [None, Some(Refusal::Incomplete(_))]));
+    assert_eq!(refusals(&changed(QUORUM, |done| done.usage.others = 0.9), false), [Some(Refusal::Busy(1)), None, None]);
+    assert!(matches!(refusals(&complete().of(Table::Modes), true), [None, Some(Refusal::Incomplete(_)), Some(_)]));
 }
 
 #[test]
@@ -211,7 +211,9 @@ fn measuring_again_forgets_only_that_table_and_store() {
 #[test]
 fn a_new_table_leaves_the_other_with_its_own_method() {
     let old = page(&complete());
-    for (new, kept) in [(Table::Modes, Table::Faults), (Table::Faults, Table::Modes)] {
+    for (new, kept) in
+        [(Table::Modes, Table::Faults), (Table::Faults, Table::Obstacles), (Table::Obstacles, Table::Modes)]
+    {
         let figures = Figures { machine: "4 cores".to_owned(), ..complete().of(new) };
         let text = page::page(&figures, &[new], &old);
         assert!(section_of(&text, new).unwrap().contains("**Machine:** 4 cores"));

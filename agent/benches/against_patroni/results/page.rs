@@ -1,12 +1,12 @@
 //! The text of `docs/benchmark.md`. Whatever it says about the results is computed from them.
 //!
-//! Each table has a section with its own method, because it may have been measured at another time than the other.
+//! Each table has a section with its own method, because it may have been measured at another time than the others.
 
 use super::busy::TOLERATED;
 use super::figures::{Figures, Measurement};
 use super::plan::{
-    COLUMNS, Fault, GIVE_UP, LOOP_WAIT, Mode, PACE_ALONE, PACE_BESIDE, Part, RETRY_TIMEOUT, Subject, TAKEOVER_AFTER,
-    TTL, Table,
+    COLUMNS, Fault, GIVE_UP, GIVE_UP_ON_OBSTACLE, LOOP_WAIT, Mode, PACE_ALONE, PACE_BESIDE, Part, RETRY_TIMEOUT,
+    Subject, TAKEOVER_AFTER, TTL, Table,
 };
 use super::table;
 
@@ -23,6 +23,7 @@ pub fn page(figures: &Figures, tables: &[Table], published: &str) -> String {
             _ if !tables.contains(&table) => section_of(published, table)?.to_owned(),
             Table::Modes => modes(&figures.of(table)),
             Table::Faults => faults(&figures.of(table)),
+            Table::Obstacles => obstacles(&figures.of(table)),
         };
         Some(format!("\n{}{text}", heading(table)))
     });
@@ -33,6 +34,7 @@ fn heading(table: Table) -> &'static str {
     match table {
         Table::Modes => "## Three nodes: the leader's node is killed\n",
         Table::Faults => "## Two nodes: faults of the leader and the store\n",
+        Table::Obstacles => "## Two nodes: a switchover meets an obstacle\n",
     }
 }
 
@@ -111,6 +113,29 @@ fn faults(figures: &Figures) -> String {
         alone = PACE_ALONE.as_millis(),
         pace = PACE_BESIDE.as_secs_f64(),
         idle_load = load(figures, "While idle, the clusters", |done| done.part == Part::Idle),
+        load = load(figures, "Meanwhile the clusters", is_beside),
+    )
+}
+
+fn obstacles(figures: &Figures) -> String {
+    format!(
+        "labrun-agent [ends these waits](operators/waits.md): it disconnects the consumer, ends the transaction's \
+         session, and\ninterrupts `restore_command`.\n\n\
+         {table}\n\
+         {lost} \"No recovery\" means no write within {give_up} s.\n\n\
+         ### Method with obstacles\n\
+         {machine}\
+         - **Clusters:** {rounds} with two nodes as above, a shared archive, `wal_level: logical` and \
+         `max_standby_streaming_delay: -1`.\n\
+         - **Switchovers** are measured side by side, with {pace} s between writes. An obstacle stays until writes \
+         resume or the time is\n  over. The WAL sender that waits for the consumer is busy all that time, so it gets \
+         the lowest priority.\n {load}\n",
+        table = table::short(figures, Table::Obstacles),
+        lost = lost(figures, Table::Obstacles, "synchronous mode"),
+        give_up = GIVE_UP_ON_OBSTACLE.as_secs(),
+        machine = machine(figures),
+        rounds = rounds(figures, Table::Obstacles),
+        pace = PACE_BESIDE.as_secs_f64(),
         load = load(figures, "Meanwhile the clusters", is_beside),
     )
 }

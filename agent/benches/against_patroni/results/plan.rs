@@ -14,6 +14,10 @@ pub const RETRY_TIMEOUT: Duration = Duration::from_secs(10);
 pub const TAKEOVER_AFTER: f64 = 1.5;
 /// How long writes may stay away before a round counts as not recovered.
 pub const GIVE_UP: Duration = TTL.saturating_mul(2);
+/// The same for an obstacle, where no lease has to expire.
+pub const GIVE_UP_ON_OBSTACLE: Duration = TTL;
+/// How long each call of a slow archive takes.
+pub const SLOW_ARCHIVE: Duration = Duration::from_secs(3);
 pub const STORE_DOWN: Duration = Duration::from_secs(20);
 /// How long the agent stays frozen in asynchronous mode.
 pub const FROZEN: Duration = Duration::from_secs(45);
@@ -36,22 +40,24 @@ pub enum Store {
     Etcd,
 }
 
-/// A table of the page. Each has its own clusters, and can be measured and published without the other.
+/// A table of the page. Each has its own clusters, and can be measured and published without the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Table {
     /// Three nodes: the leader's node is killed in each replication mode.
     Modes,
     /// Two nodes: all other faults, and the idle agents.
     Faults,
+    /// Two nodes: switchovers that something holds up.
+    Obstacles,
 }
 
 impl Table {
-    pub const ALL: [Table; 2] = [Table::Modes, Table::Faults];
+    pub const ALL: [Table; 3] = [Table::Modes, Table::Faults, Table::Obstacles];
 
     pub fn nodes(self) -> usize {
         match self {
             Table::Modes => 3,
-            Table::Faults => 2,
+            Table::Faults | Table::Obstacles => 2,
         }
     }
 
@@ -105,14 +111,25 @@ pub enum Fault {
     KillAsync,
     /// The leader is cut off, with three nodes in asynchronous mode.
     CutOffAsync,
+    /// A switchover while the consumer of a logical slot confirms nothing.
+    Consumer,
+    /// A switchover while a transaction blocks the standby's replay.
+    BlockedReplay,
+    /// A switchover while `archive_command` and `restore_command` are slow.
+    SlowArchive,
 }
 
 impl Fault {
     pub fn table(self) -> Table {
         match self {
             Fault::KillSync | Fault::KillQuorum | Fault::KillAsync | Fault::CutOffAsync => Table::Modes,
+            Fault::Consumer | Fault::BlockedReplay | Fault::SlowArchive => Table::Obstacles,
             _ => Table::Faults,
         }
+    }
+
+    pub fn give_up(self) -> Duration {
+        if self.table() == Table::Obstacles { GIVE_UP_ON_OBSTACLE } else { GIVE_UP }
     }
 
     pub fn mode(self) -> Mode {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::figures::Figures;
-use super::plan::{COLUMNS, FROZEN, Fault, Part, STORE_DOWN, Subject, TAKEOVER_AFTER, Table};
+use super::plan::{COLUMNS, FROZEN, Fault, Part, SLOW_ARCHIVE, STORE_DOWN, Subject, TAKEOVER_AFTER, Table};
 
 /// A row of a table or of the chart.
 pub struct Row {
@@ -23,7 +23,21 @@ fn measured(figures: &Figures, mut rows: Vec<Row>) -> Vec<Row> {
 
 /// The rows of a table that are outages.
 pub fn outages(figures: &Figures, table: Table) -> Vec<Row> {
-    measured(figures, if table == Table::Modes { modes() } else { faults() })
+    let rows = match table {
+        Table::Modes => modes(),
+        Table::Faults => faults(),
+        Table::Obstacles => obstacles(),
+    };
+    measured(figures, rows)
+}
+
+fn obstacles() -> Vec<Row> {
+    let direct = |fault, title: &str| row(Part::Fault(fault), "direct", title);
+    vec![
+        direct(Fault::Consumer, "a logical consumer confirms nothing"),
+        direct(Fault::BlockedReplay, "a transaction blocks the standby's replay"),
+        direct(Fault::SlowArchive, &format!("each call of the archive takes {} s", SLOW_ARCHIVE.as_secs())),
+    ]
 }
 
 fn modes() -> Vec<Row> {
@@ -65,6 +79,7 @@ pub fn short(figures: &Figures, table: Table) -> String {
             row(Part::Idle, "pss-leader", "idle leader's agent: PSS, MB"),
             row(Part::Idle, "cpu-leader", "… CPU, % of a core"),
         ],
+        Table::Obstacles => Vec::new(),
     };
     markdown(figures, outages(figures, table).into_iter().chain(measured(figures, others)))
 }
