@@ -1,6 +1,6 @@
 //! What this node publishes about itself and, as the leader, about the cluster.
 
-use super::{Action, DataDir, Decision, JobKind, Process, Role, Server, View, Write, slots, sync};
+use super::{Action, DataDir, Decision, JobKind, Process, Role, Server, View, Write, shutdown, slots, sync};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, MemberData, MemberRole, PATRONI_VERSION, PgState, Status};
 
@@ -44,11 +44,15 @@ pub fn member(view: &View) -> MemberData {
     let unready = server.is_some_and(|server| leads && !standby && (server.in_recovery || !server.checkpointed));
     // Other roles tell the members that this node has a cluster's data, so that they create no new one.
     let has_no_data = view.pg.process == Process::Down && view.pg.data.is_new();
+    // Its archiver may go on for long, and members that have promised to follow it in failsafe mode wait for this.
+    let has_handed_over =
+        !leads && shutdown::is_complete(view) && view.job.is_some_and(|job| job.kind == JobKind::Stop);
+    let role = if has_handed_over { MemberRole::Demoted } else { role(view) };
     let mut data = MemberData {
         conn_url: view.me.conn_url.clone(),
         api_url: view.me.api_url.clone(),
         state: state(view).as_str().into(),
-        role: if has_no_data { MemberRole::Uninitialized } else { role(view) }.as_str().into(),
+        role: if has_no_data { MemberRole::Uninitialized } else { role }.as_str().into(),
         version: PATRONI_VERSION.into(),
         proxy_url: view.me.proxy_url.clone(),
         checkpoint_after_promote: unready.then_some(false),

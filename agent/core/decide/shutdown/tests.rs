@@ -183,3 +183,13 @@ fn a_sender_makes_progress_only_when_it_reaches_another_file() {
         [false, true, true, false]
     );
 }
+
+#[test]
+fn a_former_leader_is_published_as_demoted_once_it_has_written_its_checkpoint() {
+    for (state, role) in [(ControlState::Unclean, "primary"), (ControlState::ShutDown, "demoted")] {
+        let mut view = switchover(state, 2);
+        assert_eq!(member(&view).role, "primary");
+        view.dcs.cluster.as_mut().unwrap().leader = None;
+        assert_eq!(member(&view).role, role);
+    }
+}
