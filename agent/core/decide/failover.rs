@@ -41,6 +41,8 @@ pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Mo
         return Some(clear(cluster, "no member can take over"));
     }
     let others = race::rivals(view, cluster, now).filter(|rival| able.iter().all(|member| member.name != rival.name));
+    // A member that is not running matters only if its vote will be missing.
+    let others = others.filter(|rival| rival.data.is_running() || cluster.sync().has_standby(&rival.name));
     let asked = able.iter().copied().chain(others);
     let asked: Vec<_> = asked.map(|member| (member.name.clone(), member.data.api_url.clone())).collect();
     // Answers from before this request, to a leader race or an earlier request, may be outdated.
