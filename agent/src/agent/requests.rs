@@ -9,6 +9,9 @@ use crate::controller::Event;
 impl Agent {
     pub(super) fn request(&mut self, request: Request) {
         match request {
+            // No query succeeds then, so each health check would request another. Decisions wait for these, including
+            // the one that releases the lease.
+            Request::Observe if self.controller.view().pg.shutdown.is_some() => {}
             Request::Observe => self.pass_on(Event::ObservationRequested),
             Request::Reload(done) => self.reload(Some(done)),
             Request::Failsafe(leader, answer) => self.failsafe_asked(leader, answer),

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::modes::{AFTER, Mode, has_taken_over_early, successor};
 use crate::harness::obstacles::{self, Obstacle, SLOT};
+use crate::harness::rest::Ask;
 use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Stage, process, sql, until};
 
@@ -160,7 +161,19 @@ pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     let writer = cluster.writer(0).await;
     let hung = Obstacle::slow(&cluster, &["restore_command", "archive_command"], FOREVER);
     let last = cluster[0].value("select pg_walfile_name(pg_current_wal_lsn())").await.unwrap();
-    switch_over(&cluster, 0, 1).await;
+    // It delays the checkpoint until the health checks find no recent answer of PostgreSQL any more.
+    let _consumer = Obstacle::consumer(&cluster, 0).await;
+    let health_checks = async {
+        cluster[0].logs("received fast shutdown request", 1).await;
+        loop {
+            tokio::spawn(Ask::new("GET", "/").send(cluster[0].rest_address()));
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        () = switch_over(&cluster, 0, 1) => {}
+        () = health_checks => {}
+    }
     writer.progresses().await;
     cluster.nothing_lost(writer, 1).await;
     drop(hung);
