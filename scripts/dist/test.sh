@@ -67,6 +67,8 @@ test_image() {
     docker run --rm --cap-add SYS_ADMIN --cap-add NET_ADMIN labrun doctor partition >"$work/doctor" || true
     grep -q 'the nodes have their own network' "$work/doctor" || fail "network faults do not work: $(cat "$work/doctor")"
 
+    docker run --rm labrun sh -c 'ssh -V' 2>/dev/null || fail "the image has no ssh, which a drill needs"
+
     # These labs need etcd, PgBouncer and pgBackRest.
     for lab in tls pgbouncer backup-restore; do
         show "$work/$lab" docker run --rm labrun run "$lab" --lang en

@@ -20,8 +20,8 @@ RUN printf 'path-exclude=%s\n' '/usr/lib/*/libLLVM*' '/usr/lib/*/libz3*' '/usr/l
     echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.d/labrun.conf && \
     apt-get update && \
     apt-get install -y --no-install-recommends \
-        default-jre-headless etcd-server haproxy iproute2 libzookeeper-java nftables openssl pgbackrest pgbouncer \
-        postgresql-15 tini && \
+        default-jre-headless etcd-server haproxy iproute2 libzookeeper-java nftables openssh-client openssl pgbackrest \
+        pgbouncer postgresql-15 tini && \
     apt-get clean && \
     rm -rf /var/lib/apt/lists/*
 
