@@ -13,7 +13,7 @@ use super::lab::{DrillFault, Limits};
 /// What to rehearse, and how to reach the cluster.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct Request {
-    /// A Patroni file, the address of a member's REST API (http://db1:8008), or an endpoints file.
+    /// A Patroni file or folder, the address of a member's REST API (http://db1:8008), or an endpoints file.
     pub source: String,
     /// An address that clients write to: HOST:PORT, or a libpq string with several hosts. Can be repeated.
     #[arg(long, value_name = "[NAME=]ADDRESS")]

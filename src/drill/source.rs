@@ -95,7 +95,10 @@ fn patroni_file(path: &Path) -> Result<PatroniFile, DrillError> {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let merged = config::print(path, variables).map_err(|error| match error {
-        Error::Unreadable { source, .. } => bad(source.to_string()),
+        Error::Unreadable { path, source } => {
+            DrillError::Source { given: path.display().to_string(), why: source.to_string() }
+        }
+        Error::Yaml { file, .. } => DrillError::Source { given: file, why: no_yaml() },
         _ => bad(no_yaml()),
     })?;
     Ok(PatroniFile::of(&serde_saphyr::from_str(&merged).map_err(|_| bad(no_yaml()))?))

@@ -19,6 +19,9 @@ use crate::tls;
 pub struct Tls {
     /// Whether the server's certificate must be from `ca`, and for the server's name.
     pub verify: bool,
+    /// Whether a certificate for another name is accepted, as with libpq's `verify-ca`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub ignores_name: bool,
     /// The trusted authorities. Without it, those of the system.
     pub ca: Option<PathBuf>,
     /// The client certificate.

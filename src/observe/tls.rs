@@ -49,15 +49,16 @@ pub fn config() -> Result<Arc<ClientConfig>, String> {
 pub fn trusting(pem: &str) -> Result<Arc<ClientConfig>, String> {
     let trusted = Trust::of(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().collect());
     let missing = || localized!("в нём нет сертификата в формате PEM", "it has no certificate in PEM format");
-    Ok(Arc::new(verifying(Some(trusted.ok_or_else(missing)?))?.with_no_client_auth()))
+    Ok(Arc::new(verifying(Some(trusted.ok_or_else(missing)?), Name::AlsoCommon)?.with_no_client_auth()))
 }
 
 /// Without `trusted`, every certificate is accepted.
-fn verifying(trusted: Option<Trust>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
+fn verifying(trusted: Option<Trust>, name: Name) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
     let verifier: Arc<dyn ServerCertVerifier> = match trusted {
         // This fails only if the system has no authorities. Servers without TLS can still be reached then.
-        Some(trusted) => trust::server_verifier(trusted, Vec::new(), Name::AlsoCommon, provider())
-            .unwrap_or_else(|_| Arc::new(trust::RejectAll)),
+        Some(trusted) => {
+            trust::server_verifier(trusted, Vec::new(), name, provider()).unwrap_or_else(|_| Arc::new(trust::RejectAll))
+        }
         None => Arc::new(AcceptAll),
     };
     let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
@@ -72,7 +73,8 @@ pub(crate) fn config_for(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
         }
         other => other.to_string(),
     };
-    let builder = verifying(tls.verify.then(|| Trust::new(tls.ca.as_deref())).transpose().map_err(explain)?)?;
+    let name = if tls.ignores_name { Name::Any } else { Name::AlsoCommon };
+    let builder = verifying(tls.verify.then(|| Trust::new(tls.ca.as_deref())).transpose().map_err(explain)?, name)?;
     Ok(Arc::new(match &tls.cert {
         Some(cert) => {
             builder.with_client_cert_resolver(pem::identity(cert, tls.key.as_deref(), None).map_err(explain)?)

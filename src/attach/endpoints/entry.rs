@@ -66,14 +66,10 @@ impl Parsed {
                 "it names the user {other}, but labrun logs in as {user} everywhere"
             ));
         }
-        let mut server = logins.sql(self.hosts.first().map_or("", |(host, _)| host));
-        server.is_encrypted = key("sslmode").map_or(server.is_encrypted, super::logins::is_encrypted);
-        server.tls.verify |= key("sslmode").is_some_and(|mode| mode.starts_with("verify"));
+        let host = self.hosts.first().map_or("", |(host, _)| host);
+        let mut server = logins.sql_with(host, key("sslmode"), key("sslrootcert"));
         // As in libpq, these paths start at the working directory.
         let path = |name: &str| key(name).map(|path| absolute(Path::new("."), Path::new(path)));
-        if let Some(ca) = key("sslrootcert") {
-            server.tls.ca = path("sslrootcert").filter(|_| ca != "system");
-        }
         if key("sslcert").is_some() {
             (server.tls.cert, server.tls.key) = (path("sslcert"), path("sslkey"));
         }

@@ -1,11 +1,12 @@
-//! Finds the login and the certificates for each server. What the file of endpoints says wins, then libpq's variables,
-//! then Patroni's settings, then `.pgpass`.
+//! Finds the login and the certificates for each server. What the file of endpoints says wins, then libpq's service and
+//! variables, then Patroni's settings, then `.pgpass`.
 
 use std::path::{Path, PathBuf};
 
 use super::address::Address;
 use super::file::absolute;
 use super::patroni::{self, Patroni};
+use super::service::{self, Service};
 use super::{Endpoint, EndpointsFile, Login, User, pgpass};
 use labrun_lab::localized;
 use labrun_observe::access::{Server, Tls};
@@ -49,6 +50,7 @@ pub struct Logins<'a> {
     named: Variables<'a>,
     /// For those of libpq.
     variables: Variables<'a>,
+    service: Service,
     patroni: Patroni,
 }
 
@@ -96,7 +98,7 @@ impl<'a> Logins<'a> {
     /// The sources for a file with absolute paths.
     pub fn new(file: &'a EndpointsFile, variables: Variables<'a>) -> Result<Logins<'a>, String> {
         let patroni = patroni::read(file.patroni_file.as_deref(), variables)?;
-        Ok(Logins { file, named: variables, variables, patroni })
+        Ok(Logins { file, named: variables, variables, service: service::read(variables)?, patroni })
     }
 
     /// The same for `--attach`. A file with `superuser` and without `patroni_file`, or with only services, is complete:
@@ -147,19 +149,36 @@ impl<'a> Logins<'a> {
 
     /// How PostgreSQL is reached at this host.
     pub fn sql(&self, host: &str) -> Server {
-        let path = |name: &str| self.variable(name).map(|path| absolute(Path::new("."), Path::new(&path)));
-        let client = path("PGSSLCERT").map(|cert| (cert, path("PGSSLKEY")));
-        let (mut libpq, mut patroni) =
-            (Given { ca: path("PGSSLROOTCERT"), client, ..Given::default() }, self.of_superuser());
-        if self.variable("PGSSLROOTCERT").as_deref() == Some("system") {
-            (libpq.ca, patroni.ca) = (None, None);
-        }
-        Server {
-            host: host.to_owned(),
-            is_encrypted: self.variable("PGSSLMODE").as_deref().and_then(is_encrypted),
-            tls: self.tls(self.common().or(libpq).or(patroni)),
-            login: None,
-        }
+        self.sql_with(host, None, None)
+    }
+
+    /// The same with the `sslmode` and the `sslrootcert` of a connection string, which win over all other sources.
+    pub fn sql_with(&self, host: &str, own_mode: Option<&str>, own_root: Option<&str>) -> Server {
+        // As in libpq, paths start at the working directory.
+        let path = |text: &str| absolute(Path::new("."), Path::new(text));
+        let file = |name: &str| self.variable(name).map(|text| path(&text));
+        let libpq = Given { client: file("PGSSLCERT").map(|cert| (cert, file("PGSSLKEY"))), ..Given::default() };
+        let mut tls = self.tls(self.common().or(libpq).or(self.of_superuser()));
+        // The inner `None` stands for the authorities of the system.
+        let root = |text: &str| (text != "system").then(|| path(text));
+        let named = (own_root.map(root))
+            .or_else(|| self.common().ca.map(Some))
+            .or_else(|| self.variable("PGSSLROOTCERT").as_deref().map(root));
+        let usual = file("HOME").map(|home| home.join(".postgresql/root.crt")).filter(|file| file.exists());
+        let is_allowed = self.file.tls.as_ref().and_then(|tls| tls.verify) != Some(false);
+        let mode = own_mode.map(str::to_owned).or_else(|| self.variable("PGSSLMODE")).unwrap_or_default();
+        (tls.verify, tls.ca) = match mode.as_str() {
+            // libpq then verifies only if it has a file of authorities. It would not know those of Patroni.
+            "require" => {
+                let root = named.or(usual.map(Some)).filter(|root| root.as_deref().is_none_or(Path::exists));
+                (is_allowed && root.is_some(), root.flatten())
+            }
+            "verify-ca" | "verify-full" => (is_allowed || own_mode.is_some(), named.unwrap_or(tls.ca.or(usual))),
+            _ => (tls.verify, named.unwrap_or(tls.ca)),
+        };
+        // Anybody can get a certificate from an authority of the system, so without the name it would prove nothing.
+        tls.ignores_name = matches!(mode.as_str(), "require" | "verify-ca") && tls.ca.is_some();
+        Server { host: host.to_owned(), is_encrypted: is_encrypted(&mode), tls, login: None }
     }
 
     /// How a REST API is reached.
@@ -190,7 +209,7 @@ impl<'a> Logins<'a> {
         let verify = self.file.tls.as_ref().and_then(|tls| tls.verify).unwrap_or(false);
         // A certificate's file can also contain its key.
         let (cert, key) = given.client.map(|(cert, key)| (cert.clone(), key.unwrap_or(cert))).unzip();
-        Tls { verify, ca: given.ca, cert, key }
+        Tls { verify, ignores_name: false, ca: given.ca, cert, key }
     }
 
     /// Patroni's settings for SQL. Its password and its certificate are only those of its superuser.
@@ -227,12 +246,12 @@ impl<'a> Logins<'a> {
     }
 
     fn variable(&self, name: &str) -> Option<String> {
-        (self.variables)(name).filter(|value| !value.is_empty())
+        self.service.get(name).cloned().or_else(|| (self.variables)(name)).filter(|value| !value.is_empty())
     }
 }
 
 /// What libpq's `sslmode` demands. With `prefer` and `allow`, the server decides.
-pub fn is_encrypted(sslmode: &str) -> Option<bool> {
+fn is_encrypted(sslmode: &str) -> Option<bool> {
     match sslmode {
         "disable" => Some(false),
         "require" | "verify-ca" | "verify-full" => Some(true),

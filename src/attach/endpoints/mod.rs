@@ -8,6 +8,7 @@ mod logins;
 mod nodes;
 mod patroni;
 mod pgpass;
+mod service;
 #[cfg(test)]
 mod tests;
 

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::file::absolute;
 use super::logins::{Given, Variables};
+use labrun_agent_core::config;
 use labrun_lab::localized;
 
 const SUPERUSER: &str = "postgresql/authentication/superuser";
@@ -23,11 +24,14 @@ pub struct Patroni {
     pub is_etcd_encrypted: bool,
 }
 
-/// Reads the file, if there is one, and the variables.
+/// Reads the file or the folder, if there is one, and the variables.
 pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, String> {
     let Some(path) = path else { return Ok(of(&Value::Null, Path::new("."), variables)) };
     let shown = path.display();
-    let text = super::text(path).map_err(|error| format!("{shown}: {error}"))?;
+    let text = match path.is_dir() {
+        true => merged(path)?,
+        false => super::text(path).map_err(|error| format!("{shown}: {error}"))?,
+    };
     // Patroni accepts repeated keys.
     let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
     let settings: Value = serde_saphyr::from_str_with_options(&text, options).map_err(|error| {
@@ -36,6 +40,16 @@ pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, String
         localized!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")
     })?;
     Ok(of(&settings, path.parent().unwrap_or(Path::new(".")), variables))
+}
+
+/// The files of a folder as one text.
+fn merged(folder: &Path) -> Result<String, String> {
+    let invalid = |file: String| localized!("{file}: ошибка в YAML", "{file}: this is not valid YAML");
+    config::print(folder, []).map_err(|error| match error {
+        config::Error::Unreadable { path, source } => format!("{}: {source}", path.display()),
+        config::Error::Yaml { file, .. } => invalid(file),
+        _ => invalid(folder.display().to_string()),
+    })
 }
 
 fn of(settings: &Value, folder: &Path, variables: Variables) -> Patroni {

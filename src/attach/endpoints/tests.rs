@@ -121,6 +121,45 @@ fn pgsslmode_can_demand_tls() {
 }
 
 #[test]
+fn sslmode_decides_what_is_verified() {
+    let (dir, file) = site("tls: {verify: true}");
+    let variables = |name: &str| (name == "HOME").then(|| dir.path().display().to_string());
+    let (logins, root) = (Logins::new(&file, &variables).unwrap(), dir.path().join("secret"));
+    let verified = |root: Option<&str>| {
+        [None, Some("require"), Some("verify-ca"), Some("verify-full")].map(|mode| {
+            let tls = logins.sql_with("db", mode, root).tls;
+            [["name", "authority"][usize::from(tls.ignores_name)], "nothing"][usize::from(!tls.verify)]
+        })
+    };
+    assert_eq!(verified(root.to_str()), ["name", "authority", "authority", "name"]);
+    assert_eq!(verified(None), ["name", "nothing", "name", "name"]);
+    assert_eq!(verified(Some("system")), ["name"; 4]);
+    std::fs::create_dir(dir.path().join(".postgresql")).unwrap();
+    std::fs::write(dir.path().join(".postgresql/root.crt"), "").unwrap();
+    assert_eq!(verified(None), verified(root.to_str()));
+}
+
+#[test]
+fn a_service_wins_over_variables_and_is_not_quoted() {
+    let (dir, file) = site("");
+    let own = "[shop]\n# a comment\nuser=app\nuser=second\npassword=a=b\nhost=db\n[broken]\npassword = hidden\n";
+    std::fs::write(dir.path().join(".pg_service.conf"), own).unwrap();
+    std::fs::write(dir.path().join("pg_service.conf"), "[shop]\ndbname=no\n[common]\ndbname=all\n").unwrap();
+    let login = |service: &str| {
+        let variables = |name: &str| match name {
+            "HOME" | "PGSYSCONFDIR" => Some(dir.path().display().to_string()),
+            "PGUSER" | "PGDATABASE" => Some("mine".to_owned()),
+            _ => (name == "PGSERVICE").then(|| service.to_owned()),
+        };
+        let found = Logins::new(&file, &variables).and_then(|logins| logins.credentials(&[]));
+        found.map(|it| format!("{} {} {}", it.superuser, it.superuser_password, it.database.as_deref().unwrap()))
+    };
+    assert_eq!([login("shop").unwrap(), login("common").unwrap()], ["app a=b mine", "mine  all"]);
+    assert!(login("broken").unwrap_err().ends_with(".pg_service.conf:8: expected PARAMETER=VALUE"));
+    assert!(login("sho").unwrap_err().contains("no service `sho`"));
+}
+
+#[test]
 fn for_a_lab_a_file_with_a_superuser_reads_only_the_variables_that_it_names() {
     for (keys, password) in [("superuser: {}", ""), ("superuser: {password_env: OWN}", "OWN"), ("", "")] {
         let (dir, file) = site(keys);
