@@ -50,7 +50,7 @@ async fn a_rejected_request_is_not_repeated_and_fails_the_step() {
     let step = json!({"operate": {"do": "reinitialize", "on": "leader", "expect_status": 200}, "within": "5s"});
     let (run, asked) = carried_out(json!([step])).await;
     assert_eq!((run.verdict, asked.len()), (Verdict::Fail, 1));
-    assert!(texts(&run).contains("expected status 200, got 503"), "{}", texts(&run));
+    assert!(texts(&run).contains("expected status 200, got 503: "), "{}", texts(&run));
     assert_eq!(asked[0].2, Duration::from_secs(5));
     let judged = json!({"operate": {"do": "reinitialize", "on": "leader"}, "expect": ["status == 503"]});
     let (run, _) = carried_out(json!([judged])).await;

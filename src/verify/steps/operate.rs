@@ -7,16 +7,19 @@ use serde_json::{Map, Value, json};
 
 use super::http::{admitted, output, unmet, url, value};
 use super::target::{self, Target};
-use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet, bounded};
+use super::{ActionResult, Attempt, StepEnv, Trouble, bounded};
 use crate::Observation;
+use crate::terminal::one_line;
 use labrun_lab::expr;
-use labrun_lab::model::{OperateStep, Operation};
-use labrun_observe::http::rejection;
+use labrun_lab::model::{OperateStep, Operation, Text};
+use labrun_observe::http::{Answer, rejection};
 use labrun_record::Source;
-use labrun_record::texts::both;
+use labrun_record::texts::{and, both};
 
 /// The longest body in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
+/// The same in the reason of a verdict.
+const MAX_REASON: usize = 300;
 
 /// Whether the step itself judges a rejected login. A drill looks at the status, but never expects that.
 fn expects_rejection(wanted: Option<u16>, asked: &BTreeSet<String>, is_drill: bool) -> bool {
@@ -59,7 +62,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
     }
     Ok(ActionResult {
         caveat: None,
-        unmet: unmet(step.expect_status, asked, &answer).map(Unmet::from),
+        unmet: unmet(step.expect_status, asked, &answer).map(|text| with_reason(text, answer.as_ref().ok()).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
             value,
@@ -73,6 +76,15 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
             },
         },
     })
+}
+
+/// Adds why the agent refused, which it says in plain text.
+fn with_reason(text: Text, answer: Option<&Answer>) -> Text {
+    let refusal = answer.filter(|answer| answer.status >= 400 && answer.json().is_none());
+    match refusal.map(|answer| one_line(&answer.body, MAX_REASON)).filter(|reason| !reason.is_empty()) {
+        Some(reason) => and(text, ": ", &Text::Same(reason)),
+        None => text,
+    }
 }
 
 /// The request body. The REST API uses member names.
