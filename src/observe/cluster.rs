@@ -110,7 +110,7 @@ impl ClusterView {
         view.timeline = leader_rest.and_then(timeline);
         let leader_lsn = leader_rest.and_then(lsn);
         for node in &answers {
-            let mut member = member_view(node, &view, leader_rest, leader_lsn);
+            let mut member = member_view(node, &answers, &view, leader_rest, leader_lsn);
             member.connect = dcs.connect_address(&node.member);
             if member.state == "streaming" && member.role != STANDBY_LEADER {
                 view.replicas.push(member.node.clone());
@@ -148,6 +148,7 @@ impl ClusterView {
 
 fn member_view(
     answer: &NodeAnswer,
+    all: &[NodeAnswer],
     view: &ClusterView,
     leader_rest: Option<&Value>,
     leader_lsn: Option<u64>,
@@ -168,11 +169,12 @@ fn member_view(
     }
     .to_owned();
     let state = rest.get("state").and_then(Value::as_str).unwrap_or("unknown");
-    let on_leader = leader_rest
-        .filter(|_| !is_leader)
-        .and_then(|rest| rest.get("replication")?.as_array()?.iter().find(|row| application(row) == answer.member));
-    let of_leader = on_leader.and_then(|row| row.get("state")).filter(|state| *state == "streaming");
-    let replication = rest.get("replication_state").or(of_leader.filter(|_| lacks_replication_state(rest)));
+    let on_leader = leader_rest.filter(|_| !is_leader).and_then(|rest| sender_to(&answer.member, rest));
+    // Only its upstream knows a cascading standby.
+    let standbys = all.iter().filter_map(|other| other.rest.as_ref()).filter(|rest| rest["role"] == "replica");
+    let senders = on_leader.into_iter().chain(standbys.filter_map(|rest| sender_to(&answer.member, rest)));
+    let of_sender = senders.map(|row| &row["state"]).find(|state| *state == "streaming");
+    let replication = rest.get("replication_state").or(of_sender.filter(|_| lacks_replication_state(rest)));
     let replication = replication.and_then(Value::as_str);
     member.state = replication.filter(|_| (!is_leader || follows) && state == "running").unwrap_or(state).to_owned();
     member.primary = answer.primary;
@@ -221,7 +223,8 @@ fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<String> {
             )),
         }
     }
-    for member in &view.members {
+    // Without `synchronous_mode`, `synchronous_standby_names` is the operator's, and there is no /sync.
+    for member in view.members.iter().filter(|_| view.synchronous) {
         if member.sync_state.as_deref() == Some("sync") && !view.sync_standbys.contains(&member.node) {
             found.push(localized!(
                 "по pg_stat_replication {} синхронный, но в /sync его нет",
@@ -239,8 +242,9 @@ fn lacks_replication_state(rest: &Value) -> bool {
     rest["patroni"]["version"].as_str().and_then(numbers).is_some_and(|version| version[..] < [3, 0, 4][..])
 }
 
-fn application(row: &Value) -> &str {
-    row.get("application_name").and_then(Value::as_str).unwrap_or("")
+/// The row of a member in the `pg_stat_replication` of the node with this status.
+fn sender_to<'a>(member: &str, rest: &'a Value) -> Option<&'a Value> {
+    rest["replication"].as_array()?.iter().find(|row| row["application_name"] == member)
 }
 
 fn timeline(rest: &Value) -> Option<u64> {
