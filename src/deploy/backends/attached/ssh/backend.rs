@@ -240,7 +240,7 @@ impl Backend for SshBackend {
         let isolated = &isolated;
         let changes = self.hosts.values().map(|host| async move {
             match isolated.contains(host.node.as_str()) {
-                true => self.inject(host, "isolate", LIMIT).await,
+                true => self.inject(&host.with_observed_addresses(self.deployment()).await, "isolate", LIMIT).await,
                 false => undo(host, "reconnect").await,
             }
         });

@@ -12,6 +12,7 @@ use super::script::{Answer, Values, script};
 use super::{SshProblem, SshSettings, shared};
 use crate::{DeployedNode, Deployment};
 use labrun_lab::localized;
+use labrun_observe::sql;
 use labrun_operation::output::LimitedOutput;
 
 /// The command on the node. It is constant, and means the same in every login shell. sudo removes `SSH_CONNECTION`
@@ -30,6 +31,7 @@ const OPTIONS: [&str; 7] = [
 ];
 /// The exit code of ssh for its own errors.
 const SSH_FAILED: i32 = 255;
+const SQL_LIMIT: Duration = Duration::from_secs(4);
 
 /// A node that is controlled with ssh.
 #[derive(Debug, Clone)]
@@ -47,10 +49,25 @@ impl Host {
         let values = Values {
             unit: settings.unit.clone(),
             undo_after: settings.undo_after_s(deployment.plan.timing.ttl_ms),
-            source: own_address_towards(node.main),
+            sources: node.addresses().filter_map(own_address_towards).collect(),
+            addresses: node.addresses().map(|address| address.ip()).collect(),
             ports: node.addresses().map(|address| address.port()).collect(),
         };
         Host { node: node.name.clone(), host: host.to_owned(), settings: settings.clone(), values }
+    }
+
+    /// The same with both ends of labrun's connection as PostgreSQL sees them. They differ behind NAT or a tunnel.
+    pub async fn with_observed_addresses(&self, deployment: &Deployment) -> Host {
+        let mut host = self.clone();
+        let question = "SELECT host(inet_client_addr()), host(inet_server_addr())";
+        if let Some(node) = deployment.node(&self.node)
+            && let Ok(output) = sql::once(node.main, deployment.credentials(), SQL_LIMIT, question).await
+        {
+            let address = |at: usize| output.rows.first()?.get(at)?.as_deref()?.parse::<IpAddr>().ok();
+            host.values.sources.extend(address(0));
+            host.values.addresses.extend(address(1));
+        }
+        host
     }
 
     /// The options that the user chose.
@@ -125,6 +142,9 @@ impl Host {
             }
             (Some(SSH_FAILED), _) => SshProblem::Unreachable { node, why, command },
             (_, None) if says(&["sudo", "is not allowed to execute"]) => SshProblem::Sudo { node, why },
+            (_, Some(answer)) if answer.get("problem") == "virtual-ip" => {
+                SshProblem::VirtualIp { node, program: answer.get("announcer").to_owned() }
+            }
             (_, answer) => match answer.unwrap_or_default().get("problem") {
                 "no-systemd" => SshProblem::NoSystemd { node },
                 "no-firewall" => SshProblem::NoFirewall { node },

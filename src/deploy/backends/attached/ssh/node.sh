@@ -1,6 +1,7 @@
 # What labrun does on a node, as root. This file only defines functions; script.rs adds the variables and the call.
 #
-# Variables: library (this text), unit (may be empty), undo_after, ssh_client, ssh_port, sources, ports.
+# Variables: library (this text), unit (may be empty), undo_after, ssh_address, ssh_port; sources, addresses and
+# ports (the two ends of labrun's connections to SQL and REST).
 # Answers are lines of `KEY=VALUE`.
 #
 # A fault belongs to a family: service, hang or isolate. While it is active, $DIR/FAMILY is a script that undoes it,
@@ -128,52 +129,93 @@ firewall() {
 }
 
 is_isolated() {
-    nft list table inet $TABLE >/dev/null 2>&1 || iptables -w -C INPUT -j ${TABLE}_INPUT 2>/dev/null ||
-        ip6tables -w -C INPUT -j ${TABLE}_INPUT 2>/dev/null
+    nft list table inet $TABLE >/dev/null 2>&1 || nft list table netdev $TABLE >/dev/null 2>&1 ||
+        iptables -w -C INPUT -j ${TABLE}_INPUT 2>/dev/null || ip6tables -w -C INPUT -j ${TABLE}_INPUT 2>/dev/null
 }
 
-# Arguments: the hook, the words for its interface, and for the peer's address and the own port.
+# Prints those of the addresses that belong to a family, `ip` or `ip6`.
+of_family() {
+    for candidate in $2; do
+        case $1:$candidate in ip:*:*) ;; ip6:*:* | ip:*) echo "$candidate" ;; esac
+    done
+}
+
+# Prints the rules that keep the machine from claiming any address but those that labrun uses. A keepalived that hears
+# no peer takes the virtual IP, and announces it on a packet socket, which passes no hook but `egress` (Linux 5.16).
+announcement_rules() {
+    echo "table netdev $TABLE {"
+    for device in /sys/class/net/*; do
+        [ "$(cat "$device/type" 2>/dev/null)" = 1 ] || continue
+        echo "chain link$(cat "$device/ifindex") { type filter hook egress device \"${device##*/}\" priority 0;"
+        for address in $(of_family ip "$addresses"); do echo "arp saddr ip $address accept"; done
+        for address in $(of_family ip6 "$addresses") fe80::/10; do echo "ip6 saddr $address accept"; done
+        echo "ether type arp drop"
+        echo "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } drop"
+        echo "}"
+    done
+    echo "}"
+}
+
+can_stop_announcements() { announcement_rules | nft -c -f /dev/stdin >/dev/null 2>&1; }
+
+# Fails if the isolated machine would draw the clients of a virtual IP to itself.
+check_virtual_ip() {
+    ! can_stop_announcements || return 0
+    announcer=$(cat /proc/[0-9]*/comm 2>/dev/null | grep -Ex 'keepalived|ucarp|vrrpd|pacemakerd' | sed -n 1p)
+    [ -z "$announcer" ] || { echo "announcer=$announcer"; problem virtual-ip; }
+}
+
+# Arguments: the hook, the words for its interface, for the peer's address, and for the own port and address.
 nft_chain() {
     echo "chain $1 { type filter hook $1 priority -10; policy drop;"
     echo "$2 lo accept"
     echo "tcp $4 $ssh_port accept"
     # Without neighbour discovery, ssh over IPv6 would break.
     echo "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, nd-router-advert } accept"
-    for source in $sources; do
-        case $source in *:*) family=ip6 ;; *) family=ip ;; esac
-        for port in $ports; do echo "$family $3 $source tcp $4 $port accept"; done
+    for family in ip ip6; do
+        for source in $(of_family $family "$sources"); do
+            for address in $(of_family $family "$addresses"); do
+                for port in $ports; do echo "$family $3 $source $family $5 $address tcp $4 $port accept"; done
+            done
+        done
     done
     echo "}"
 }
 
-# Arguments: the program, the chain, the options for its interface, and for the peer's address and the own port.
+# Arguments: the program, the chain, the options for its interface, for the peer's address, and for the own port and address.
 # RETURN leaves the decision about what is not dropped to the node's own rules.
 iptables_chain() {
     add="$1 -w -A ${TABLE}_$2"
     $1 -w -N "${TABLE}_$2" && $add "$3" lo -j RETURN && $add -p tcp "$5" "$ssh_port" -j RETURN || return 1
+    family=ip
     if [ "$1" = ip6tables ]; then
+        family=ip6
         for type in 134 135 136; do $add -p icmpv6 --icmpv6-type $type -j RETURN || return 1; done
     fi
-    for source in $sources; do
-        case $1:$source in iptables:*:*) continue ;; ip6tables:*:* | iptables:*) ;; *) continue ;; esac
-        for port in $ports; do $add "$4" "$source" -p tcp "$5" "$port" -j RETURN || return 1; done
+    for source in $(of_family $family "$sources"); do
+        for address in $(of_family $family "$addresses"); do
+            for port in $ports; do $add "$4" "$source" "$6" "$address" -p tcp "$5" "$port" -j RETURN || return 1; done
+        done
     done
     $add -j DROP && $1 -w -I "$2" -j "${TABLE}_$2"
 }
 
 close_firewall() {
     if [ "$1" = nft ]; then
-        printf 'table inet %s {\n%s\n%s\n}\n' $TABLE "$(nft_chain input iif saddr dport)" \
-            "$(nft_chain output oif daddr sport)" | nft -f /dev/stdin
+        # One transaction, so that both tables take effect together.
+        printf 'table inet %s {\n%s\n%s\n}\n%s\n' $TABLE "$(nft_chain input iif saddr dport daddr)" \
+            "$(nft_chain output oif daddr sport saddr)" "$(! can_stop_announcements || announcement_rules)" |
+            nft -f /dev/stdin
         return
     fi
     for program in iptables ip6tables; do
         [ $program = iptables ] || ip6tables -w -n -L INPUT >/dev/null 2>&1 || continue
-        iptables_chain $program INPUT -i -s --dport && iptables_chain $program OUTPUT -o -d --sport || return 1
+        iptables_chain $program INPUT -i -s --dport -d && iptables_chain $program OUTPUT -o -d --sport -s || return 1
     done
 }
 
 open_firewall() {
+    nft delete table netdev $TABLE
     nft delete table inet $TABLE
     for program in iptables ip6tables; do
         for chain in OUTPUT INPUT; do
@@ -191,7 +233,7 @@ do_check() {
     for pid in $(processes postmaster | cut -d ' ' -f 1); do
         tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n 's/^--cluster_name=/scope=/p'
     done
-    [ "$1" != firewall ] || echo "firewall=$(firewall)"
+    [ "$1" != firewall ] || { echo "firewall=$(firewall)"; check_virtual_ip; }
 }
 
 do_status() {
@@ -257,9 +299,10 @@ do_resume() {
 do_isolate() {
     ! is_isolated || return 0
     case $ssh_port in '' | *[!0-9]*) fail "SSH_CONNECTION is not set, so ssh could not be kept open" ;; esac
-    sources="$sources ${ssh_client%\%*}"
+    addresses="$addresses ${ssh_address%\%*}"
     program=$(firewall)
     [ -n "$program" ] || problem no-firewall
+    check_virtual_ip
     unit=
     arm isolate
     close_firewall "$program" || { undo isolate; fail "cannot add the firewall rules"; }

@@ -94,6 +94,19 @@ pub enum SshProblem {
         /// The node.
         node: String,
     },
+    /// The node's firewall cannot keep it from taking a virtual IP.
+    #[error("{}", localized!(
+        "на {node} работает {program}, а сетевой экран там не может остановить ARP: отрезанный узел перехватил бы виртуальный IP",
+        "{node} runs {program}, and its firewall cannot stop ARP, so it would take the virtual IP while it is cut off"))]
+    #[diagnostic(code(LR0887), help("{}", localized!(
+        "для этого нужны nftables 1.0.1 и Linux 5.16 или новее; иначе не используйте сбой `isolate`",
+        "that needs nftables 1.0.1 and Linux 5.16 or later; otherwise leave out the fault `isolate`")))]
+    VirtualIp {
+        /// The node.
+        node: String,
+        /// The program that manages the address.
+        program: String,
+    },
     /// A fault of an earlier drill is still active.
     #[error("{}", localized!("на {node} ещё не отменён прежний сбой: {faults}", "an earlier fault has not been undone on {node} yet: {faults}"))]
     #[diagnostic(code(LR0888), help("{}", localized!(

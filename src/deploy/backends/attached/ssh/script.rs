@@ -1,5 +1,6 @@
 //! Builds the scripts for a node from `node.sh`, and reads their answers.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::{NodeStatus, Processes};
@@ -17,8 +18,10 @@ pub struct Values {
     pub unit: Option<String>,
     /// The seconds until a fault is undone.
     pub undo_after: u64,
-    /// labrun's address, as this machine knows it. The node adds the one from which it sees ssh coming.
-    pub source: Option<IpAddr>,
+    /// labrun's addresses. The one from which ssh comes need not be among them: it can be a jump host.
+    pub sources: BTreeSet<IpAddr>,
+    /// The node's addresses that labrun uses. Others can be virtual IPs.
+    pub addresses: BTreeSet<IpAddr>,
     /// The ports that labrun can still reach on an isolated node.
     pub ports: Vec<u16>,
 }
@@ -27,16 +30,20 @@ pub struct Values {
 ///
 /// It is one compound command, so a shell that receives only a part of it runs nothing.
 pub fn script(call: &'static str, values: &Values) -> String {
-    let ports: Vec<String> = values.ports.iter().map(u16::to_string).collect();
     format!(
-        "{{\necho; echo {GREETING}\nssh_client=$1 ssh_port=$4\nunit={}\nundo_after={}\nsources={}\nports={}\n\
-         library={}\neval \"$library\"\ndo_{call} </dev/null\n}}\n",
+        "{{\necho; echo {GREETING}\nssh_address=$3 ssh_port=$4\nunit={}\nundo_after={}\nsources={}\nports={}\n\
+         addresses={}\nlibrary={}\neval \"$library\"\ndo_{call} </dev/null\n}}\n",
         quoted(values.unit.as_deref().unwrap_or_default()),
         values.undo_after,
-        quoted(&values.source.map(|source| source.to_string()).unwrap_or_default()),
-        quoted(&ports.join(" ")),
+        listed(&values.sources),
+        listed(&values.ports),
+        listed(&values.addresses),
         quoted(LIBRARY),
     )
+}
+
+fn listed(items: impl IntoIterator<Item: ToString>) -> String {
+    quoted(&items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(" "))
 }
 
 fn quoted(text: &str) -> String {
