@@ -26,6 +26,16 @@ params:
       ru: таблица непрерывной записи; создаётся заново
       en: the table for the workload; it is recreated
     default: labrun_drill
+  delayed:
+    about:
+      ru: реплики, которые отстают намеренно; им достаточно работать
+      en: the standbys that are delayed on purpose; they only have to run
+    default: []
+  never_promoted:
+    about:
+      ru: узлы, которым теги запрещают становиться лидером
+      en: the nodes whose tags forbid promoting them
+    default: []
   after:
     about:
       ru: любое значение предыдущей проверки; если она не пройдена, эта пропускается
@@ -39,22 +49,47 @@ steps:
       en: The cluster is healthy
     cluster: {}
     within: 30s
-    require:
-      - cluster.leader is not none
-      - cluster.replicas != []
-      - cluster.replicas | length == cluster.members | length - 1
-      - not cluster.synchronous or cluster.sync_standbys != []
-      - cluster.disagreements == []
+    # The only definition of a healthy cluster. src/drill/health.rs applies it before the plan and after the drill.
+    require: &healthy
+      - holds: cluster.leader is not none
+        ru: в кластере есть лидер
+        en: the cluster has a leader
+        now: none
+      - holds: cluster.members | rejectattr('state', 'in', ['running', 'streaming', 'in archive recovery']) | list == []
+        ru: PostgreSQL работает на всех узлах
+        en: PostgreSQL is running on every member
+        now: cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ') | list
+      - holds: >-
+          cluster.members | map(attribute='node') | reject('in', params.delayed) | reject('in', cluster.replicas)
+          | reject('in', [cluster.leader]) | list == []
+        ru: все реплики без задержки получают WAL
+        en: every standby without a delay is streaming
+        now: cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ') | list
+      - holds: >-
+          cluster.timeline is not none and cluster.members | rejectattr('node', 'in', params.delayed)
+          | rejectattr('timeline', 'equalto', cluster.timeline) | list == []
+        ru: все реплики без задержки на линии времени лидера
+        en: every standby without a delay is on the leader's timeline
+        now: cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='timeline')) | map('join', ' ') | list
+      - holds: not cluster.synchronous or cluster.sync_standbys | reject('in', params.never_promoted) | list != []
+        ru: в синхронном режиме есть синхронная реплика, которая может стать лидером
+        en: a synchronous standby can be promoted if the mode is synchronous
+        now: cluster.sync_standbys
+      - holds: cluster.disagreements == []
+        ru: сведения о ролях узлов не противоречат друг другу
+        en: all sources agree about the roles of the nodes
+        now: cluster.disagreements
     capture:
       old_leader: cluster.leader
       members: cluster.members | map(attribute='node') | list
       synchronous: cluster.synchronous
-      sync_count: cluster.sync_standbys | length
+      sync_count: cluster.sync_standbys | reject('in', params.delayed) | list | length
       # In synchronous mode, Patroni switches over only to a synchronous standby.
-      candidates: cluster.sync_standbys if cluster.synchronous else cluster.replicas
+      candidates: (cluster.sync_standbys if cluster.synchronous else cluster.replicas) | reject('in', params.never_promoted) | list
       on_node: params.fault not in ['switchover', 'restart']
       needs_failover: params.fault in ['stop', 'kill', 'isolate']
       resumed: "true"
+      leader_must_change: "false"
 
   - id: timings
     when: on_node
@@ -133,17 +168,21 @@ steps:
       do: switchover
       on: "{{ old_leader }}"
       to: "{{ params.to if params.to in candidates else candidates | first }}"
-      expect_status: 200
-    within: 2m
+    within: 5m
+    # After 503 the leader may be stopping or stopped, so the clients go on. The step `switched` judges the result.
+    expect:
+      - holds: status in [200, 503]
+        ru: "{{ old_leader }} принимает запрос на переключение"
+        en: "{{ old_leader }} accepts the request for a switchover"
+        now: none
+    hint:
+      ru: "{% if status %}ответ агента (код {{ status }}): {{ body }}{% else %}агент не ответил{% endif %}"
+      en: "{% if status %}the agent answered with status {{ status }}: {{ body }}{% else %}the agent did not answer{% endif %}"
     capture:
       candidate: to
-    proves:
-      ru: >-
-        Роль лидера передана от {{ old_leader }} к {{ candidate }}{% if params.to and candidate != params.to %}, потому что
-        {{ params.to }} не был {{ 'синхронной ' if synchronous else 'работающей ' }}репликой{% endif %}.
-      en: >-
-        The leader role moved from {{ old_leader }} to {{ candidate }}{% if params.to and candidate != params.to %}, because
-        {{ params.to }} was not a {{ 'synchronous' if synchronous else 'streaming' }} standby{% endif %}.
+      agent_answer: body
+      # Patroni answers this after two cycles, and at least 20 s, while the switchover goes on.
+      leader_must_change: status == 200 or body == 'Switchover status unknown'
 
   - id: restart
     when: params.fault == 'restart'
@@ -271,26 +310,13 @@ steps:
         there is no leader yet:
           ru: лидера ещё нет
           holds: cluster.leader is not none and cluster.timeline is not none
-        the requested node is not leader yet:
-          ru: названный узел ещё не стал лидером
-          holds: params.fault != 'switchover' or cluster.leader == candidate
+        the switchover has not changed the leader yet:
+          ru: переключение ещё не сменило лидера
+          holds: not leader_must_change or cluster.leader != old_leader
           now: cluster.leader
-        not every standby streams yet:
-          ru: ещё не все реплики получают WAL
-          holds: cluster.replicas | length == members | length - 1
-          now: >-
-            cluster.members | map(attribute='node') | zip(cluster.members | map(attribute='state')) | map('join', ' ')
-            | list
-        not every standby is on the leader's timeline yet:
-          ru: ещё не все реплики на линии времени лидера
-          holds: cluster.members | rejectattr('timeline', 'equalto', cluster.timeline) | list == []
-          now: cluster.members | map(attribute='timeline') | list
         the synchronous standbys are not back yet:
           ru: синхронные реплики ещё не вернулись
           holds: cluster.sync_standbys | length >= sync_count
-        the members do not agree about their roles yet:
-          ru: сведения о ролях ещё расходятся
-          holds: cluster.disagreements == []
         writes have not resumed on every path yet:
           ru: запись возобновилась ещё не на всех путях
           holds: >-
@@ -299,6 +325,7 @@ steps:
           now: none
     within: 5m
     stable_for: 2s
+    expect: *healthy
     capture:
       new_leader: cluster.leader
 
@@ -325,13 +352,34 @@ steps:
       outage_ms: paths | items | selectattr('0', 'in', routes) | map('last') | map(attribute='gap_ms') | max
     proves:
       ru: >-
-        Потеряно подтверждённых записей: {{ lost_count }} из {{ acked }}.{% if not synchronous %} Асинхронная репликация
-        допускает потери.{% elif not lossless %} Режим синхронный, но `synchronous_commit` = `{{ synchronous_commit }}` допускает
+        Потеряно подтверждённых записей: {{ lost_count }} из {{ acked }}.{% if not synchronous %} Без `synchronous_mode`
+        потери возможны.{% elif not lossless %} Режим синхронный, но `synchronous_commit` = `{{ synchronous_commit }}` допускает
         потери.{% endif %}
       en: >-
-        {{ lost_count }} of {{ acked }} acknowledged writes were lost.{% if not synchronous %} Asynchronous replication allows
-        losses.{% elif not lossless %} The mode is synchronous, but `synchronous_commit` = `{{ synchronous_commit }}` allows
+        {{ lost_count }} of {{ acked }} acknowledged writes were lost.{% if not synchronous %} Without `synchronous_mode`,
+        losses are possible.{% elif not lossless %} The mode is synchronous, but `synchronous_commit` = `{{ synchronous_commit }}` allows
         losses.{% endif %}
+
+  - id: switched
+    when: params.fault == 'switchover'
+    title:
+      ru: Лидером стал названный узел
+      en: The requested node has become leader
+    cluster: {}
+    expect:
+      - holds: new_leader == candidate
+        ru: лидер — {{ candidate }}
+        en: the leader is {{ candidate }}
+    hint:
+      ru: "ответ агента: {{ agent_answer }}"
+      en: "the agent answered: {{ agent_answer }}"
+    proves:
+      ru: >-
+        Роль лидера передана от {{ old_leader }} к {{ candidate }}{% if params.to and candidate != params.to %}, потому что
+        {{ params.to }} не был {{ 'синхронной ' if synchronous else 'работающей ' }}репликой{% endif %}.
+      en: >-
+        The leader role moved from {{ old_leader }} to {{ candidate }}{% if params.to and candidate != params.to %}, because
+        {{ params.to }} was not a {{ 'synchronous' if synchronous else 'streaming' }} standby{% endif %}.
 
   - id: failover
     when: needs_failover

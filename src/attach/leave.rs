@@ -10,8 +10,8 @@ use labrun_observe::observer::QUESTION_LIMIT;
 
 /// The tables of labs that the user may drop.
 const OF_LABS: &str = "tablename LIKE 'labrun\\_%' AND pg_has_role(tableowner, 'USAGE')";
-/// The tables of a drill. Its database has other users, whose tables can have any name.
-const OF_DRILL: &str = "tablename LIKE 'labrun\\_drill%' AND tableowner = current_user";
+/// The table of a drill. Its database has other users, whose tables can have any name.
+const OF_DRILL: &str = "tablename = 'labrun_drill' AND schemaname = current_schema() AND tableowner = current_user";
 
 /// The state of every node before the verification.
 #[derive(Debug, Clone, Default)]

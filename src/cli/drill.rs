@@ -9,16 +9,16 @@ use super::verbosity::Verbosity;
 use super::verify::{cancel_on_request, code};
 use super::{CliError, Globals, exit, output, report};
 use labrun_attach::Attachment;
-use labrun_drill::lab::TABLE;
-use labrun_drill::{Drill, DrillError, Request, discover, plan, prepare};
+use labrun_drill::{Drill, DrillError, Ending, Request, discover, plan, prepare, remove_refused_outages};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_observe::table::table;
+use labrun_record::drill::{ClusterFacts, history, losses};
 use labrun_record::outage::words;
 use labrun_record::{Run, Verdict, texts};
 use labrun_report::{Templates, Written, outputs};
 use labrun_verify::summary::failures;
-use labrun_verify::{Options, Verified, cancellation, verify};
+use labrun_verify::{Options, Verified, VerifyError, cancellation, store, verify};
 
 /// Rehearse failovers on a running Patroni cluster, and measure what they cost.
 #[derive(Debug, clap::Args)]
@@ -75,49 +75,55 @@ impl Args {
 
     async fn carry_out(&self, globals: &Globals, drill: &Drill) -> Result<u8, CliError> {
         let name = globals.name.clone().unwrap_or_else(|| drill.name());
-        let Attachment { deployment, loaded, notes, lock: _held, .. } = drill.begin(&globals.output, &name).await?;
+        let begun = drill.begin(&globals.output, &name).await?;
+        let Attachment { deployment, loaded, notes, .. } = &begun.attachment;
         let lang = locale::lang();
         let (canceller, cancel) = cancellation();
         // It listens until the cluster is restored, so that the first Ctrl-C does not interrupt that.
-        let listening = cancel_on_request(canceller);
+        let listening = cancel_on_request(canceller.clone());
         let progress = self.verbosity.checks(globals, lang);
+        let notes = notes.iter().chain(&drill.caveats).cloned().collect();
         let options = Options { notes, drill: Some(drill.facts.clone()), ..Options::default() };
-        let verified = verify(&loaded, &*deployment.backend(), &options, vec![progress], cancel).await;
-
-        // No error may end the command before this.
-        let leader = &drill.leader;
-        output::message!(
-            "{}",
-            localized!(
-                "ожидание исправного кластера с лидером {leader}",
-                "waiting until {leader} leads a healthy cluster"
-            )
-        );
-        let tell =
-            |member: &str| output::message!("{}", localized!("переключение на {member}", "switching over to {member}"));
-        let restored = drill.restore_leader(&deployment, tell).await;
-        if !drill.drop_table(&deployment).await {
-            output::message!(
-                "{}",
-                localized!(
-                    "примечание: таблица {TABLE} могла остаться в базе",
-                    "note: the table {TABLE} may be left in the database"
-                )
-            );
-        }
+        let backend = deployment.backend();
+        let mut running = Box::pin(verify(loaded, &*backend, &options, vec![progress], cancel));
+        // No error may end the command before the cluster is restored.
+        let (verified, Ending { problem, differences }) = tokio::select! {
+            verified = &mut running => {
+                let facts = verified.as_ref().map(|verified| verified.run.facts.as_slice()).unwrap_or_default();
+                let ending = tokio::select! {
+                    ending = Box::pin(begun.finish(facts, |line| output::message!("{line}"))) => ending,
+                    ending = begun.displaced() => ending,
+                };
+                (verified, ending)
+            }
+            ending = begun.displaced() => {
+                canceller.cancel();
+                (running.await, ending)
+            }
+        };
         listening.abort();
-        let problem = restored.as_ref().err().map(DrillError::to_string);
-        if let Err(error) = restored {
+        let facts = ClusterFacts { differences, ..drill.facts.clone() };
+        let damage = facts.differences.iter().flatten().find(|difference| difference.needs_action);
+        let not_restored =
+            problem.as_ref().map(DrillError::to_string).or(damage.map(|it| it.text.get(lang).to_owned()));
+        let is_displaced = matches!(problem, Some(DrillError::Busy { .. }));
+        if let Some(error) = problem {
             output::message!("{:?}", globals.shown(error));
         }
+        if globals.json || verified.is_err() {
+            changes(&facts, lang).iter().for_each(|line| output::message!("{line}"));
+        }
 
-        let verified = verified?;
+        let mut verified = verified?;
+        verified.run.drill = Some(facts);
+        remove_refused_outages(&mut verified.run);
+        store::amend(&verified.dir, &verified.run).map_err(VerifyError::from)?;
         let written = self.write(&verified, lang)?;
         let printed = match globals.json {
             true => {
                 // The object has no reasons.
                 failures(&verified.run, lang, globals.colors_err()).lines().for_each(|line| output::message!("{line}"));
-                output::json(&result_as_json(drill, &verified, &written, problem.as_deref()))
+                output::json(&result_as_json(drill, &verified, &written, not_restored.as_deref()))
             }
             false => output::paragraphs(&summary(&verified.run, lang, globals.colors_out()))
                 .and_then(|()| report::print_paths(globals, &written)),
@@ -126,7 +132,7 @@ impl Args {
         if let Some(error) = printed.err().filter(|error| error.exit_code() != exit::OK) {
             return Err(error);
         }
-        Ok(exit_code(code(&verified), problem.is_none()))
+        Ok(if is_displaced { exit::LOCKED } else { exit_code(code(&verified), not_restored.is_none()) })
     }
 
     fn write(&self, verified: &Verified, lang: Lang) -> Result<Written, CliError> {
@@ -167,6 +173,7 @@ fn plan_as_json(drill: &Drill) -> Value {
         "candidate": drill.candidate,
         "faults": drill.faults.iter().map(|fault| fault.word()).collect::<Vec<_>>(),
         "impossible": impossible.collect::<Vec<_>>(),
+        "effects": drill.effects,
         "ran": false,
     })
 }
@@ -177,10 +184,21 @@ fn result_as_json(drill: &Drill, verified: &Verified, written: &Written, not_res
     all["verdict"] = json!(verified.run.verdict);
     all["interrupted"] = verified.interrupted.into();
     all["not_restored"] = json!(not_restored);
+    all["differences"] = json!(verified.run.drill.as_ref().map(|facts| &facts.differences));
     all["run"] = verified.dir.display().to_string().into();
     all["report"] = written.html.display().to_string().into();
     all["outages"] = json!(verified.run.outages);
     all
+}
+
+/// What is different after the drill.
+fn changes(facts: &ClusterFacts, lang: Lang) -> Vec<String> {
+    let Some(all) = facts.differences.as_ref().filter(|all| !all.is_empty()) else { return Vec::new() };
+    let lines = all.iter().map(|difference| match (difference.needs_action, difference.text.get(lang)) {
+        (true, text) => localized!("  нужно вмешаться: {text}", "  needs action: {text}"),
+        (false, text) => format!("  {text}"),
+    });
+    std::iter::once(localized!("изменилось после учений:", "different after the drill:")).chain(lines).collect()
 }
 
 /// The result of each fault, the outages, the failures, and the verdict. A drill has no points.
@@ -200,9 +218,24 @@ fn summary(run: &Run, lang: Lang, colours: bool) -> String {
             }
         }
     }
+    let counted = run.parts.iter().filter_map(|part| losses(history(run, &part.id)?));
+    if let Some((lost, acked)) = counted.reduce(|sum, one| (sum.0 + one.0, sum.1 + one.1)) {
+        lines.push(localized!(
+            "всего потеряно подтверждённых записей, считая клиентов отдельных узлов: {lost} из {acked}",
+            "acknowledged writes lost in total, including the clients of single nodes: {lost} of {acked}"
+        ));
+    }
     lines.extend(run.notes.iter().map(|note| note.get(lang).to_owned()));
+    lines.extend(run.drill.iter().flat_map(|facts| changes(facts, lang)));
     lines.extend(failures(run, lang, colours).lines().map(str::to_owned));
-    lines.push(localized!("итог: {}", "verdict: {}", word(run.verdict)));
+    lines.push(match run.drill.as_ref().is_some_and(ClusterFacts::needs_action) {
+        true => localized!(
+            "итог: {}; кластер не вернулся в исходное состояние",
+            "verdict: {}; the cluster was not restored",
+            word(run.verdict)
+        ),
+        false => localized!("итог: {}", "verdict: {}", word(run.verdict)),
+    });
     lines.join("\n")
 }
 

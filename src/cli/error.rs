@@ -260,6 +260,7 @@ impl CliError {
                 | DrillError::Scope { .. }
                 | DrillError::Impossible { .. }
                 | DrillError::Option { .. } => exit::USAGE,
+                DrillError::Busy { .. } => exit::LOCKED,
                 _ => exit::FAILURE,
             },
             CliError::NoSession(_) => exit::NOT_FOUND,

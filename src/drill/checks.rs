@@ -20,7 +20,15 @@ const QUESTION: &str = "SELECT extract(epoch FROM pg_postmaster_start_time()), p
     EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
         WHERE c.relname = 'labrun_drill' AND n.nspname = ANY (current_schemas(false)) \
         AND ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum) \
-            <> ARRAY['id', 'path', 'at'])";
+            <> ARRAY['id', 'path', 'at']), \
+    (SELECT pg_get_userbyid(relowner) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+        WHERE c.oid = to_regclass('labrun_drill') AND NOT pg_has_role(relowner, 'USAGE') AND NOT pg_has_role(nspowner, 'USAGE')), \
+    inet_client_addr() || ' ' || inet_server_addr(), to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL";
+
+/// The publications that include a new table: those of all tables, and since PostgreSQL 15 those of its schema.
+const PUBLICATIONS: &str = "SELECT pubname FROM pg_publication WHERE puballtables";
+const OR_OF_SCHEMA: &str = " OR oid IN (SELECT pnpubid FROM pg_publication_namespace p \
+    JOIN pg_namespace n ON n.oid = p.pnnspid WHERE nspname = current_schema())";
 
 /// The connections to each address of an entry point: enough for a round robin over a usual cluster to show.
 const PROBES: usize = 5;
@@ -33,6 +41,11 @@ pub(crate) struct Server {
     can_create: bool,
     /// Whether the search path has a table with the name of the drill's, but with other columns.
     has_foreign_table: bool,
+    /// The owner of a drill's table that the user may not drop.
+    other_owner: String,
+    /// The addresses at both ends of the connection, as the server sees them.
+    ends: String,
+    can_publish_schemas: bool,
     pub user: String,
     pub database: String,
     pub data_checksums: bool,
@@ -48,6 +61,9 @@ async fn ask(address: std::net::SocketAddr, credentials: &Credentials) -> Result
         is_standby: is_on(1),
         can_create: is_on(2),
         has_foreign_table: is_on(7),
+        other_owner: cell(8),
+        ends: cell(9),
+        can_publish_schemas: is_on(10),
         user: cell(3),
         database: cell(4),
         data_checksums: is_on(5),
@@ -71,14 +87,27 @@ fn check_rights(server: &Server) -> Result<(), DrillError> {
     if server.has_foreign_table {
         return Err(super::Refusal::ForeignTable(server.database.clone()).into());
     }
+    if !server.other_owner.is_empty() {
+        return Err(super::Refusal::LeftTable(server.other_owner.escape_debug().to_string()).into());
+    }
     match server.can_create {
         true => Ok(()),
         false => Err(DrillError::NoTable { user: server.user.clone(), database: server.database.clone() }),
     }
 }
 
+/// An entry point that leads to the leader.
+pub(crate) struct CheckedEntry {
+    pub facts: EntryFacts,
+    /// Whether the leader sees its connections with the same addresses as labrun's own, which `isolate` lets through.
+    pub evades_isolation: bool,
+}
+
 /// Logs in to every member and through every entry point. Returns the server of the node `leader`, and the entry points.
-pub(crate) async fn check_sql(deployment: &Deployment, leader: &str) -> Result<(Server, Vec<EntryFacts>), DrillError> {
+pub(crate) async fn check_sql(
+    deployment: &Deployment,
+    leader: &str,
+) -> Result<(Server, Vec<CheckedEntry>), DrillError> {
     let credentials = deployment.credentials();
     let servers = try_join_all(deployment.postgres_nodes().map(|node| async move {
         let unreachable =
@@ -89,8 +118,15 @@ pub(crate) async fn check_sql(deployment: &Deployment, leader: &str) -> Result<(
     let servers = servers.await?;
     let found =
         deployment.postgres_nodes().zip(&servers).find(|(node, server)| node.name == leader && !server.is_standby);
-    let (_, leader) = found.ok_or(super::Refusal::NoLeader)?;
+    let (node, leader) = found.ok_or(super::Refusal::NoLeader)?;
     check_rights(leader)?;
+    let question = format!("{PUBLICATIONS}{}", if leader.can_publish_schemas { OR_OF_SCHEMA } else { "" });
+    let published = sql::once(node.main, credentials, LIMIT, &question).await;
+    let published =
+        published.map_err(|error| DrillError::SqlUnreachable { server: node.name.clone(), why: error.to_string() })?;
+    if let Some(name) = published.rows.iter().flatten().flatten().next() {
+        return Err(super::Refusal::Published(leader.database.clone(), name.escape_debug().to_string()).into());
+    }
     let entries = deployment.entries().iter().map(|entry| check_entry(entry, credentials, leader, &servers));
     Ok((leader.clone(), try_join_all(entries).await?))
 }
@@ -100,7 +136,7 @@ async fn check_entry(
     credentials: &Credentials,
     leader: &Server,
     members: &[Server],
-) -> Result<EntryFacts, DrillError> {
+) -> Result<CheckedEntry, DrillError> {
     let database = entry.database.clone().or_else(|| credentials.database.clone());
     let credentials = &Credentials { database, ..credentials.clone() };
     let probes = entry.hosts.iter().flat_map(|host| std::iter::repeat_n(host, PROBES));
@@ -125,7 +161,8 @@ async fn check_entry(
     let addresses: Vec<_> = entry.hosts.iter().map(|(host, port)| host_and_port(host, (*port).into())).collect();
     // A list of hosts names the standbys on purpose.
     let reached_replica = entry.hosts.len() == 1 && answers.iter().flatten().any(|server| server.is_standby);
-    Ok(EntryFacts { name: entry.name.clone(), address: addresses.join(","), reached_replica })
+    let facts = EntryFacts { name: entry.name.clone(), address: addresses.join(","), reached_replica };
+    Ok(CheckedEntry { facts, evades_isolation: !reached.ends.is_empty() && reached.ends == leader.ends })
 }
 
 /// The leader as an entry point's client sees it, or where the entry point leads instead.

@@ -1,10 +1,11 @@
 //! A cluster as its REST API describes it, and whether a drill on it is safe. No I/O.
 
 use labrun_agent_core::config::{bytes, flag, seconds};
-use labrun_lab::localized;
 use labrun_record::drill::ReplicationMode;
 use serde::Serialize;
 use serde_json::Value;
+
+use super::Refusal;
 
 /// Patroni's default of `maximum_lag_on_failover`.
 const USUAL_LAG_LIMIT: u64 = 1 << 20;
@@ -44,50 +45,9 @@ pub struct Member {
     pub tags: Value,
     /// The version of Patroni.
     pub version: Option<String>,
-}
-
-/// Why a drill on a cluster would not be safe.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    /// Maintenance mode.
-    #[error("{}", localized!("кластер на паузе, и автоматического переключения не будет", "the cluster is paused, so it would not fail over"))]
-    Paused,
-    /// It follows another cluster.
-    #[error("{}", localized!("это резервный кластер, он не принимает записи", "this is a standby cluster, which accepts no writes"))]
-    Standby,
-    /// A switchover is scheduled for this time.
-    #[error("{}", localized!("на {} назначено переключение, и учения отменили бы его",
-        "a switchover is scheduled for {}, and a drill would cancel it", .0))]
-    Scheduled(String),
-    /// Nobody holds the leader key.
-    #[error("{}", localized!("в кластере нет лидера", "the cluster has no leader"))]
-    NoLeader,
-    /// A member and its state.
-    #[error("{}", localized!("узел {} не работает или не получает WAL (состояние: {})", "{} is not running or not streaming (its state: {})", .0, .1))]
-    Unhealthy(String, String),
-    /// A member, its lag and the limit in bytes.
-    #[error("{}", localized!("узел {} отстаёт на {} байт при пределе {}", "{} is lagging by {} bytes; the limit is {}", .0, .1, .2))]
-    Lagging(String, u64, u64),
-    /// No member can be promoted.
-    #[error("{}", localized!("нет кандидата в лидеры: нужна реплика без nofailover, а в синхронном режиме — синхронная",
-        "there is no candidate: it takes a standby without nofailover, and in synchronous mode a synchronous one"))]
-    NoCandidate,
-    /// The requested member cannot be promoted; the others that can.
-    #[error("{}", localized!("{} — не кандидат в лидеры (кандидаты: {})", "{} is not a candidate (the candidates: {})", .0, .1))]
-    NotCandidate(String, String),
-    /// The leader's tags forbid promoting it again.
-    #[error("{}", localized!("теги лидера {} не позволят вернуть ему эту роль", "the tags of the leader {} would not let it become the leader again", .0))]
-    NoWayBack(String),
-    /// A node of the endpoints file is not in the cluster.
-    #[error("{}", localized!("{} есть в файле с адресами, но не входит в кластер", "{} is in the endpoints file, but is not a member of the cluster", .0))]
-    Missing(String),
-    /// This database has a table that the drill would drop, and that no drill created.
-    #[error("{}", localized!("в базе {} есть чужая таблица labrun_drill, и учения удалили бы её; выберите другую базу: --database",
-        "the database {} has a table labrun_drill that is not labrun's, and a drill would drop it; choose another --database", .0))]
-    ForeignTable(String),
-    /// The plan that was shown no longer applies.
-    #[error("{}", localized!("после показа плана сменился лидер или состав кластера", "the leader or the members changed after the plan was shown"))]
-    Changed,
+    /// Its answer to `GET /patroni`.
+    #[serde(skip)]
+    pub(crate) status: Value,
 }
 
 impl Member {
@@ -103,6 +63,7 @@ impl Member {
             lag: row["lag"].as_u64(),
             tags: row.get("tags").cloned().unwrap_or_else(|| Value::Object(Default::default())),
             version: None,
+            status: Value::Null,
         })
     }
 
@@ -112,21 +73,33 @@ impl Member {
     }
 
     /// Zero if it must not be promoted. As in Patroni, `nofailover` wins over `failover_priority`.
-    fn priority(&self) -> i64 {
+    pub(crate) fn priority(&self) -> i64 {
         let given = &self.tags["failover_priority"];
         let priority = given.as_i64().or_else(|| given.as_str()?.parse().ok()).unwrap_or(1);
         match flag(self.tags.get("nofailover")) {
+            // It requires a watchdog, and has none.
+            _ if self.status["watchdog_failed"] == true => 0,
             Some(true) => 0,
             Some(false) => priority.max(1),
             None => priority.max(0),
         }
     }
 
-    fn is_healthy(&self) -> bool {
-        // Before 3.0.4, Patroni calls a streaming standby `running`; since then, one that is not streaming.
-        let numbers = |version: &String| version.split('.').map_while(|part| part.parse().ok()).collect::<Vec<u32>>();
-        let is_old = self.version.as_ref().map(numbers).is_some_and(|version| version < vec![3, 0, 4]);
-        self.state == if self.is_leader() || is_old { "running" } else { "streaming" }
+    /// The rows of its `pg_stat_replication`. Over SQL, only a superuser would see their states.
+    pub(crate) fn senders(&self) -> impl Iterator<Item = &Value> {
+        self.status["replication"].as_array().into_iter().flatten()
+    }
+
+    /// Somebody else's work on it, which a drill would spoil.
+    fn work_in_progress(&self) -> Option<Refusal> {
+        let name = self.name.clone();
+        if self.status["scheduled_restart"].is_object() {
+            Some(Refusal::ScheduledRestart(name))
+        } else if self.status["xlog"]["paused"] == true {
+            Some(Refusal::ReplayPaused(name))
+        } else {
+            self.senders().any(|sender| sender["state"] == "backup").then_some(Refusal::Backup(name))
+        }
     }
 }
 
@@ -157,6 +130,7 @@ impl Cluster {
         let leader = self.members.iter().zip(statuses).find(|(member, _)| member.is_leader());
         let end = leader.and_then(|(_, status)| status["xlog"]["location"].as_u64());
         for (member, status) in self.members.iter_mut().zip(statuses) {
+            member.status = status.clone();
             member.version = status["patroni"]["version"].as_str().map(str::to_owned);
             if let (Some(end), Some(replayed)) = (end, status["xlog"]["replayed_location"].as_u64()) {
                 member.lag = Some(end.saturating_sub(replayed));
@@ -170,8 +144,8 @@ impl Cluster {
         defaults.map(|(key, usual)| seconds(&self.config[key]).unwrap_or(usual))
     }
 
-    /// The leader, if the cluster is healthy and nobody else is working on it.
-    pub fn healthy_leader(&self) -> Result<&Member, Refusal> {
+    /// The leader, unless the cluster is paused, is about to switch over, or has a candidate that lags.
+    pub fn steady_leader(&self) -> Result<&Member, Refusal> {
         if self.is_paused {
             return Err(Refusal::Paused);
         }
@@ -185,9 +159,6 @@ impl Cluster {
         let limit = bytes(&self.config["maximum_lag_on_failover"]).filter(|limit| *limit > 0);
         let limit = limit.unwrap_or(USUAL_LAG_LIMIT);
         for member in &self.members {
-            if !member.is_healthy() {
-                return Err(Refusal::Unhealthy(member.name.clone(), member.state.clone()));
-            }
             // A standby that is never promoted may be delayed on purpose.
             if let Some(lag) = member.lag.filter(|lag| *lag > limit && member.priority() > 0) {
                 return Err(Refusal::Lagging(member.name.clone(), lag, limit));
@@ -199,7 +170,7 @@ impl Cluster {
     /// The members that a switchover can promote, the best one first.
     pub fn candidates(&self) -> Vec<&Member> {
         let is_allowed = |member: &&Member| match self.mode {
-            ReplicationMode::Asynchronous => !member.is_leader(),
+            ReplicationMode::Asynchronous | ReplicationMode::Manual => !member.is_leader(),
             _ => matches!(member.role.as_str(), "sync_standby" | "quorum_standby"),
         };
         let mut all: Vec<_> = self.members.iter().filter(is_allowed).filter(|member| member.priority() > 0).collect();
@@ -209,7 +180,8 @@ impl Cluster {
 
     /// The leader and the member that takes over from it, if a drill is safe.
     pub fn roles(&self, wanted: Option<&str>) -> Result<(&Member, &Member), Refusal> {
-        let (leader, candidates) = (self.healthy_leader()?, self.candidates());
+        let (leader, candidates) = (self.steady_leader()?, self.candidates());
+        self.members.iter().find_map(Member::work_in_progress).map_or(Ok(()), Err)?;
         let best = *candidates.first().ok_or(Refusal::NoCandidate)?;
         if leader.priority() == 0 {
             return Err(Refusal::NoWayBack(leader.name.clone()));
@@ -282,6 +254,9 @@ pub(crate) mod tests {
             });
             assert_eq!(found.unwrap(), "c");
         }
+        let mut unguarded = cluster(|_, _| {});
+        unguarded.members[1].status = json!({"watchdog_failed": true});
+        assert_eq!(unguarded.roles(None).unwrap().1.name, "c");
         let refusal = cluster(|_, _| {}).roles(Some("a")).unwrap_err();
         assert_eq!(refusal, Refusal::NotCandidate("a".into(), "b, c".into()));
     }
@@ -292,22 +267,20 @@ pub(crate) mod tests {
         assert_eq!(candidate(|c, _| c["pause"] = true.into()), Err(Refusal::Paused));
         let scheduled = candidate(|c, _| c["scheduled_switchover"] = json!({"at": "noon"}));
         assert_eq!(scheduled, Err(Refusal::Scheduled("noon".into())));
+        let mut stuck = cluster(|_, _| {});
+        stuck.members[2].status = json!({"xlog": {"paused": true}});
+        assert_eq!(stuck.roles(None).unwrap_err(), Refusal::ReplayPaused("c".into()));
         assert_eq!(member(0, "role", "standby_leader".into()), Refusal::Standby);
         assert_eq!(member(0, "role", "replica".into()), Refusal::NoLeader);
         assert_eq!(member(0, "tags", json!({"failover_priority": 0})), Refusal::NoWayBack("a".into()));
-        assert_eq!(member(2, "state", "running".into()), Refusal::Unhealthy("c".into(), "running".into()));
         assert_eq!(member(2, "lag", 2_000_000.into()), Refusal::Lagging("c".into(), 2_000_000, 1 << 20));
     }
 
     #[test]
-    fn the_members_own_answers_correct_the_lag_and_the_meaning_of_a_state() {
-        let mut cluster = cluster(|c, _| {
-            (c["members"][1]["lag"], c["members"][2]["state"]) = (9_000_000.into(), "running".into());
-        });
-        let standby = json!({"xlog": {"replayed_location": 90}, "patroni": {"version": "2.1.4"}});
-        let new = json!({"xlog": {"replayed_location": 90}, "patroni": {"version": "4.1.0"}});
-        cluster.add_statuses(&[json!({"xlog": {"location": 100}}), new, standby]);
-        assert_eq!((cluster.members[1].lag, cluster.healthy_leader().is_ok()), (Some(10), true));
+    fn the_members_own_answers_correct_the_lag() {
+        let mut cluster = cluster(|c, _| c["members"][1]["lag"] = 9_000_000.into());
+        cluster.add_statuses(&[json!({"xlog": {"location": 100}}), json!({"xlog": {"replayed_location": 90}})]);
+        assert_eq!((cluster.members[1].lag, cluster.steady_leader().is_ok()), (Some(10), true));
     }
 
     #[test]

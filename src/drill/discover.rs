@@ -7,10 +7,10 @@ use labrun_attach::{EndpointsFile, is_endpoints_file, reach_rest};
 use labrun_lab::localized;
 use serde_json::{Value, json};
 
-use super::cluster::{Cluster, Refusal};
+use super::cluster::Cluster;
 use super::patroni_file::PatroniFile;
 use super::rest::Api;
-use super::{DrillError, Request, source};
+use super::{DrillError, Refusal, Request, source};
 
 /// The folder of relative paths. A discovered file has none.
 pub(crate) const BASE: &str = ".";

@@ -4,7 +4,7 @@ use labrun_attach::AttachError;
 use labrun_deploy::SshProblem;
 use labrun_lab::{LabError, localized};
 
-use super::cluster::Refusal;
+use super::Refusal;
 
 /// A problem of a drill. None of them is a verdict about the cluster's failover.
 #[derive(Debug, thiserror::Error, miette::Diagnostic)]
@@ -119,9 +119,7 @@ pub enum DrillError {
     },
     /// A drill would not be safe.
     #[error("{}", localized!("учения не начаты: {}", "the drill was not started: {}", .0))]
-    #[diagnostic(code(LR0890), help("{}", localized!(
-        "состояние кластера показывает patronictl list; сбои прерванных учений отменяет labrun heal",
-        "patronictl list shows the cluster's state; to undo the faults of an interrupted drill: labrun heal")))]
+    #[diagnostic(code(LR0890), help("{}", remedy(_0)))]
     Refused(Refusal),
     /// A requested fault is not possible.
     #[error("{}", localized!("сбой `{fault}` недоступен: {why}", "the fault `{fault}` is not possible: {why}"))]
@@ -155,6 +153,15 @@ pub enum DrillError {
         /// Why not.
         why: String,
     },
+    /// Another drill has the cluster.
+    #[error("{}", localized!("на этом кластере уже идут учения ({holder})", "another drill is running on this cluster ({holder})"))]
+    #[diagnostic(code(LR0894), help("{}", localized!(
+        "дождитесь их конца; убитые учения освобождают кластер не позже чем через минуту",
+        "wait until it ends; a drill that was killed frees the cluster within a minute")))]
+    Busy {
+        /// Its database user and its address.
+        holder: String,
+    },
     /// A node cannot be controlled with ssh.
     #[error(transparent)]
     #[diagnostic(transparent)]
@@ -172,6 +179,19 @@ pub enum DrillError {
 impl From<Refusal> for DrillError {
     fn from(refusal: Refusal) -> Self {
         DrillError::Refused(refusal)
+    }
+}
+
+fn remedy(refusal: &Refusal) -> String {
+    match refusal {
+        Refusal::ForeignTable(_) | Refusal::Published(..) | Refusal::LeftTable(_) => localized!(
+            "учениям подойдёт и пустая база, в которой пользователь может создать таблицу",
+            "a drill can also use an empty database in which the user may create a table"
+        ),
+        _ => localized!(
+            "состояние кластера показывает patronictl list; сбои прерванных учений отменяет labrun heal",
+            "patronictl list shows the cluster's state; to undo the faults of an interrupted drill: labrun heal"
+        ),
     }
 }
 

@@ -97,6 +97,17 @@ pub struct Limits {
     pub max_lost: Option<u64>,
 }
 
+/// The nodes that a drill treats differently from the others.
+#[derive(Debug, Clone, Default, serde::Serialize)]
+pub struct SpecialNodes {
+    /// The one that the switchover promotes.
+    pub candidate: String,
+    /// The standbys that are delayed on purpose. They follow a new leader only after their delay.
+    pub delayed: Vec<String>,
+    /// Those whose tags forbid promoting them.
+    pub never_promoted: Vec<String>,
+}
+
 /// One part of the lab.
 struct Round {
     id: &'static str,
@@ -106,14 +117,14 @@ struct Round {
     to: &'static str,
 }
 
-/// The lab that injects `faults` in their order. The switchover comes first, because the node `candidate` was chosen for the
+/// The lab that injects `faults` in their order. The switchover comes first, because the candidate was chosen for the
 /// present leader.
-pub fn lab(faults: &[DrillFault], limits: Limits, candidate: &str) -> Result<Loaded, LabError> {
+pub fn lab(faults: &[DrillFault], limits: Limits, nodes: &SpecialNodes) -> Result<Loaded, LabError> {
     let rounds = rounds(faults);
     let earlier = std::iter::once(None).chain(rounds.iter().map(|round| Some(round.id)));
     let parts = rounds.iter().zip(earlier).map(|(round, earlier)| format!("  - {}\n", part(round, earlier, limits)));
-    // As a value, the name is never read as a template.
-    let vars = json!({ "candidate": candidate });
+    // As values, the names are never read as templates.
+    let vars = json!(nodes);
     let mut loaded = load_text("drill", &format!("{HEAD}vars: {vars}\nparts:\n{}", parts.collect::<String>()))?;
     // A deployment must support every fault in a check, also in the steps that `when` leaves out.
     for (part, round) in loaded.lab.parts.iter_mut().zip(&rounds) {
@@ -150,7 +161,10 @@ fn part(round: &Round, earlier: Option<&str>, limits: Limits) -> Value {
     let Round { id, fault, title: (ru, en), to } = round;
     let captured = |check: &str, name: &str| format!("{{{{ checks.{check}.{name} }}}}");
     let after = earlier.map(|earlier| captured(earlier, "new_leader")).unwrap_or_default();
-    let with = json!({ "fault": fault.word(), "to": to, "table": TABLE, "after": after });
+    let with = json!({
+        "fault": fault.word(), "to": to, "table": TABLE, "after": after,
+        "delayed": "{{ vars.delayed }}", "never_promoted": "{{ vars.never_promoted }}",
+    });
     let mut checks = vec![json!({ "use": "drill-fault", "id": id, "with": with })];
     let max_outage_ms = limits.max_outage.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
     let all = [("outage", "outage_ms", max_outage_ms), ("lost", "lost_count", limits.max_lost)];
@@ -199,16 +213,19 @@ mod tests {
 
     #[test]
     fn every_fault_has_one_part_and_the_switchover_comes_first() {
-        let all = lab(&DrillFault::ALL, Limits::default(), "db2").unwrap();
+        let all = lab(&DrillFault::ALL, Limits::default(), &SpecialNodes::default()).unwrap();
         assert_eq!(ids(&all), ["switchover", "switchback", "restart", "stop", "kill", "crash", "hang", "isolate"]);
         let faults = [DrillFault::Kill, DrillFault::Switchover, DrillFault::Kill];
-        assert_eq!(ids(&lab(&faults, Limits::default(), "db2").unwrap()), ["switchover", "switchback", "kill"]);
+        assert_eq!(
+            ids(&lab(&faults, Limits::default(), &SpecialNodes::default()).unwrap()),
+            ["switchover", "switchback", "kill"]
+        );
     }
 
     #[test]
     fn only_the_chosen_faults_must_be_supported() {
         let kinds = |faults: &[DrillFault]| -> Vec<FaultKind> {
-            lab(faults, Limits::default(), "db2").unwrap().lab.faults().collect()
+            lab(faults, Limits::default(), &SpecialNodes::default()).unwrap().lab.faults().collect()
         };
         assert!(kinds(&[DrillFault::Switchover, DrillFault::Restart]).is_empty());
         assert_eq!(kinds(&[DrillFault::Hang]), [FaultKind::Hang, FaultKind::Heal, FaultKind::Heal]);
@@ -217,7 +234,7 @@ mod tests {
     #[test]
     fn the_next_fault_depends_on_the_recovery_but_not_on_the_limits() {
         let limits = Limits { max_outage: Some(Duration::from_secs(30)), max_lost: Some(0) };
-        let loaded = lab(&[DrillFault::Stop, DrillFault::Kill], limits, "db2").unwrap();
+        let loaded = lab(&[DrillFault::Stop, DrillFault::Kill], limits, &SpecialNodes::default()).unwrap();
         let kill = loaded.lab.part("kill").unwrap();
         assert!(kill.needs.is_empty());
         assert_eq!(kill.checks[0].params["after"], "{{ checks.stop.new_leader }}");
@@ -227,7 +244,7 @@ mod tests {
     #[test]
     fn the_workload_has_the_name_of_its_part_and_the_stated_rate() {
         use labrun_lab::types::workload::started;
-        let loaded = lab(&[DrillFault::Restart], Limits::default(), "db2").unwrap();
+        let loaded = lab(&[DrillFault::Restart], Limits::default(), &SpecialNodes::default()).unwrap();
         let steps = &loaded.lab.parts[0].checks[0].check.steps;
         let start = started(steps.iter().map(|step| &step.action))[0];
         assert_eq!(start.name, "restart");

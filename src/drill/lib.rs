@@ -2,20 +2,30 @@
 //! is safe, and builds the lab that the usual engine runs on it.
 
 mod checks;
+mod claim;
 mod cluster;
+mod differences;
 mod discover;
+mod effects;
 mod error;
+mod finish;
+mod health;
+mod inventory;
 pub mod lab;
 mod patroni_file;
 pub mod plan;
 mod prepare;
+mod refusal;
 mod request;
 mod rest;
 mod restore;
 mod source;
+mod standby_names;
 
-pub use cluster::{Cluster, Member, Refusal};
+pub use cluster::{Cluster, Member};
 pub use discover::{Discovery, discover};
 pub use error::DrillError;
+pub use finish::{Begun, Ending, remove_refused_outages};
 pub use prepare::{Drill, prepare};
+pub use refusal::Refusal;
 pub use request::Request;

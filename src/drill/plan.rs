@@ -1,8 +1,10 @@
 //! The cluster and the plan of a drill, as the user reads them before agreeing.
 
 use labrun_lab::localized;
+use labrun_lab::model::Text;
 use labrun_observe::table::table;
 use labrun_record::drill::ReplicationMode;
+use labrun_record::texts::both;
 
 use super::lab::{DrillFault, TABLE, WRITES_PER_SECOND};
 use super::{Cluster, Drill};
@@ -14,6 +16,9 @@ pub fn cluster(cluster: &Cluster) -> String {
         ReplicationMode::Asynchronous => localized!("асинхронная репликация", "asynchronous replication"),
         ReplicationMode::Synchronous => localized!("синхронная репликация", "synchronous replication"),
         ReplicationMode::Quorum => localized!("кворумная репликация", "quorum replication"),
+        ReplicationMode::Manual => {
+            localized!("синхронная репликация без synchronous_mode", "synchronous replication without synchronous_mode")
+        }
     };
     let header =
         localized!("узел|адрес|роль|состояние|отставание, байт|теги", "member|address|role|state|lag in bytes|tags");
@@ -57,12 +62,50 @@ fn step(fault: DrillFault, leader: &str, candidate: &str) -> String {
     format!("{}: {what}", fault.word())
 }
 
+/// The caveat about an entry point whose connections the firewall cannot tell from labrun's.
+pub(crate) fn evades_isolation(entry: &str) -> Text {
+    both(
+        format!(
+            "Сбой isolate не отрезает точку входа {entry}: лидер видит у неё тот же адрес, что у labrun. При настоящем \
+                 отказе простой может быть дольше, а потерь меньше."
+        ),
+        format!(
+            "The fault isolate does not cut off the entry point {entry}, because the leader sees it at labrun's own \
+                 address. A real failure can have a longer outage and fewer losses."
+        ),
+    )
+}
+
 /// What the faults can do besides an outage.
 fn warnings(faults: &[DrillFault], mode: ReplicationMode, watchdog: Option<&str>) -> Vec<String> {
-    let mut all = vec![localized!(
-        "Каждый сбой затрагивает всех клиентов кластера: их соединения с лидером рвутся или зависают.",
-        "Each fault affects all clients of the cluster: their connections to the leader break or hang."
-    )];
+    let mut all = vec![
+        localized!(
+            "Каждый сбой затрагивает всех клиентов кластера: их соединения с лидером рвутся или зависают.",
+            "Each fault affects all clients of the cluster: their connections to the leader break or hang."
+        ),
+        localized!(
+            "Их транзакции и дампы прерываются; срабатывают callbacks агентов и ваши оповещения.",
+            "Their transactions and dumps are aborted; the agents' callbacks and your alerts fire."
+        ),
+    ];
+    if faults.iter().any(|fault| *fault != DrillFault::Restart) {
+        all.push(localized!(
+            "Новый лидер начинает линию времени; статистика и нежурналируемые таблицы пусты, в последовательностях пропуски.",
+            "A new leader starts a new timeline, with empty statistics and unlogged tables, and with gaps in sequences."
+        ));
+    }
+    if faults.iter().any(|fault| fault.kind().is_some()) {
+        all.push(localized!(
+            "Старому лидеру может понадобиться pg_rewind или новая копия; они заменяют и настройки в каталоге данных.",
+            "An old leader may need pg_rewind or a new copy, which also replace the settings in its data directory."
+        ));
+    }
+    if mode == ReplicationMode::Manual {
+        all.push(localized!(
+            "Без synchronous_mode новый лидер может не иметь подтверждённых записей или реплик, которых ждёт фиксация.",
+            "Without synchronous_mode, a new leader can lack acknowledged writes, or the standbys that commits wait for."
+        ));
+    }
     if mode == ReplicationMode::Asynchronous && faults.iter().any(|fault| fault.kind().is_some()) {
         all.push(localized!(
             "Репликация асинхронная: могут пропасть и подтверждённые записи других клиентов.",
@@ -77,8 +120,8 @@ fn warnings(faults: &[DrillFault], mode: ReplicationMode, watchdog: Option<&str>
     }
     if faults.contains(&DrillFault::Isolate) {
         all.push(localized!(
-            "Сбой isolate отрезает и всё остальное на этой машине, например etcd или HAProxy.",
-            "`isolate` also cuts off everything else on that machine, such as etcd or HAProxy."
+            "Сбой isolate отрезает и всё остальное на этой машине, например etcd, HAProxy или виртуальный IP.",
+            "`isolate` also cuts off everything else on that machine, such as etcd, HAProxy or a virtual IP."
         ));
     }
     all
@@ -95,6 +138,10 @@ pub fn plan(drill: &Drill) -> String {
     steps.push(localized!(
         "снова сделать лидером {leader}, если нужно — дополнительными переключениями, и удалить таблицу",
         "make {leader} the leader again, with further switchovers if necessary, and drop the table"
+    ));
+    steps.push(localized!(
+        "сравнить роли, настройки, слоты и их потребителей с исходными",
+        "compare the roles, the settings, the slots and their consumers with what they were"
     ));
     let mut lines: Vec<String> = facts
         .entries
@@ -152,6 +199,12 @@ pub fn plan(drill: &Drill) -> String {
         ));
     }
     lines.extend(warnings(&drill.faults, facts.mode, facts.watchdog.as_deref()));
+    let caveats = drill.caveats.iter().map(|text| text.get(labrun_lab::locale::lang()));
+    let found: Vec<_> = drill.effects.iter().map(String::as_str).chain(caveats).collect();
+    if !found.is_empty() {
+        lines.push(localized!("\nВ этом кластере:", "\nIn this cluster:"));
+        lines.extend(found.iter().map(|line| format!("  - {line}")));
+    }
     lines.join("\n") + "\n"
 }
 

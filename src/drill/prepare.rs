@@ -1,21 +1,21 @@
-//! Turns a discovered cluster into a drill that is ready to run, and cleans up after it.
+//! Turns a discovered cluster into a drill that is ready to run.
 
+use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use labrun_attach::{Attachment, attach_endpoints};
 use labrun_deploy::{Deployment, NodeAction, SshProblem, check_ssh};
-use labrun_lab::model::FaultKind;
+use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::{Loaded, localized};
 use labrun_observe::http;
-use labrun_record::drill::{ClusterFacts, MemberFacts, StoreFacts};
+use labrun_record::drill::{ClusterFacts, MemberFacts, ReplicationMode, StoreFacts};
 
-use super::cluster::Refusal;
 use super::discover::{BASE, Discovery, plain_name};
-use super::lab::{DrillFault, lab};
+use super::inventory::Inventory;
+use super::lab::{DrillFault, SpecialNodes, lab};
 use super::rest::{Api, LIMIT, ask_members};
-use super::{DrillError, Request, checks, restore};
+use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, standby_names};
 
 /// A drill whose checks have passed. Nothing has been changed yet.
 #[derive(Debug)]
@@ -38,11 +38,23 @@ pub struct Drill {
     pub undo_after: Option<u64>,
     /// Why the store is not read, if the cluster names one that labrun has a client for.
     pub store_problem: Option<String>,
-    loaded: Loaded,
-    apis: Vec<Api>,
+    /// What the drill does to other things that were found in this cluster.
+    pub effects: Vec<String>,
+    /// Why some figures will not be those of a real failure.
+    pub caveats: Vec<Text>,
+    /// The members that are delayed on purpose, with their delays in seconds.
+    pub(crate) delayed: Vec<(String, u64)>,
+    pub(crate) nodes: SpecialNodes,
+    pub(crate) loaded: Loaded,
+    pub(crate) apis: Vec<Api>,
 }
 
-async fn attach(found: &Discovery, loaded: &Loaded, output: &Path, name: &str) -> Result<Attachment, DrillError> {
+pub(crate) async fn attach(
+    found: &Discovery,
+    loaded: &Loaded,
+    output: &Path,
+    name: &str,
+) -> Result<Attachment, DrillError> {
     Ok(attach_endpoints(&found.file()?, Path::new(BASE), loaded, output, name, "labrun drill").await?)
 }
 
@@ -50,22 +62,46 @@ async fn attach(found: &Discovery, loaded: &Loaded, output: &Path, name: &str) -
 /// that a plan alone neither leaves a deployment nor replaces the one of an interrupted drill.
 pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) -> Result<Drill, DrillError> {
     let apis = found.apis()?;
-    ask_members(&mut found.cluster, &apis).await?;
+    let any_lab = lab(&[DrillFault::Switchover], request.limits(), &SpecialNodes::default())?;
+    let over_rest = found.without_store();
+    let (asked, attachment) =
+        tokio::join!(ask_members(&mut found.cluster, &apis), attach(&over_rest, &any_lab, scratch, "rest"));
+    // First, because the faults of another drill would be reported as those of the cluster.
+    if let Ok(attachment) = &attachment {
+        claim::check_free(&attachment.deployment).await?;
+    }
+    asked?;
     let (leader, candidate) = found.cluster.roles(request.candidate.as_deref())?;
     let (leader, candidate) = (leader.name.clone(), candidate.name.clone());
-    let (leader_node, candidate_node) = (found.node_of(&leader), found.node_of(&candidate));
-    let any_lab = lab(&[DrillFault::Switchover], request.limits(), &candidate_node)?;
-    let over_rest = found.without_store();
-    let attachment = attach(&over_rest, &any_lab, scratch, "rest").await?;
+    let (attachment, leader_node) = (attachment?, found.node_of(&leader));
     let deployment = &attachment.deployment;
-    let login = deployment.credentials().rest.as_ref();
+    let (credentials, servers, observer) =
+        (deployment.credentials(), servers(&found, deployment), deployment.observer());
+    // Only SQL tells which standbys are delayed. Before that, all members must at least be running.
+    let all = SpecialNodes {
+        delayed: deployment.postgres_nodes().map(|node| node.name.clone()).collect(),
+        ..Default::default()
+    };
+    health::check(&any_lab, &all, &observer).await?;
     let ssh = found.file()?.ssh;
     let (_, (server, entries), (faults, impossible), store) = tokio::try_join!(
-        try_join_all(apis.iter().map(|api| api.check_login(login))),
+        try_join_all(apis.iter().map(|api| api.check_login(credentials.rest.as_ref()))),
         checks::check_sql(deployment, &leader_node),
         possible_faults(deployment, request, ssh.is_some()),
         async { Ok(read_store(&found, &any_lab, scratch, &leader).await) },
     )?;
+    let mut inventory = Inventory::read(found.cluster.clone(), &servers, credentials).await;
+    inventory.check_complete()?;
+    inventory.add_unlogged(&servers, credentials).await;
+    let delayed = health::delayed(&found.cluster, |name| inventory.servers.get(name).map_or(0, |it| it.delay_ms))?;
+    let nodes = special_nodes(&found, &candidate, &delayed);
+    health::check(&any_lab, &nodes, &observer).await?;
+    if faults.contains(&DrillFault::Switchover) {
+        check_standbys(&inventory, &candidate, &delayed)?;
+    }
+    found.cluster.mode = inventory.cluster.mode;
+    let evading = entries.iter().filter(|entry| entry.evades_isolation && faults.contains(&DrillFault::Isolate));
+    let caveats = evading.map(|entry| plan::evades_isolation(&entry.facts.name)).collect();
     let listed = found.store().map(|(kind, servers)| StoreFacts { kind: kind.to_owned(), servers });
     let named = found.patroni.store.map(|kind| StoreFacts { kind: kind.trim_end_matches('3').to_owned(), servers: 0 });
     let counted = |listed: StoreFacts| {
@@ -86,15 +122,18 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
         watchdog: found.patroni.watchdog.clone(),
         data_checksums: Some(server.data_checksums),
         wal_log_hints: Some(server.wal_log_hints),
-        entries,
+        entries: entries.into_iter().map(|entry| entry.facts).collect(),
+        differences: None,
         max_outage_ms: request.max_outage.map(|span| u64::try_from(span.0.as_millis()).unwrap_or(u64::MAX)),
         max_lost: request.max_lost,
     };
     let [ttl, ..] = cluster.timings();
     Ok(Drill {
-        loaded: lab(&faults, request.limits(), &candidate_node)?,
+        loaded: lab(&faults, request.limits(), &nodes)?,
+        effects: [effects::of_table(&inventory, &server.database), effects::of_faults(&inventory, &faults, &delayed)]
+            .concat(),
         undo_after: ssh.map(|ssh| ssh.undo_after_s(ttl * 1000)),
-        found: if store.is_ok() { found } else { over_rest },
+        found: if store.is_ok() { found } else { found.without_store() },
         store_problem: store.err(),
         login: (server.user, server.database),
         leader,
@@ -102,8 +141,41 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
         faults,
         impossible,
         facts,
+        caveats,
+        delayed,
+        nodes,
         apis,
     })
+}
+
+/// The name of each member, and the address of its PostgreSQL.
+pub(crate) fn servers(found: &Discovery, deployment: &Deployment) -> Vec<(String, SocketAddr)> {
+    let members = found.cluster.members.iter();
+    members
+        .filter_map(|member| Some((member.name.clone(), deployment.node(&found.node_of(&member.name))?.main)))
+        .collect()
+}
+
+fn special_nodes(found: &Discovery, candidate: &str, delayed: &[(String, u64)]) -> SpecialNodes {
+    let never_promoted = found.cluster.members.iter().filter(|member| member.priority() == 0);
+    SpecialNodes {
+        candidate: found.node_of(candidate),
+        delayed: delayed.iter().map(|(name, _)| found.node_of(name)).collect(),
+        never_promoted: never_promoted.map(|member| found.node_of(&member.name)).collect(),
+    }
+}
+
+/// Without `synchronous_mode`, nobody adapts `synchronous_standby_names` to a new leader.
+fn check_standbys(found: &Inventory, candidate: &str, delayed: &[(String, u64)]) -> Result<(), Refusal> {
+    let is_managed = matches!(found.cluster.mode, ReplicationMode::Synchronous | ReplicationMode::Quorum);
+    let setting = found.servers.get(candidate).map_or("", |server| &server.standby_names);
+    let members =
+        found.servers.keys().filter(|name| *name != candidate && delayed.iter().all(|(late, _)| late != *name));
+    let standbys: Vec<_> = members.map(String::as_str).chain(found.consumers()).collect();
+    match is_managed || standby_names::is_satisfied(setting, &standbys) {
+        true => Ok(()),
+        false => Err(Refusal::NoStandbys(candidate.to_owned(), setting.replace(char::is_control, " "))),
+    }
 }
 
 /// Whether the store can be read from here, and its number of servers if it tells it.
@@ -126,7 +198,7 @@ async fn read_store(found: &Discovery, loaded: &Loaded, scratch: &Path, leader: 
     Ok(join_all(lists).await.into_iter().find_map(|answer| Some(answer.ok()?.json()?["members"].as_array()?.len())))
 }
 
-fn kinds(faults: &[DrillFault]) -> Vec<FaultKind> {
+pub(crate) fn kinds(faults: &[DrillFault]) -> Vec<FaultKind> {
     faults.iter().filter_map(|fault| fault.kind()).collect()
 }
 
@@ -157,7 +229,9 @@ async fn possible_faults(
         return Ok((faults, impossible));
     }
     match check_ssh(deployment, &kinds(&faults)).await {
-        Err(problem @ SshProblem::NoFirewall { .. }) if wanted.contains(&(DrillFault::Isolate, false)) => {
+        Err(problem @ (SshProblem::NoFirewall { .. } | SshProblem::VirtualIp { .. }))
+            if wanted.contains(&(DrillFault::Isolate, false)) =>
+        {
             faults.retain(|fault| *fault != DrillFault::Isolate);
             impossible.push((DrillFault::Isolate, problem.to_string()));
             check_ssh(deployment, &kinds(&faults)).await?;
@@ -171,31 +245,5 @@ impl Drill {
     /// The default name of its deployment.
     pub fn name(&self) -> String {
         plain_name(&format!("drill-{}", self.facts.scope), 40)
-    }
-
-    /// Creates and locks the deployment. The cluster must still be as in the plan, since a confirmation can take long.
-    pub async fn begin(&self, output: &Path, name: &str) -> Result<Attachment, DrillError> {
-        let attachment = attach(&self.found, &self.loaded, output, name).await?;
-        if !kinds(&self.faults).is_empty() {
-            check_ssh(&attachment.deployment, &kinds(&self.faults)).await?;
-        }
-        let now = restore::look(&self.apis, &self.facts.scope).await?;
-        match now.roles(Some(&self.candidate))?.0.name == self.leader {
-            true => Ok(attachment),
-            false => Err(Refusal::Changed.into()),
-        }
-    }
-
-    /// Makes the original leader lead again. `tell` gets the name of each member that is promoted for this.
-    pub async fn restore_leader(&self, deployment: &Deployment, tell: impl Fn(&str)) -> Result<(), DrillError> {
-        let [ttl, loop_wait, _] = self.found.cluster.timings();
-        let patience = Duration::from_secs(ttl + 3 * loop_wait + 30);
-        let login = deployment.credentials().rest.as_ref();
-        restore::restore_leader(&self.apis, &self.found.cluster, &self.leader, login, patience, tell).await
-    }
-
-    /// Drops the drill's table, and returns whether it is gone.
-    pub async fn drop_table(&self, deployment: &Deployment) -> bool {
-        checks::drop_table(deployment).await
     }
 }

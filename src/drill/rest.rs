@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{select_ok, try_join_all};
 use labrun_lab::localized;
 use labrun_observe::ObserveError;
 use labrun_observe::http::{self, Answer};
@@ -122,6 +122,14 @@ impl Api {
     pub async fn check_login(&self, login: Option<&(String, String)>) -> Result<(), DrillError> {
         self.switchover(json!({"labrun": "checks its login"}), login, LIMIT).await.map(drop)
     }
+}
+
+/// The cluster as the first member that answers sees it.
+pub(crate) async fn ask_any(apis: &[Api], scope: &str) -> Result<Cluster, DrillError> {
+    if apis.is_empty() {
+        return Err(super::Refusal::NoLeader.into());
+    }
+    Ok(select_ok(apis.iter().map(|api| Box::pin(api.cluster(Some(scope))))).await?.0)
 }
 
 /// Adds what each member says about itself. `apis` has the order of the members.

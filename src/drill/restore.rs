@@ -2,23 +2,38 @@
 
 use std::time::Duration;
 
-use futures_util::future::select_ok;
 use labrun_lab::localized;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::DrillError;
-use super::cluster::{Cluster, Refusal};
-use super::rest::{Api, ask_members};
+use super::rest::{Api, ask_any, ask_members};
+use super::{Cluster, DrillError, Refusal};
 
-const PAUSE: Duration = Duration::from_millis(500);
+/// The time between two looks at a cluster.
+pub(crate) const PAUSE: Duration = Duration::from_millis(500);
+/// An agent's answer if a switchover takes longer than it waits. The switchover goes on.
+pub(crate) const UNFINISHED: &str = "Switchover status unknown";
+
+/// How long a cluster may take for one change.
+pub(crate) fn patience(cluster: &Cluster) -> Duration {
+    let [ttl, loop_wait, _] = cluster.timings();
+    Duration::from_secs(ttl + 3 * loop_wait + 30)
+}
+
+/// What it takes to restore a leader.
+pub(crate) struct Restoration<'a> {
+    pub apis: &'a [Api],
+    pub before: &'a Cluster,
+    pub original: &'a str,
+    pub login: Option<&'a (String, String)>,
+    pub patience: Duration,
+    /// The leader of an unfinished switchover. It looks healthy during its checkpoint, but will not stay.
+    pub leaving: Option<String>,
+}
 
 /// The cluster as the first member that answers sees it, with what every member says about itself.
 pub(crate) async fn look(apis: &[Api], scope: &str) -> Result<Cluster, DrillError> {
-    if apis.is_empty() {
-        return Err(Refusal::NoLeader.into());
-    }
-    let (mut cluster, _) = select_ok(apis.iter().map(|api| Box::pin(api.cluster(Some(scope))))).await?;
+    let mut cluster = ask_any(apis, scope).await?;
     if let Some(api) = apis.iter().find(|api| cluster.members.iter().all(|member| member.name != api.name)) {
         return Err(Refusal::Unhealthy(api.name.clone(), localized!("нет в списке узлов", "not listed")).into());
     }
@@ -31,7 +46,7 @@ pub(crate) async fn look(apis: &[Api], scope: &str) -> Result<Cluster, DrillErro
 /// The leader and the member to promote on the way to `original`, or `None` if it leads. In synchronous mode, only a
 /// synchronous standby can be promoted safely, and Patroni keeps the one it has. The way then leads through that one.
 fn next_switchover(cluster: &Cluster, original: &str) -> Result<Option<(String, String)>, Refusal> {
-    let (leader, candidates) = (cluster.healthy_leader()?, cluster.candidates());
+    let (leader, candidates) = (cluster.steady_leader()?, cluster.candidates());
     if leader.name == original {
         return Ok(None);
     }
@@ -42,19 +57,24 @@ fn next_switchover(cluster: &Cluster, original: &str) -> Result<Option<(String, 
 /// Switches over until `original` leads a healthy cluster. It never does so while the cluster is not healthy, and waits
 /// for that at most `patience` each time. `tell` gets the name of each member that is promoted.
 pub(crate) async fn restore_leader(
-    apis: &[Api],
-    before: &Cluster,
-    original: &str,
-    login: Option<&(String, String)>,
-    patience: Duration,
+    Restoration { apis, before, original, login, patience, mut leaving }: Restoration<'_>,
+    health: impl AsyncFn() -> Result<(), Refusal>,
     tell: impl Fn(&str),
 ) -> Result<(), DrillError> {
     let failed = |why: String| DrillError::NotRestored { leader: original.to_owned(), why };
     let [_, loop_wait, _] = before.timings();
     let (mut deadline, mut switchovers, mut detour_since) = (Instant::now() + patience, 0, None);
     loop {
-        let next = look(apis, &before.scope).await.and_then(|now| Ok(next_switchover(&now, original)?));
+        let (now, health) = tokio::join!(look(apis, &before.scope), health());
+        let next = now.and_then(|now| Ok(next_switchover(&now, original).and_then(|next| health.map(|()| next))?));
+        if let Ok(next) = &next {
+            leaving.take_if(|member| member != next.as_ref().map_or(original, |(leader, _)| leader));
+        }
         let why = match next {
+            Ok(_) if leaving.is_some() => localized!(
+                "начатое переключение ещё не сменило лидера",
+                "a requested switchover has not changed the leader yet"
+            ),
             Ok(None) => return Ok(()),
             // Somebody else has taken over.
             Err(DrillError::Refused(refusal @ (Refusal::Paused | Refusal::Scheduled(_)))) => {
@@ -88,6 +108,7 @@ pub(crate) async fn restore_leader(
                         match sent {
                             Ok(answer) if answer.status == 200 => continue,
                             Ok(answer) => {
+                                leaving = (answer.body == UNFINISHED).then_some(leader);
                                 tokio::time::sleep(Duration::from_secs(loop_wait.min(3))).await;
                                 answer.body.trim().replace(char::is_control, " ").chars().take(200).collect()
                             }
@@ -126,25 +147,33 @@ mod tests {
     }
 
     /// Restores `a` in a cluster that `b` leads, and returns whether there was a switchover.
-    async fn restored(standby_state: &'static str) -> (Result<(), DrillError>, bool) {
+    async fn restored(health: Result<(), Refusal>, leaving: Option<&str>) -> (Result<(), DrillError>, bool) {
         let switched = Arc::new(AtomicBool::new(false));
         let seen = Arc::clone(&switched);
         let api = server(move |sent| {
             seen.fetch_or(sent.contains(r#"{"leader":"b","candidate":"a"}"#), Ordering::Relaxed);
             let (leader, standby) = if seen.load(Ordering::Relaxed) { ("a", "b") } else { ("b", "a") };
             let members = json!([{"name": leader, "role": "leader", "state": "running"},
-                                 {"name": standby, "role": "replica", "state": standby_state}]);
+                                 {"name": standby, "role": "replica", "state": "streaming"}]);
             (200, json!({"patroni": {"scope": "shop"}, "members": members}))
         });
         let api = api.await;
         let apis = [api.clone(), Api { name: "b".into(), ..api }];
-        let result = restore_leader(&apis, &cluster(|_, _| {}), "a", None, Duration::from_secs(2), |_| {}).await;
+        let (before, patience, leaving) = (&cluster(|_, _| {}), Duration::from_secs(1), leaving.map(str::to_owned));
+        let restoration = Restoration { apis: &apis, before, original: "a", login: None, patience, leaving };
+        let result = restore_leader(restoration, async || health.clone(), |_| {}).await;
         (result, switched.load(Ordering::Relaxed))
     }
 
     #[tokio::test]
     async fn the_leader_is_restored_only_in_a_healthy_cluster() {
-        assert!(matches!(restored("streaming").await, (Ok(()), true)));
-        assert!(matches!(restored("start failed").await, (Err(DrillError::NotRestored { .. }), false)));
+        assert!(matches!(restored(Ok(()), None).await, (Ok(()), true)));
+        assert!(matches!(restored(Err(Refusal::NoLeader), None).await, (Err(DrillError::NotRestored { .. }), false)));
+    }
+
+    #[tokio::test]
+    async fn an_unfinished_switchover_is_awaited() {
+        assert!(matches!(restored(Ok(()), Some("a")).await, (Ok(()), true)));
+        assert!(matches!(restored(Ok(()), Some("b")).await, (Err(DrillError::NotRestored { .. }), false)));
     }
 }

@@ -3,7 +3,7 @@
 use tokio::sync::watch;
 
 /// Cancels every [`Cancel`] that belongs to it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Canceller(watch::Sender<bool>);
 
 /// Shows whether to stop. All clones show the same.

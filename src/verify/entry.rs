@@ -202,8 +202,8 @@ pub(crate) async fn verify_with(
             notes => store.save(&noted(run.clone(), notes)),
         }
     };
-    // An attached cluster is left as it was found.
-    let before = attach::before(deployment).await;
+    // An attached cluster is left as it was found. A drill does that itself, and starts only what its faults have stopped.
+    let before = if options.drill.is_some() { None } else { attach::before(deployment).await };
     {
         let mut running = std::pin::pin!(active_run.run(&mut run, only, &mut save));
         tokio::select! {

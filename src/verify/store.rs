@@ -141,6 +141,14 @@ impl RunStore {
     }
 }
 
+/// Replaces run.json in the folder of a finished run.
+pub fn amend(dir: &Path, run: &Run) -> Result<(), StoreError> {
+    let path = dir.join("run.json");
+    let written =
+        serde_json::to_vec_pretty(run).map_err(io::Error::from).and_then(|text| replace(&path, &text, PUBLIC));
+    written.map_err(|source| StoreError::Io { what: FileAct::Write, path, source })
+}
+
 /// Writes a temporary file, syncs it and renames it, so that a reader sees either the old or the new file.
 fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     let mut new = path.as_os_str().to_owned();

@@ -9,6 +9,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::{Fact, Run, Source};
+use labrun_lab::model::Text;
+
 pub use risks::{Risk, risks};
 pub use shorten::explanations;
 
@@ -33,7 +36,7 @@ const CONFIG_KEYS: [&str; 17] = [
     "/watchdog/mode",
 ];
 
-/// The cluster of a drill, as it was before the first fault.
+/// The cluster of a drill, as it was before the first fault, and what was different at the end.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterFacts {
     /// The cluster's name.
@@ -58,6 +61,20 @@ pub struct ClusterFacts {
     pub max_outage_ms: Option<u64>,
     /// How many acknowledged writes may be lost.
     pub max_lost: Option<u64>,
+    /// What was different after the drill. It is missing if the cluster was not compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub differences: Option<Vec<Difference>>,
+}
+
+/// Something that a drill did not leave as it was.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Difference {
+    /// What it concerns, such as `leader`, `slot` or `consumer`.
+    pub kind: String,
+    /// Whether the cluster does not count as restored because of it.
+    pub needs_action: bool,
+    /// What has changed.
+    pub text: Text,
 }
 
 /// When the leader acknowledges a write.
@@ -71,6 +88,8 @@ pub enum ReplicationMode {
     Synchronous,
     /// When enough standbys have it.
     Quorum,
+    /// When the standbys in `synchronous_standby_names` have it, which is set without `synchronous_mode`.
+    Manual,
 }
 
 /// A member of the cluster.
@@ -106,7 +125,23 @@ pub struct EntryFacts {
     pub reached_replica: bool,
 }
 
+/// The fact with the evaluated history of a part's clients.
+pub fn history<'r>(run: &'r Run, part: &str) -> Option<&'r Fact> {
+    let is_of_part = |fact: &Fact| matches!(&fact.source, Source::Workload { name } if name == part);
+    run.facts.iter().rfind(|fact| is_of_part(fact) && fact.value.get("acked").is_some())
+}
+
+/// The lost and the acknowledged writes in such a fact; `None` if the rows could not be read back.
+pub fn losses(history: &Fact) -> Option<(u64, u64)> {
+    history.value["lost_count"].as_u64().zip(history.value["acked"].as_u64())
+}
+
 impl ClusterFacts {
+    /// Whether the drill left something that somebody has to repair.
+    pub fn needs_action(&self) -> bool {
+        self.differences.iter().flatten().any(|difference| difference.needs_action)
+    }
+
     /// The part of an answer to `GET /config` that belongs in [`ClusterFacts::config`].
     pub fn used_config(config: &Value) -> Value {
         let mut used = Value::Object(Map::new());

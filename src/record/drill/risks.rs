@@ -60,6 +60,16 @@ fn loss(cluster: &ClusterFacts) -> Option<Risk> {
              synchronous_mode protects against this, at the cost of slower commits.",
         );
     }
+    if cluster.mode == ReplicationMode::Manual {
+        return known(
+            "manual-synchronous",
+            "synchronous_standby_names задан без synchronous_mode. Поэтому Patroni может выбрать лидером реплику, на \
+             которой нет подтверждённых записей, а лидер без названных реплик не завершает фиксацию. Включите \
+             synchronous_mode.",
+            "synchronous_standby_names is set without synchronous_mode. So Patroni can promote a standby that lacks \
+             acknowledged writes, and commits hang on a leader without the named standbys. Use synchronous_mode.",
+        );
+    }
     let commit = &cluster.config["postgresql"]["parameters"]["synchronous_commit"];
     if boolean(commit) == Some(false) || commit.as_str().is_some_and(|word| word.eq_ignore_ascii_case("local")) {
         return known(
@@ -84,7 +94,7 @@ fn loss(cluster: &ClusterFacts) -> Option<Risk> {
 
 fn early_loss(cluster: &ClusterFacts) -> Option<Risk> {
     let is_early = is_takeover_on(&cluster.config["takeover_after"]) && is_on(cluster, "/takeover_asynchronous")?;
-    if cluster.mode != ReplicationMode::Asynchronous || !is_early {
+    if !matches!(cluster.mode, ReplicationMode::Asynchronous | ReplicationMode::Manual) || !is_early {
         return None;
     }
     known(

@@ -20,7 +20,8 @@ pub fn explanations(outage: &Outage, direct: Option<&Outage>, timing: &Timing) -
     }
     let key_changed = outage.mark("lock_free").or(outage.mark("lock_taken"));
     let expired = key_changed.filter(|at| *at >= outage.gap.0 + NOTICED_MS && has_lease_expired(outage, timing));
-    let lease = expired.map(|at| of_lease(outage.gap.0.saturating_sub(fault_at), at - outage.gap.0, timing));
+    let waited_ms = |at: u64| (at - outage.gap.0).min(outage.gap_ms);
+    let lease = expired.map(|at| of_lease(outage.gap.0.saturating_sub(fault_at), waited_ms(at), timing));
     let long = phases(outage).into_iter().filter(|phase| phase.took() >= NOTICED_MS && Some(phase.to) > expired);
     let causes = long.filter_map(|phase| outage.cause(&phase.name).map(capital));
     lease.into_iter().chain(causes).chain(of_entry(outage, direct)).collect()

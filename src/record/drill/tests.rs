@@ -41,6 +41,7 @@ fn store(kind: &str, servers: usize) -> Option<StoreFacts> {
 fn each_risk_follows_from_its_setting() {
     assert_eq!(after(|_| ()), "");
     assert_eq!(after(|c| c.mode = ReplicationMode::Asynchronous), "asynchronous");
+    assert_eq!(after(|c| c.mode = ReplicationMode::Manual), "manual-synchronous");
     assert_eq!(after(|c| c.config["synchronous_mode_strict"] = json!(false)), "not-strict");
     for value in [json!("local"), json!("off"), json!(false)] {
         let change = |c: &mut ClusterFacts| c.config["postgresql"]["parameters"] = json!({"synchronous_commit": value});
@@ -114,6 +115,12 @@ fn no_saving_is_promised_if_the_leader_served_for_a_part_of_its_lease() {
     let cut_off = Outage { gap: (19_400, 28_000), gap_ms: 8_600, ..of("isolate", 28_000, &[("lock_free", 27_000)]) };
     let text = english(&cut_off, None, &timing());
     assert!(text.starts_with("Writes continued for 18.4 s") && !text.contains("would save"), "{text}");
+}
+
+#[test]
+fn a_saving_never_exceeds_the_outage() {
+    let text = english(&of("kill", 9_600, &[("lock_free", 27_000)]), None, &timing());
+    assert!(!text.contains("about 10 s"), "{text}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::evidence::{Evidence, Scope};
 use labrun_lab::model::Text;
+use labrun_record::drill::{history, losses};
 use labrun_record::run::Outage;
 use labrun_record::{Fact, PartResult, Source, Verdict};
 
@@ -27,9 +28,7 @@ pub fn of(evidence: &Evidence) -> Vec<Rehearsal<'_>> {
     let parts = run.lab.parts.iter().map(|part| {
         let prefix = format!("{}/", part.id);
         let facts: Vec<&Fact> = run.facts.iter().filter(|fact| fact.scope.starts_with(&prefix)).collect();
-        let history = run.facts.iter().rfind(|fact| {
-            matches!(&fact.source, Source::Workload { name } if *name == part.id) && fact.value.get("acked").is_some()
-        });
+        let history = history(run, &part.id);
         let outages = run.outages.iter().filter(|outage| {
             outage.workload == part.id && outage.fault_at_ms.is_some() && evidence.fact(&outage.fact).is_some()
         });
@@ -56,8 +55,7 @@ impl<'r> Rehearsal<'r> {
 
     /// The lost and the acknowledged writes; `None` if the rows could not be read back.
     pub fn lost(&self) -> Option<(u64, u64)> {
-        let value = &self.history?.value;
-        value["lost_count"].as_u64().zip(value["acked"].as_u64())
+        losses(self.history?)
     }
 
     /// Whether two nodes acknowledged writes at the same time.

@@ -35,7 +35,12 @@ pub fn values(layout: &Layout<'_>, cluster: &ClusterFacts, artist: &Artist) -> V
             "tags": tags.collect::<Vec<_>>().join(", "),
         })
     });
+    let differences = cluster.differences.as_ref().map(|all| {
+        Vec::from_iter(all.iter().map(|it| json!({"text": it.text.get(lang), "needs_action": it.needs_action})))
+    });
     let drill = json!({
+        "differences": differences,
+        "needs_action": cluster.needs_action(),
         "scope": cluster.scope,
         "about": sentences::about(cluster, lang),
         "summary": sentences::summary(&parts, evidence.words(), lang),

@@ -17,6 +17,9 @@ pub fn about(cluster: &ClusterFacts, lang: Lang) -> String {
             ReplicationMode::Asynchronous => localized!("асинхронная", "asynchronous"),
             ReplicationMode::Synchronous => localized!("синхронная", "synchronous"),
             ReplicationMode::Quorum => localized!("синхронная с кворумом", "synchronous with a quorum"),
+            ReplicationMode::Manual => {
+                localized!("синхронная, без synchronous_mode", "synchronous, without synchronous_mode")
+            }
         };
         let store =
             cluster.store.as_ref().map_or_else(|| localized!("неизвестно", "unknown"), |store| store.kind.clone());
