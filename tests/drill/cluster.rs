@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use crate::command_result::CommandResult;
-use crate::support::processes_of;
+use crate::support::{processes_of, until};
 
 const LABRUN: &str = env!("CARGO_BIN_EXE_labrun");
 const LOGINS: [&str; 6] = ["superuser", "replication", "app", "rest", "etcd", "stats"];
@@ -39,6 +39,49 @@ impl Cluster {
         up.arg(mode).args((agent == Agent::Labrun).then(|| Path::new(LABRUN).with_file_name("labrun-agent")));
         CommandResult::of(up.output().unwrap()).ends(0);
         cluster
+    }
+
+    /// A cluster with the shortest lease that Patroni accepts.
+    pub fn quick(mode: &str) -> Cluster {
+        let cluster = Cluster::start(mode, Agent::Patroni);
+        cluster.patronictl("edit-config --force -s ttl=20 -s loop_wait=2 -s retry_timeout=5");
+        cluster
+    }
+
+    #[track_caller]
+    pub fn patronictl(&self, words: &str) {
+        self.on("db1", &format!("patronictl -c /etc/patroni.yml {words}"));
+    }
+
+    /// Changes a member's file with a script of sed, and restarts its agent.
+    pub fn reconfigure(&self, host: &str, script: &str) {
+        self.on(host, &format!("sed -i '{script}' /etc/patroni.yml && systemctl restart patroni"));
+    }
+
+    /// Runs statements as the superuser.
+    #[track_caller]
+    pub fn sql(&self, host: &str, database: &str, statements: &str) -> String {
+        self.on(host, &psql(database, statements))
+    }
+
+    /// Waits until a query in the database `postgres` has this result. The server may be down meanwhile.
+    #[track_caller]
+    pub fn until_sql(&self, host: &str, query: &str, result: &str) {
+        let line = format!("({}\n) || true", psql("postgres", query));
+        eventually(&format!("{host}: {query} = {result}"), || self.on(host, &line) == result);
+    }
+
+    /// The first page of the last drill's report, and the differences in its `run.json`: their kinds, with `!` if they
+    /// need action.
+    pub fn last_result(&self) -> (String, Vec<String>) {
+        let read = |name: &str| self.read(&format!("output/drill-staging/runs/latest/{name}"));
+        let page = read("report.en.md").split("## Evidence").next().unwrap().replace('\\', "");
+        eprintln!("{page}");
+        let run: serde_json::Value = serde_json::from_str(&read("run.json")).unwrap();
+        let differences = run["drill"]["differences"].as_array().unwrap().iter();
+        let kinds = differences
+            .map(|it| format!("{}{}", it["kind"].as_str().unwrap(), if it["needs_action"] == true { "!" } else { "" }));
+        (page, kinds.collect())
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -85,22 +128,34 @@ impl Cluster {
 
     /// Starts `labrun drill`. In the words, `{db1}` and the like stand for the addresses of the hosts.
     pub fn spawn_drill(&self, words: &str) -> Child {
+        self.command("", words).spawn().unwrap()
+    }
+
+    /// The same as a command. The names of its files `output`, `stdout` and `stderr` begin with `prefix`.
+    pub fn command(&self, prefix: &str, words: &str) -> Command {
+        let path = |name: &str| self.path(&format!("{prefix}{name}"));
         let env = self.read("env");
         let values = env.lines().filter_map(|line| line.split_once('='));
         let words = values.fold(words.to_owned(), |words, (name, value)| words.replace(&format!("{{{name}}}"), value));
         let mut command = Command::new(LABRUN);
-        command.arg("drill").args(words.split_whitespace()).arg("--output").arg(self.path("output"));
+        command.arg("drill").args(words.split_whitespace()).arg("--output").arg(path("output"));
         // Without the logins of the person who runs the tests.
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", self.dir.path());
-        let file = |name| std::fs::File::create(self.path(name)).unwrap();
+        let file = |name| std::fs::File::create(path(name)).unwrap();
         command.env("LC_ALL", "C").current_dir(self.dir.path());
-        command.stdin(Stdio::null()).stdout(file("stdout")).stderr(file("stderr")).spawn().unwrap()
+        command.stdin(Stdio::null()).stdout(file("stdout")).stderr(file("stderr"));
+        command
     }
 
     /// Runs `labrun drill`, and asserts that no password appears in a command line, the output or a stored file.
     #[track_caller]
     pub fn drill(&self, words: &str) -> CommandResult {
-        let mut labrun = self.spawn_drill(words);
+        self.wait(self.spawn_drill(words))
+    }
+
+    /// The same for a drill that was started.
+    #[track_caller]
+    pub fn wait(&self, mut labrun: Child) -> CommandResult {
         let status = loop {
             if let Some(status) = labrun.try_wait().unwrap() {
                 break status;
@@ -113,6 +168,7 @@ impl Cluster {
         for name in ["stdout", "stderr", "output"] {
             self.assert_no_password_in(&self.path(name));
         }
+        eprintln!("{}{}", self.read("stdout"), self.read("stderr"));
         CommandResult { code: status.code().unwrap_or(-1), out: self.read("stdout"), err: self.read("stderr") }
     }
 
@@ -131,6 +187,35 @@ impl Cluster {
                 assert!(!text.contains(&password), "{} has the password of {login}", path.display());
             }
         }
+    }
+}
+
+fn psql(database: &str, statements: &str) -> String {
+    format!("runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 {database} <<'END'\n{statements}\nEND")
+}
+
+/// Like [`until`], for a condition that is expensive to check.
+#[track_caller]
+pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    until(what, || {
+        let holds = holds();
+        if !holds {
+            std::thread::sleep(Duration::from_millis(300));
+        }
+        holds
+    });
+}
+
+pub fn signal(labrun: &Child, name: &str) {
+    assert!(Command::new("kill").args(["-s", name, &labrun.id().to_string()]).status().unwrap().success());
+}
+
+#[track_caller]
+pub fn assert_says(text: &str, phrases: &[&str]) {
+    // Errors are wrapped, with a bar at the start of each line.
+    let joined = text.split_whitespace().filter(|word| !["│", "|"].contains(word)).collect::<Vec<_>>().join(" ");
+    for phrase in phrases {
+        assert!(joined.contains(phrase), "no `{phrase}` in:\n{text}");
     }
 }
 

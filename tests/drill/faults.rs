@@ -5,21 +5,14 @@ use std::process::Child;
 use std::time::Duration;
 
 use super::client::outage_ms;
-use super::cluster::{Agent, Cluster};
+use super::cluster::Cluster;
 use crate::support::until;
 
 const DRILL: &str = "patroni.yml --entry haproxy={proxy}:5000 --ssh admin --ssh-config ssh_config --yes";
 const OVER_SSH: [&str; 5] = ["stop", "kill", "crash", "hang", "isolate"];
 
-/// A cluster with the shortest lease that Patroni accepts.
-fn quick_cluster(mode: &str) -> Cluster {
-    let cluster = Cluster::start(mode, Agent::Patroni);
-    cluster.on("db1", "patronictl -c /etc/patroni.yml edit-config --force -s ttl=20 -s loop_wait=2 -s retry_timeout=5");
-    cluster
-}
-
 pub fn all() {
-    let cluster = quick_cluster("sync");
+    let cluster = Cluster::quick("sync");
     let tables = cluster.tables("db1");
     let words = format!("{DRILL} --entry pooled={{proxy}}:6432 --faults all --max-lost 0 --json");
     let result = cluster.drill(&words).ends(0).json();
@@ -42,7 +35,7 @@ pub fn all() {
 }
 
 pub fn killed_at_any_moment() {
-    let cluster = quick_cluster("async");
+    let cluster = Cluster::quick("async");
     // One moment in each of five spans, so that they do not all fall into the first fault.
     for span in 0..5 {
         let labrun = cluster.spawn_drill(&format!("{DRILL} --faults all"));
@@ -52,7 +45,7 @@ pub fn killed_at_any_moment() {
 
 /// Most moments of a drill have no fault, and its last faults come late. Here each is active when labrun dies.
 pub fn killed_during_each() {
-    let cluster = quick_cluster("async");
+    let cluster = Cluster::quick("async");
     for fault in OVER_SSH {
         let leader = cluster.leader_when_healthy();
         let mut labrun = cluster.spawn_drill(&format!("{DRILL} --faults {fault}"));

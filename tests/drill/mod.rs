@@ -4,15 +4,21 @@ mod advice;
 mod client;
 mod cluster;
 mod faults;
+mod isolation;
+mod logins;
 mod refusals;
+mod rivals;
+mod shapes;
+mod surroundings;
 mod switchover;
+mod unfinished;
 
 use std::process::Command;
 
 use cluster::Agent::{Labrun, Patroni};
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 11] = [
+const TESTS: [(&str, fn()); 17] = [
     ("advice::only_what_was_observed", advice::only_what_was_observed),
     ("switchover::asynchronous_with_patroni", || switchover::measured("async", Patroni)),
     ("switchover::synchronous_with_patroni", || switchover::measured("sync", Patroni)),
@@ -24,6 +30,12 @@ const TESTS: [(&str, fn()); 11] = [
     ("faults::all_are_measured_and_undone", faults::all),
     ("faults::the_cluster_recovers_if_labrun_is_killed_at_any_moment", faults::killed_at_any_moment),
     ("faults::the_cluster_recovers_if_labrun_is_killed_during_a_fault", faults::killed_during_each),
+    ("surroundings::nothing_else_changes_unannounced", surroundings::announced),
+    ("shapes::delayed_and_manually_synchronous_standbys_pass", shapes::delayed_and_synchronous),
+    ("shapes::a_cascade_on_patroni_3_0_passes", shapes::old_cascade),
+    ("unfinished::slow_refused_and_interrupted_switchovers", unfinished::switchovers),
+    ("rivals::only_one_drill_runs_at_a_time", rivals::one_at_a_time),
+    ("isolation::neither_a_virtual_ip_nor_a_jump_host_reaches_the_leader", isolation::complete),
 ];
 
 pub fn trials() -> Vec<Trial> {

@@ -28,6 +28,8 @@ pub fn each_mistake() {
     cluster.assert_no_password_in(&cluster.path("endpoints.yaml"));
     assert!(cluster.drill("endpoints.yaml").ends(0).all().contains("staging"));
 
+    super::logins::folder_and_service(&cluster);
+
     std::fs::copy(cluster.path("passwords/stats"), cluster.path("passwords/wrong")).unwrap();
     refused(&rest.replace("passwords/app", "passwords/wrong"), "LR0875");
     refused(&rest.replace("passwords/rest", "passwords/wrong"), "LR0874");

@@ -3,12 +3,16 @@ FROM postgres:15
 
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends systemd dbus openssh-server sudo nftables iptables \
-        procps curl python3-venv python3-psycopg2 etcd-server etcd-client haproxy pgbouncer && \
+        procps curl python3-venv python3-psycopg2 etcd-server etcd-client haproxy pgbouncer keepalived iproute2 && \
     rm -rf /var/lib/apt/lists/* /etc/ssh/ssh_host_*
 
 RUN python3 -m venv --system-site-packages /opt/patroni && \
     /opt/patroni/bin/pip install --no-cache-dir 'patroni[etcd3]>=4.1,<4.2' && \
     ln -s /opt/patroni/bin/patroni /opt/patroni/bin/patronictl /usr/local/bin/
+
+# The version of Debian 12, which does not report whether a standby streams.
+RUN python3 -m venv --system-site-packages /opt/patroni-3.0 && \
+    /opt/patroni-3.0/bin/pip install --no-cache-dir 'patroni[etcd3]==3.0.2' 'urllib3<2'
 
 # The kernel is shared, so nothing that sets it up may run. `configure.sh` starts the servers.
 RUN rm -f /etc/systemd/system/*.wants/* && \

@@ -54,17 +54,17 @@ END
     systemctl start etcd pgbouncer
 }
 
-# usage: section NAME PORT CHECK PORT-OF-SERVERS
+# usage: section NAME PORT CHECK INTERVAL
 section() {
     cat <<END
 listen $1
     bind $address:$2
     option httpchk OPTIONS $3
     http-check expect status 200
-    default-server inter 1s fall 3 rise 2 on-marked-down shutdown-sessions check port 8008 check-ssl verify required ca-file $tls/ca.crt
-    server db1 $db1:$4
-    server db2 $db2:$4
-    server db3 $db3:$4
+    default-server inter $4 fall 3 rise 2 on-marked-down shutdown-sessions check port 8008 check-ssl verify required ca-file $tls/ca.crt
+    server db1 $db1:5432
+    server db2 $db2:5432
+    server db3 $db3:5432
 END
 }
 
@@ -84,14 +84,25 @@ listen stats
     stats enable
     stats uri /
     stats auth stats:$(cat passwords/stats)
-$(section primary 5000 /primary 5432)
-$(section replicas 5001 /replica 5432)
-$(section pooled 6432 /primary 6432)
+$(section primary 5000 /primary "${interval:-1s}")
+$(section replicas 5001 /replica 10s)
+listen pooled
+    bind $address:${pooled:-6432}
+    default-server on-marked-down shutdown-sessions
+    server db1 $db1:6432 track primary/db1
+    server db2 $db2:6432 track primary/db2
+    server db3 $db3:6432 track primary/db3
 END
     # The package's unit needs the right to mount.
     unit haproxy '/usr/sbin/haproxy -db -f /etc/haproxy/haproxy.cfg'
     systemctl daemon-reload
     systemctl start haproxy
+}
+
+# HAProxy on a member, for a virtual IP. Its PgBouncer already has the port 6432.
+local_proxy() {
+    address='*' pooled=6433 interval=2s
+    proxy
 }
 
 services() {
