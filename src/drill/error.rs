@@ -43,8 +43,10 @@ pub enum DrillError {
     /// A server's certificate is not trusted, or it rejects labrun's.
     #[error("{}", localized!("{server}: сертификат не принят: {why}", "{server}: a certificate was not accepted: {why}"))]
     #[diagnostic(code(LR0873), help("{}", localized!(
-        "удостоверяющий центр задаёт --ca, сертификат клиента — --cert и --key; --insecure отключает проверку",
-        "give the authority with --ca, and a client certificate with --cert and --key; --insecure turns verification off")))]
+        "удостоверяющий центр задаёт --ca, сертификат клиента — --cert и --key; имя точки входа не проверяется с \
+         sslmode=verify-ca; --insecure отключает проверку",
+        "give the authority with --ca, and a client certificate with --cert and --key; an entry point's name is not \
+         checked with sslmode=verify-ca; --insecure turns verification off")))]
     Certificate {
         /// The server.
         server: String,

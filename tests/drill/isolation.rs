@@ -1,12 +1,11 @@
 //! `isolate` costs clients what a broken link would.
 
 use super::client::outage_ms;
-use super::cluster::{Cluster, assert_says, eventually};
-
-const DRILL: &str = "patroni.yml --ssh admin --ssh-config jump_config";
+use super::cluster::{Agent, Cluster, OWN_LOGINS, assert_says, eventually};
 
 pub fn complete() {
-    let cluster = Cluster::quick("async");
+    let cluster = Cluster::start("async", Agent::Patroni);
+    let drill = format!("https://{{db2}}:8008 {OWN_LOGINS} --ssh admin --ssh-config jump_config");
     let [address, ..] = ["db3", "db2", "db1"].map(|host| cluster.on(host, "sh /etc/cluster/virtual-ip.sh"));
     let has_address = |host: &str| cluster.on(host, "ip address").contains(&address);
     eventually("only db3 has the virtual IP", || has_address("db3") && !has_address("db2") && !has_address("db1"));
@@ -16,12 +15,15 @@ pub fn complete() {
     std::fs::write(cluster.path("jump_config"), format!("{}{jump}\n", cluster.read("ssh_config"))).unwrap();
     let virtual_ip = format!("vip=postgresql://{address}:5000?sslmode=verify-ca&sslrootcert=tls/ca.crt");
     let entries = format!("--entry {virtual_ip} --entry jump={{proxy}}:5000");
-    let plan = cluster.drill(&format!("{DRILL} {entries} --entry list={{db1}},{{db2}} --faults isolate")).ends(0).out;
+    let plan = cluster.drill(&format!("{drill} {entries} --entry list={{db1}},{{db2}} --faults isolate")).ends(0).out;
     let is_named = |name: &str| plan.contains(&format!("does not cut off the entry point {name}"));
     assert_eq!(["vip", "jump", "list"].map(is_named), [false, false, true]);
 
-    let labrun = cluster.spawn_drill(&format!("{DRILL} {entries} --faults isolate --yes"));
-    eventually("keepalived on db1 takes the address, too", || has_address("db1"));
+    let mut labrun = cluster.spawn_drill(&format!("{drill} {entries} --faults isolate --yes"));
+    eventually("keepalived on db1 takes the address, too", || {
+        assert!(labrun.try_wait().unwrap().is_none(), "{}{}", cluster.read("stdout"), cluster.read("stderr"));
+        has_address("db1")
+    });
     let out = cluster.wait(labrun).ends(0).out;
 
     let run = serde_json::from_str(&cluster.read("output/drill-staging/runs/latest/run.json")).unwrap();
@@ -40,9 +42,9 @@ pub fn complete() {
 
     // iptables cannot stop keepalived's announcements, but it is enough without them.
     cluster.on("db1", "mv /usr/sbin/nft /usr/sbin/nft.hidden");
-    let words = format!("{DRILL} --entry jump={{proxy}}:5000 --faults isolate --json --yes");
+    let words = format!("{drill} --entry jump={{proxy}}:5000 --faults isolate --json --yes");
     assert_says(&cluster.drill(&words).ends(4).err, &["LR0887", "db1 runs keepalived"]);
-    assert_says(&cluster.drill(&format!("{DRILL} --faults all")).ends(0).out, &["not possible: isolate: db1 runs"]);
+    assert_says(&cluster.drill(&format!("{drill} --faults all")).ends(0).out, &["not possible: isolate: db1 runs"]);
     for host in ["db1", "db2", "db3"] {
         cluster.on(host, "systemctl stop virtual-ip haproxy");
     }

@@ -30,7 +30,8 @@ pub fn switchovers() {
     cluster.on("db1", "rm /tmp/stopping");
     let labrun = cluster.spawn_drill(DRILL);
     eventually("the leader is stopping", || cluster.on("db1", "ls /tmp").contains("stopping"));
-    signal(&labrun, "INT");
+    // It acts like Ctrl-C, which a test that runs in the background would ignore.
+    signal(&labrun, "TERM");
     let said = cluster.wait(labrun).ends(130).all();
     assert!(said.contains("switching over to db1") && !said.contains("could not start"));
     assert_eq!(cluster.leader_when_healthy(), "db1");
@@ -42,7 +43,7 @@ pub fn switchovers() {
     signal(&labrun, "STOP");
     cluster.leader_when_healthy();
     cluster.patronictl("pause --wait");
-    signal(&labrun, "INT");
+    signal(&labrun, "TERM");
     signal(&labrun, "CONT");
     let said = cluster.wait(labrun).ends(130).all();
     let (page, differences) = cluster.last_result();

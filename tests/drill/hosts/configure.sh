@@ -23,8 +23,8 @@ unit() {
 }
 
 member() {
-    install -d -o postgres -g postgres /var/run/postgresql /var/lib/postgresql/etcd
-    unit etcd "/usr/bin/etcd --name $host --data-dir /var/lib/postgresql/etcd --bcrypt-cost 4 --election-timeout 5000 \
+    install -d -o postgres -g postgres /var/run/postgresql /run/etcd
+    unit etcd "/usr/bin/etcd --name $host --data-dir /run/etcd --bcrypt-cost 4 --election-timeout 5000 \
         --listen-client-urls https://$address:2379 --advertise-client-urls https://$address:2379 \
         --listen-peer-urls http://$address:2380 --initial-advertise-peer-urls http://$address:2380 \
         --initial-cluster db1=http://$db1:2380,db2=http://$db2:2380,db3=http://$db3:2380 \

@@ -27,6 +27,8 @@ echo "$db1,$db2,$db3,$proxy $(cat ssh/host.pub)" >ssh/known_hosts
 cat >ssh_config <<END
 IdentityFile "$PWD/ssh/operator"
 IdentitiesOnly yes
+# The default takes many times as long on a busy machine.
+KexAlgorithms curve25519-sha256
 IdentityAgent none
 UserKnownHostsFile "$PWD/ssh/known_hosts"
 StrictHostKeyChecking yes
