@@ -49,7 +49,7 @@ impl Drill {
         if now.roles(Some(&self.candidate))?.0.name != self.leader {
             return Err(Refusal::Changed.into());
         }
-        health::check(&self.loaded, &self.nodes, &deployment.observer()).await?;
+        health::check(&self.loaded, &self.nodes, &self.over_rest.observer()).await?;
         checks::check_sql(deployment, &self.found.node_of(&self.leader)).await?;
         let mut before = Inventory::read(now, &servers, credentials).await;
         before.check_complete()?;
@@ -111,7 +111,7 @@ impl Begun<'_> {
             patience: restore::patience(&self.before.cluster),
             leaving: leaving(facts),
         };
-        let observer = deployment.observer();
+        let observer = self.drill.over_rest.observer();
         let health = async || health::judge(loaded, nodes, &observer.look().await);
         let tell = |member: &str| tell(localized!("переключение на {member}", "switching over to {member}"));
         restore::restore_leader(restoration, health, tell).await

@@ -44,6 +44,8 @@ pub struct Drill {
     pub caveats: Vec<Text>,
     /// The members that are delayed on purpose, with their delays in seconds.
     pub(crate) delayed: Vec<(String, u64)>,
+    /// The cluster without its store. The leader must be restored even if labrun can no longer read that.
+    pub(crate) over_rest: Deployment,
     pub(crate) nodes: SpecialNodes,
     pub(crate) loaded: Loaded,
     pub(crate) apis: Vec<Api>,
@@ -141,6 +143,7 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
         faults,
         impossible,
         facts,
+        over_rest: attachment.deployment,
         caveats,
         delayed,
         nodes,
