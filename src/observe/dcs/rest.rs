@@ -1,7 +1,7 @@
 //! Derives the keys from the members' REST APIs, for clusters whose store labrun cannot read.
 //!
-//! Patroni reads the store for each `GET /cluster`, so a member that is cut off does not answer. labrun-agent answers
-//! from its last view, so a member counts only while its `dcs_last_seen` is recent.
+//! A member that is cut off can answer from its last view, so it counts only while its `dcs_last_seen` is recent. Patroni
+//! on etcd can seem recent all the same, so a demoted member that still names itself as the leader counts last.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -50,6 +50,8 @@ struct State {
     config: Option<(Instant, Option<Value>)>,
     /// When each member was last found to be in contact with the store.
     in_contact: BTreeMap<SocketAddr, Instant>,
+    /// The name of each member that did not act as a leader then.
+    followers: BTreeMap<SocketAddr, Option<String>>,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -80,7 +82,7 @@ impl Rest {
     async fn ask_all(&self, limit: Duration) -> Result<Keys, ObserveError> {
         let (first, count) = (locked(&self.state).first, self.members.len());
         let mut waiting = (0..count).map(|step| (first + step) % count);
-        let (mut asked, mut errors) = (FuturesUnordered::new(), Vec::new());
+        let (mut asked, mut errors, mut doubtful) = (FuturesUnordered::new(), Vec::new(), None);
         loop {
             if let Some(place) = waiting.next() {
                 // If the caller gives up, the next call does not begin with the silent member again.
@@ -89,6 +91,7 @@ impl Rest {
             }
             tokio::select! {
                 answer = asked.next() => match answer {
+                    Some((place, Ok(keys))) if self.is_demoted(self.members[place], &keys) => doubtful = Some(keys),
                     Some((place, Ok(keys))) => {
                         locked(&self.state).first = place;
                         return Ok(keys);
@@ -101,7 +104,12 @@ impl Rest {
         }
         let why = errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
         let rejected = errors.into_iter().find(ObserveError::is_about_access);
-        Err(rejected.unwrap_or(ObserveError::Unreachable { what: "REST API".to_owned(), why }))
+        doubtful.ok_or(rejected.unwrap_or(ObserveError::Unreachable { what: "REST API".to_owned(), why }))
+    }
+
+    fn is_demoted(&self, member: SocketAddr, keys: &Keys) -> bool {
+        let name = locked(&self.state).followers.get(&member).cloned().flatten();
+        name.is_some_and(|name| keys.get("leader") == Some(&name))
     }
 
     async fn ask(&self, member: SocketAddr, limit: Duration) -> Result<Keys, ObserveError> {
@@ -142,6 +150,11 @@ impl Rest {
             return None;
         }
         let answer = self.get(member, "/patroni", CONTACT_LIMIT).await.ok();
+        if let Some(status) = answer.as_ref().and_then(Answer::json) {
+            let follows = status["role"] == "replica" || status["role"] == "demoted";
+            let name = status["patroni"]["name"].as_str().filter(|_| follows).map(str::to_owned);
+            locked(&self.state).followers.insert(member, name);
+        }
         let seconds = answer.and_then(|answer| derived::without_contact(&answer, config));
         if seconds.is_none() {
             locked(&self.state).in_contact.insert(member, Instant::now());
@@ -184,7 +197,7 @@ mod tests {
         Mock::start(None, move |request| match request.split(' ').nth(1) {
             Some("/cluster") => (200, json!({"members": [{"name": leader, "role": "leader"}]}).to_string()),
             Some("/config") => (200, json!({"loop_wait": 10}).to_string()),
-            _ => (200, json!({"dcs_last_seen": last_seen}).to_string()),
+            _ => (200, json!({"dcs_last_seen": last_seen, "role": "replica", "patroni": {"name": "me"}}).to_string()),
         })
         .await
     }
@@ -199,6 +212,14 @@ mod tests {
         assert_eq!((view.leader.as_deref(), view.config), (Some("new"), Some(json!({"loop_wait": 10}))));
         let error = Dcs::over_rest(&[cut_off.address], LIMIT).view().await.unwrap_err();
         assert!(error.to_string().contains("for 25 s"), "{error}");
+    }
+
+    #[tokio::test]
+    async fn a_demoted_member_that_names_itself_as_the_leader_counts_last() {
+        let (demoted, good) = (member("me", NOW).await, member("new", NOW).await);
+        for (members, leader) in [(vec![demoted.address, good.address], "new"), (vec![demoted.address], "me")] {
+            assert_eq!(Dcs::over_rest(&members, LIMIT).get("leader").await.unwrap().unwrap().data, leader);
+        }
     }
 
     #[tokio::test]
