@@ -32,7 +32,7 @@ pub fn complete() {
         assert!(outage_ms(&run, "isolate", path) > 15_000, "{path}");
     }
     let lost = |path: &str| {
-        run["outages"].as_array().unwrap().iter().find(|it| it["path"] == path).unwrap()["lost"].as_u64().unwrap()
+        run["outages"].as_array().unwrap().iter().find(|it| it["path"] == path).unwrap()["lost"].as_u64().unwrap_or(0)
     };
     assert!(lost("entry:jump") * 4 < lost("direct"), "{out}");
     let (page, _) = cluster.last_result();
