@@ -77,11 +77,22 @@ fn zookeeper_returns() {
     };
     small.fill();
     // Every session is written to the transaction log, but there is no space for its header. The incomplete log exists
-    // until the next start.
-    until("ZooKeeper ends on a full disk", || {
-        let _ = runtime.block_on(Dcs::new(DcsKind::Zookeeper, &[address], "/", second).get("any"));
-        !answers() && log(0) > 0
+    // only until the next start, which can come before the request has timed out.
+    let incomplete_log = || async {
+        while log(0) == 0 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    until("ZooKeeper leaves an incomplete log", || {
+        let store = Dcs::new(DcsKind::Zookeeper, &[address], "/", second);
+        runtime.block_on(async {
+            tokio::select! {
+                () = incomplete_log() => true,
+                _ = store.get("any") => false,
+            }
+        })
     });
+    until("ZooKeeper ends on a full disk", || !answers());
     small.free();
     until("ZooKeeper answers again", answers);
 }
