@@ -34,6 +34,8 @@ pub struct Loss {
     pub status: Option<Lost<Status>>,
     pub history: Option<Lost<History>>,
     pub failsafe: Option<Lost<IndexMap<String, String>>>,
+    /// The config key has disappeared, while the leader key has stayed.
+    is_config_deleted: bool,
     /// The members before the loss (name, api_url). Empty if the agent was started after it.
     members: Vec<(String, String)>,
     /// The cluster that all this belongs to.
@@ -151,6 +153,8 @@ impl Loss {
     }
 
     fn track_keys(&mut self, before: &Cluster, found: &Cluster, is_total: bool) {
+        let had_config = self.is_config_deleted || before.config.is_some();
+        self.is_config_deleted = had_config && found.config.is_none() && before.leader == found.leader;
         // Operators delete a single key to let a node lead that the key excludes.
         let on_purpose = !is_total && before.leader.is_none() && found.leader.is_none();
         let sync = before.sync.as_ref().filter(|key| key.value.is_active() || self.sync.is_some());

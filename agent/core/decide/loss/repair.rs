@@ -33,9 +33,21 @@ pub(in crate::decide) fn repair(view: &View, cluster: &Cluster, now: Moment) -> 
             // Standbys manage their slots again when there is a config key, and need the status key for that.
             let leads = is_member && view.leads() && !view.leads_in_former_session() && !is_revived;
             let known = if leads { known_keys(view, cluster) } else { Vec::new() };
-            let writes = known.into_iter().chain(view.facts.config.repair(cluster, leads));
+            let writes = known.into_iter().chain(config_writes(view, cluster, leads, now));
             unless_held_back(view, WRITING_BACK, writes, now)
         })
+}
+
+/// A config key that is created again can have its former version, which would revive the promises of an early takeover
+/// on a standby that has missed the loss. So the leader frees itself first.
+fn config_writes(view: &View, cluster: &Cluster, leads: bool, now: Moment) -> Vec<Write> {
+    let Some(config) = view.facts.config.repair(cluster, leads) else { return Vec::new() };
+    let loss = &view.facts.loss;
+    let may_revive = loss.is_config_deleted && loss.sync.is_none() && view.settings.takeover_after.is_some();
+    let sync = cluster.sync.as_ref().filter(|_| leads && may_revive);
+    let sync = sync.map(|key| Write::Sync { sync: key.value.clone(), version: Some(key.version) });
+    let writes: Vec<_> = sync.into_iter().chain([config]).collect();
+    if writes.iter().any(|write| view.facts.failed_writes.holds_back(write, now)) { Vec::new() } else { writes }
 }
 
 /// Whether this node is the primary that had the lease when the keys were lost.

@@ -76,6 +76,7 @@ pub(super) fn forget_lost_versions(view: &mut View, found: &Cluster) {
     let facts = &mut view.facts;
     facts.succession.limit.take_if(|limit| Versions::of(found) != Some(limit.versions));
     // If the snapshot is only older than the request, the leader's next request renews the promise.
-    facts.takeover_promise.take_if(|promise| version(found) < Some(promise.request.sync));
+    let config = found.config.as_ref().map(|key| key.version);
+    facts.takeover_promise.take_if(|it| version(found) < Some(it.request.sync) || config < Some(it.request.config));
     facts.takeover_begun.take_if(|_| version(found) < view.dcs.cluster.as_ref().and_then(version));
 }

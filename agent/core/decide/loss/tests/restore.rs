@@ -103,8 +103,23 @@ fn a_promise_for_a_version_that_the_store_has_not_reached_is_forgotten() {
         origin: None,
     };
     view.facts.takeover_promise = Some(takeover::Promise { at: EARLIER, request });
+    let mut without_config = view.clone();
     read(&mut view, NOW, |keys| keys.sync.as_mut().unwrap().version = 10);
     assert_eq!(view.facts.takeover_promise, None);
+    read(&mut without_config, NOW, |keys| (keys.sync.as_mut().unwrap().version, keys.config) = (11, None));
+    assert_eq!(without_config.facts.takeover_promise, None);
+}
+
+#[test]
+fn the_leader_frees_itself_before_it_creates_the_config_key_again() {
+    let mut view = running(primary());
+    view.settings.takeover_after = Some(Duration::from_secs(2));
+    read(&mut view, NOW, |keys| keys.config = None);
+    let sync = Write::Sync { sync: Sync::new("pg1", ["pg2".into()]), version: Some(9) };
+    let config = |view: &View| wanted(view).iter().position(|it| matches!(it, Action::Write(Write::Config { .. })));
+    assert_eq!((first(&view), config(&view)), (sync.clone().into(), Some(1)));
+    reject(&mut view, &sync, NOW);
+    assert_eq!(config(&view), None);
 }
 
 #[test]
