@@ -7,7 +7,7 @@ use super::view::upstream;
 use super::{DataDir, Decision, Job, JobKind, Phase, Process, StartAs, StopMode, View, Write};
 use super::{loss, recover, standby, sync};
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Initialize, Member, MemberRole};
+use crate::cluster::{Cluster, Initialize, Member, MemberData, MemberRole};
 use crate::exit;
 
 /// `None` if the data directory is complete and belongs to this cluster.
@@ -117,8 +117,12 @@ fn cluster_exists(view: &View, cluster: &Cluster, now: Moment) -> Option<Decisio
 /// A member that may lead has the data of an existing cluster, even if its PostgreSQL is not running at the moment.
 fn waits_for_standby(view: &View, cluster: &Cluster) -> Option<Decision> {
     let roles = [MemberRole::Replica, MemberRole::Demoted].map(MemberRole::as_str);
+    // A primary that runs writes the initialize key itself, unless it is left from another bootstrap.
+    let has_data = |data: &MemberData| {
+        roles.contains(&data.role.as_str()) || (data.role == MemberRole::Primary.as_str() && !data.is_running())
+    };
     let mut others = cluster.members.values().filter(|member| member.name != view.me.name);
-    let standby = others.find(|member| roles.contains(&member.data.role.as_str()) && member.data.may_lead())?;
+    let standby = others.find(|member| has_data(&member.data) && member.data.may_lead())?;
     Some(Decision::wait(format!("not creating a new cluster, because {} has the data of one", standby.name)))
 }
 

@@ -198,7 +198,7 @@ fn no_backup_is_restored_while_another_node_bootstraps() {
 
 #[test]
 fn a_member_with_data_prevents_a_new_cluster_while_its_postgres_is_down() {
-    for role in [Role::Replica, Role::Demoted] {
+    for role in [Role::Replica, Role::Demoted, Role::Primary] {
         let (mut view, mut other) = (empty(), replica());
         other.learn_postmaster_ended(NOW);
         other.pg.role = role;
