@@ -101,7 +101,7 @@ impl World {
     }
 
     fn bootstrap(&mut self, node: usize, running: &Running, created: i64) {
-        // No rule helps against a new cluster that is ready before the members of the old one have connected again.
+        // The members of the old cluster should often meet a bootstrap that is still running.
         let slower = if self.plan.focus == Focus::Losses && self.damage.is_some() { 3000 } else { 0 };
         let duration = self.random.delay(300, 1500) + slower;
         match running.step {
@@ -127,7 +127,7 @@ impl World {
             }
             _ => match self.server(node) {
                 None => self.end_job(node, Err("PostgreSQL ended while it was starting")),
-                Some(server) if server.answers() => {
+                Some(server) if server.answers() && !self.is_alone_after_a_loss(node) => {
                     self.nodes[node].data.content = Content::Initialising(Bootstrap { created, complete: true });
                     self.end_job(node, Ok(()));
                 }

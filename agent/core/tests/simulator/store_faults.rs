@@ -207,6 +207,20 @@ impl World {
         faults.into_iter().for_each(|fault| self.inject(fault));
     }
 
+    /// No rule helps against a new cluster that is ready before a member of the old one has connected again. The manual
+    /// says so, and a scenario covers it. With random faults, a bootstrap lasts as long as this holds.
+    pub fn is_alone_after_a_loss(&self, node: usize) -> bool {
+        let has_connected = |other: usize| {
+            let view = self.nodes[other].agent.as_ref().map(|agent| agent.view()).filter(|view| view.dcs.reachable);
+            let now = labrun_agent_core::clock::Moment(self.clock(other));
+            let could_write = view.is_some_and(|view| view.facts.failed_writes.holds_any_back(now));
+            self.zookeeper.keys.members.contains_key(&self.names[other])
+                || (could_write && !self.zookeeper.rejects_writes)
+        };
+        let mut others = (0..self.members()).filter(|other| *other != node);
+        self.damage.is_some() && self.original_cluster.is_none() && !others.any(has_connected)
+    }
+
     /// A standby is replaced with a node that knows nothing about the cluster.
     fn replace_machine(&mut self, node: usize) {
         self.inject(Fault::Wipe(node));

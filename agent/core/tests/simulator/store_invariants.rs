@@ -4,12 +4,14 @@
 //!   cluster is healthy only when the store has it again.
 //! * **Retries are bounded.** No agent sends more than [`MOST_WRITES`] writes in [`WINDOW`], in any schedule.
 //! * **One writer.** A primary whose leader key was lost may go on until its lease ends, but never beside another one.
+//!   That includes a start after a crash, before its agent has seen the loss. No commit is lost by this: the other nodes
+//!   wait for the end of the same lease, or for its member key, which it writes only after it has seen the loss.
 //!
 //! The other invariants apply too, in particular that no commit is lost and that there is a leader again. Only a sync key
 //! from a backup may be wrong, and only until it gets a new version, after which all nodes trust it.
 
 use labrun_agent_core::cluster::{Cluster, DynamicConfig, Sync, Versioned};
-use labrun_agent_core::decide::Write;
+use labrun_agent_core::decide::{Write, may_take_writes};
 
 use crate::server::Server;
 use crate::world::World;
@@ -69,7 +71,9 @@ impl World {
         damage.restored_sync.take_if(|restored| Some(&*restored) != keys.sync.as_ref());
         damage.dispossessed.take_if(|(node, found, _)| {
             let key = keys.leader.as_ref().filter(|key| key.name == self.names[*node] && Some(key.created) != *found);
-            key.is_some() || !self.nodes[*node].server.as_ref().is_some_and(Server::is_primary)
+            let at = &self.nodes[*node];
+            let may_restart = at.agent.as_ref().is_some_and(|it| it.view().leads() || may_take_writes(it.view()));
+            key.is_some() || !(may_restart || at.server.as_ref().is_some_and(Server::is_primary))
         });
     }
 

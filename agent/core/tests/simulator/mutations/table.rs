@@ -228,7 +228,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (IgnoresALateFailover, "manual failover does not take over", 0),
         (ChecksTheTimelineOfAChosenNode, "manual failover does not take over", 1),
         (IgnoresTheLagDuringARequest, "that the keys have excluded", 1),
-        (OverlooksAChosenNode, "than the requested one", 0),
+        (OverlooksAChosenNode, "than the requested one", 5),
         (AbandonsASlowSwitchover, "switchover is abandoned", 1),
         (FollowsAScheduleInAPause, "happens during a pause", 1),
         (LeavesTheLeaseForASchedule, "leaves the lease free", 0),
