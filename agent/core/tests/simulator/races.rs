@@ -122,7 +122,9 @@ impl World {
 
     fn stopped(&self, node: usize) -> Option<Lsn> {
         let at = &self.nodes[node];
-        let clean = at.server.is_none() && at.data.state == ControlState::ShutDown;
+        // Without a control file, nobody can know the position. The limit applies to the last published one, as after
+        // a crash.
+        let clean = at.server.is_none() && at.data.state == ControlState::ShutDown && !at.data.is_damaged;
         clean.then(|| self.wal.start(at.data.checkpoint))
     }
 
