@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 pub use settings::{
-    FileSource, Readiness, ReadinessRequest, Scalar, ServiceFile, ServiceNode, ServiceProgram, StopSignal,
+    FileSource, InProject, Readiness, ReadinessRequest, Scalar, ServiceFile, ServiceNode, ServiceProgram, StopSignal,
 };
 
 use super::{
@@ -39,6 +39,8 @@ pub const FOLDER: &str = "/lab";
 /// The base of the images that labrun builds from packages.
 pub const BASE_IMAGE: &str = "debian:12-slim";
 const DOCKERFILE: &str = "Dockerfile.service";
+/// The command of a client, which only waits for steps.
+const IDLE: [&str; 2] = ["sleep", "infinity"];
 
 impl NodeKind for ServiceNode {
     fn kind(&self) -> &'static Kind {
@@ -73,7 +75,7 @@ impl NodeKind for ServiceNode {
         let templates = Templates::new(site, name, self, Some(folders));
         let mut files = templates.files(self)?;
         files.retain(|file| !file.path.starts_with('/'));
-        let command = templates.words(&program.command)?;
+        let command = templates.words(&program.command_or_idle())?;
         let own_folder = folders.nodes.join(name);
         let is_own = |file: &&String| file.contains('/') && own_folder.join(file).starts_with(&own_folder);
         let main = command.first().filter(|file| !is_own(file)).map(|file| (file, program.package.as_ref()));
@@ -107,7 +109,10 @@ impl NodeKind for ServiceNode {
             ..Container::default()
         };
         if let Some(program) = self.program.as_ref().filter(|_| self.command.is_empty()) {
-            container.entrypoint = templates.words(&program.command)?;
+            container.entrypoint = templates.words(&program.command_or_idle())?;
+        }
+        if self.client && self.program.is_none() && self.command.is_empty() {
+            container.entrypoint = IDLE.map(str::to_owned).to_vec();
         }
         if let Some(Readiness::Exec(command)) = &self.ready {
             container.health = [vec!["CMD".to_owned()], templates.words(command)?].concat();
@@ -166,7 +171,26 @@ impl NodeKind for ServiceNode {
     }
 }
 
+impl ServiceProgram {
+    fn command_or_idle(&self) -> Vec<Scalar> {
+        match self.command.is_empty() {
+            true => IDLE.map(|word| Scalar::Text(word.to_owned())).to_vec(),
+            false => self.command.clone(),
+        }
+    }
+}
+
 impl ServiceNode {
+    /// The names that its program can have in a project: those of its command, its package and its image.
+    pub fn program_names(&self) -> Vec<String> {
+        let program = self.program.as_ref();
+        let command = program.and_then(|it| it.command.first()).map(ToString::to_string);
+        let all = command.iter().chain(program.and_then(|it| it.package.as_ref())).chain(&self.image);
+        let names = all.filter_map(|path| path.rsplit('/').next()?.split([':', '@']).next());
+        // Any container can have a shell.
+        names.filter(|name| !["", "sh", "bash", "env"].contains(name)).map(str::to_owned).collect()
+    }
+
     /// The unrendered texts of its `files`, with their paths on the node.
     pub fn sources(&self, library: &crate::Library) -> Result<Vec<(String, String)>, crate::Diagnostic> {
         let read = self.files.iter().map(|(path, file)| templates::read(library, path, &file.source()));

@@ -13,6 +13,12 @@ pub struct ServiceNode {
     /// Nodes that must be running before this one starts.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// Whether it is the lab's own client. Students' projects do not have it: labrun starts it in their network.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub client: bool,
+    /// What labrun needs to know about it in a student's project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_project: Option<InProject>,
     /// What runs on it. The local backend needs this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<ServiceProgram>,
@@ -49,11 +55,28 @@ pub struct ServiceNode {
     pub stop_signal: Option<StopSignal>,
 }
 
+/// A service in a student's project, where it can have any name and any ports.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InProject {
+    /// A regular expression for the command line of one of its processes [default: the name of its program].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<String>,
+    /// Whether the checks work with any order of the nodes that have the same process and ports.
+    #[serde(default)]
+    pub interchangeable: bool,
+    /// Whether its program rewrites its configuration file, and also works if that file is mounted.
+    #[serde(default)]
+    pub rewrites_config: bool,
+}
+
 /// The program of a service.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceProgram {
     /// The program and its arguments. It runs in the node's folder, without a shell, and must stay in the foreground.
+    /// A client needs none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<Scalar>,
     /// The Debian package that contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -32,6 +32,7 @@ pub fn validate(node: &ServiceNode, meaning: &mut Meaning<'_>, site: &Site<'_>, 
     let (public, private) = (Values(type_of(&templates.public)), Values(type_of(&templates.private)));
     let mut validator = Validator { node, name, site, meaning };
     validator.program(&public);
+    validator.in_project();
     validator.ports();
     validator.readiness(&public);
     validator.environment(&private);
@@ -63,7 +64,9 @@ impl Validator<'_, '_> {
         }
         self.words(&["command"], &node.command, values);
         let Some(program) = &node.program else { return };
-        self.command(&["program", "command"], &program.command, values);
+        if !node.client || !program.command.is_empty() {
+            self.command(&["program", "command"], &program.command, values);
+        }
         let packages = program.package.iter().map(|package| (vec!["program", "package"], package));
         let of_tools = program.tools.iter().map(|(tool, package)| (vec!["program", "tools", tool], package));
         for (path, package) in packages.chain(of_tools) {
@@ -108,6 +111,26 @@ impl Validator<'_, '_> {
                     "pass the secret in `environment` or in a file"
                 ));
             }
+        }
+    }
+
+    fn in_project(&mut self) {
+        let node = self.node;
+        let of_servers = [
+            ("ports", !node.ports.is_empty()),
+            ("volumes", !node.volumes.is_empty()),
+            ("in_project", node.in_project.is_some()),
+        ];
+        for (key, _) in of_servers.into_iter().filter(|(_, is_set)| node.client && *is_set) {
+            let message = localized!("у клиента не может быть `{key}`", "a client cannot have `{key}`");
+            self.error(&[key], Code::UnknownValue, message).with_help(localized!(
+                "клиент не входит в проект студента и закрыт для него; уберите `{key}` или `client`",
+                "a client is no part of a student's project, and is closed to it; remove `{key}` or `client`"
+            ));
+        }
+        if let Some(Err(error)) = node.in_project.as_ref().and_then(|it| it.process.as_deref()).map(regex::Regex::new) {
+            let message = localized!("`process` — не регулярное выражение", "`process` is not a regular expression");
+            self.error(&["in_project", "process"], Code::BadExpression, message).with_help(error.to_string());
         }
     }
 
