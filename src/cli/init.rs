@@ -5,11 +5,14 @@ use std::path::PathBuf;
 use super::{CliError, Globals, exit, output};
 use labrun_lab::{locale, localized};
 
-/// Create a new lab from the reference lab.
+/// Create a new lab from an included lab, or a minimal one.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The folder for the new lab; it must be empty or not exist yet.
     dir: PathBuf,
+    /// The lab to start from: `minimal`, which has about 20 lines, or one that `labrun labs` lists.
+    #[arg(long, value_name = "LAB", default_value = labrun_lab::REFERENCE, conflicts_with_all = ["course", "ci"])]
+    from: String,
     /// Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions.
     #[arg(long)]
     course: bool,
@@ -26,7 +29,7 @@ impl Args {
         if self.ci {
             return self.add_ci(globals);
         }
-        let files = labrun_lab::init(&self.dir)?;
+        let files = labrun_lab::init(&self.dir, &self.from)?;
         if globals.json {
             output::json(&serde_json::json!({ "dir": self.dir, "files": files }))?;
         } else {
@@ -36,7 +39,10 @@ impl Args {
                 "{}",
                 localized!("дальше: измените {}, затем", "next: edit {}, then", self.dir.join("lab.yaml").display())
             );
-            output::message!("  labrun validate {}\n  labrun run {}", self.dir.display(), self.dir.display());
+            // A folder with the name of an included lab starts its services only as `./NAME`.
+            let is_ambiguous = labrun_lab::library::builtin_labs().any(|lab| self.dir.as_os_str() == lab);
+            let lab = format!("{}{}", if is_ambiguous { "./" } else { "" }, self.dir.display());
+            output::message!("  labrun validate {lab}\n  labrun run {lab}");
         }
         Ok(exit::OK)
     }

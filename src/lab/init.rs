@@ -1,9 +1,10 @@
-//! `labrun init` creates a new lab from the reference lab.
+//! `labrun init` creates a new lab from an included lab, or a minimal one.
 //!
 //! ```text
 //! DIR/
-//!   lab.yaml                    the reference lab, named after the folder
+//!   lab.yaml                    the lab, named after the folder
 //!   checks/*.yaml               its checks, ready to edit
+//!   files/, broken/             the files of its services, and its mutants
 //!   schema/*.schema.json        schemas for editors; the first line of lab and check files refers to them
 //!   README.md                   a description of the files and commands
 //! ```
@@ -13,14 +14,16 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use super::diagnostic::{Code, Diagnostic};
-use super::library::{LAB_FILE, builtin};
+use super::diagnostic::{Code, Diagnostic, did_you_mean, nearest};
+use super::library::{LAB_FILE, builtin, builtin_files, builtin_labs};
 use super::load::load;
 use super::schema;
 use crate::localized;
 
-/// The lab from which new labs are created.
-const REFERENCE: &str = "ha-postgres";
+/// The lab from which new labs are created by default.
+pub const REFERENCE: &str = "ha-postgres";
+/// The name of the smallest lab to start from. It is not in the catalogue.
+const MINIMAL: &str = "minimal";
 /// The first line of a file for editors, up to the schema's path.
 const MODELINE: &str = "# yaml-language-server: $schema=";
 
@@ -34,9 +37,9 @@ pub struct NewFile {
     pub secret: bool,
 }
 
-/// Creates a new lab in `dir`, which must be empty or not exist yet. Returns the written files.
-pub fn init(dir: &Path) -> Result<Vec<PathBuf>, Diagnostic> {
-    let files = files(&name_of(dir))?;
+/// Creates a copy of the lab `from` in `dir`, which must be empty or not exist yet. Returns the written files.
+pub fn init(dir: &Path, from: &str) -> Result<Vec<PathBuf>, Diagnostic> {
+    let files = files(from, &valid_name(dir).unwrap_or_else(|| from.to_owned()))?;
     into_new_folder(dir, files.into_iter().map(|(path, text)| NewFile { path, text, secret: false }))
 }
 
@@ -77,6 +80,10 @@ pub fn write_lab(dir: &Path, text: &str) -> Result<PathBuf, Diagnostic> {
 
 /// The folder's name if it is valid for a lab, otherwise the name of the reference lab.
 pub fn name_of(dir: &Path) -> String {
+    valid_name(dir).unwrap_or_else(|| REFERENCE.to_owned())
+}
+
+fn valid_name(dir: &Path) -> Option<String> {
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let name = absolute.file_name().map(|name| name.to_string_lossy().to_lowercase()).unwrap_or_default();
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
@@ -84,32 +91,54 @@ pub fn name_of(dir: &Path) -> String {
         && !name.ends_with('-')
         && name.chars().all(fits)
         && name.len() <= 63;
-    if sound { name } else { REFERENCE.to_owned() }
+    sound.then_some(name)
 }
 
-fn files(name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
-    let source = format!("builtin:{REFERENCE}");
-    let reference = load(&source).map_err(|error| Diagnostic::error(Code::NoSuchLab, error.to_string()))?;
-    let lab = reference.source_text.replacen(&format!("\nname: {REFERENCE}\n"), &format!("\nname: {name}\n"), 1);
+fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
+    let folder = if from == MINIMAL { "templates/init/".to_owned() } else { format!("labs/{from}/") };
+    let lab = builtin(&format!("{folder}{LAB_FILE}")).ok_or_else(|| unknown(from))?;
+    let lab = lab.replacen(&format!("\nname: {from}\n"), &format!("\nname: {name}\n"), 1);
     let mut files = vec![(LAB_FILE.to_owned(), with_schema(&lab, "schema/lab.schema.json"))];
-    for check in reference.checks.keys() {
-        let path = format!("checks/{check}.yaml");
-        let text = builtin(&path).unwrap_or_default();
-        files.push((path, with_schema(text, "../schema/check.schema.json")));
+    if from != MINIMAL {
+        files.extend(other_files(from, &folder)?);
     }
     files.extend(schema::files().map(|(file, text)| (format!("schema/{file}"), text)));
     let readme = builtin("templates/init/README.md").unwrap_or_default();
-    files.push(("README.md".to_owned(), readme.replace("LAB_NAME", name)));
+    files.push(("README.md".to_owned(), readme.replace("LAB_NAME", name).replace("LAB_SOURCE", from)));
     Ok(files)
+}
+
+/// The checks of an included lab, and the files beside its lab file.
+fn other_files(lab: &str, folder: &str) -> Result<Vec<(String, String)>, Diagnostic> {
+    let loaded =
+        load(&format!("builtin:{lab}")).map_err(|error| Diagnostic::error(Code::NoSuchLab, error.to_string()))?;
+    let mut files = Vec::new();
+    for path in loaded.checks.keys().map(|check| format!("checks/{check}.yaml")) {
+        if let Some(file) = loaded.library.file(&path)? {
+            files.push((path, with_schema(&file.text, "../schema/check.schema.json")));
+        }
+    }
+    let own = builtin_files(folder).filter_map(|(path, text)| Some((path.strip_prefix(folder)?, text)));
+    let own = own.filter(|(path, _)| ![LAB_FILE, "README.md"].contains(path) && !path.starts_with("checks/"));
+    files.extend(own.map(|(path, text)| (path.to_owned(), without_schema(text).to_owned())));
+    Ok(files)
+}
+
+fn unknown(lab: &str) -> Diagnostic {
+    let help = nearest(lab, builtin_labs().chain([MINIMAL])).map(did_you_mean).unwrap_or_else(|| {
+        localized!("укажите `{MINIMAL}` или имя из `labrun labs`", "use `{MINIMAL}`, or a name from `labrun labs`")
+    });
+    let message = localized!("встроенной лабораторной `{lab}` нет", "there is no included lab `{lab}`");
+    Diagnostic::error(Code::NoSuchLab, message).advice(help)
 }
 
 /// Makes the first line of the text refer to the schema at `path`.
 fn with_schema(text: &str, path: &str) -> String {
-    let rest = match text.strip_prefix(MODELINE) {
-        Some(line) => line.split_once('\n').map_or("", |(_, rest)| rest),
-        None => text,
-    };
-    format!("{MODELINE}{path}\n{rest}")
+    format!("{MODELINE}{path}\n{}", without_schema(text))
+}
+
+fn without_schema(text: &str) -> &str {
+    text.strip_prefix(MODELINE).map_or(text, |line| line.split_once('\n').map_or("", |(_, rest)| rest))
 }
 
 fn write_new(path: &Path, file: &NewFile) -> io::Result<()> {
@@ -137,14 +166,15 @@ mod tests {
     fn a_new_lab_is_valid_and_named_after_its_folder() {
         let dir = tempfile::tempdir().expect("a folder");
         let target = dir.path().join("course-7");
-        let written = init(&target).expect("made");
+        let written = init(&target, REFERENCE).expect("made");
         assert!(written.iter().all(|file| file.is_file()), "{written:?}");
         let source = target.display().to_string();
         let loaded = load(&source).expect("sound");
         assert_eq!(loaded.lab.file.name, "course-7");
         let validation = validate(&source);
         assert!(validation.is_sound() && validation.diagnostics.is_empty(), "{validation:?}");
-        for file in written.iter().filter(|file| file.extension().is_some_and(|ending| ending == "yaml")) {
+        let own = written.iter().filter(|file| !file.starts_with(target.join("broken")));
+        for file in own.filter(|file| file.extension().is_some_and(|ending| ending == "yaml")) {
             let text = fs::read_to_string(file).expect("readable");
             let schema = text.lines().next().and_then(|line| line.strip_prefix(MODELINE)).expect("a modeline");
             assert!(file.parent().expect("a folder").join(schema).is_file(), "{schema}");
@@ -152,12 +182,27 @@ mod tests {
     }
 
     #[test]
+    fn every_included_lab_and_the_minimal_one_can_be_the_start() {
+        let dir = tempfile::tempdir().expect("a folder");
+        for from in builtin_labs().chain([MINIMAL]) {
+            let target = dir.path().join(from).join("mine");
+            init(&target, from).expect(from);
+            let loaded = load(&target.display().to_string()).expect(from);
+            assert!(loaded.lab.file.name == "mine" && loaded.warnings.is_empty(), "{from}: {:?}", loaded.warnings);
+            assert_eq!(target.join("broken").is_dir(), from != MINIMAL);
+        }
+        let error = init(&dir.path().join("other"), "minimall").expect_err("unknown");
+        assert_eq!(error.help.as_deref(), Some("did you mean `minimal`?"));
+        assert!(!dir.path().join("other").exists());
+    }
+
+    #[test]
     fn nothing_is_overwritten() {
         let dir = tempfile::tempdir().expect("a folder");
         fs::write(dir.path().join("mine"), "mine").expect("written");
-        assert_eq!(init(dir.path()).expect_err("refused").code, Code::NotEmpty);
+        assert_eq!(init(dir.path(), REFERENCE).expect_err("refused").code, Code::NotEmpty);
         assert_eq!(fs::read_dir(dir.path()).expect("a folder").count(), 1);
-        assert_eq!(init(&dir.path().join("mine")).expect_err("a file").code, Code::Unwritable);
+        assert_eq!(init(&dir.path().join("mine"), REFERENCE).expect_err("a file").code, Code::Unwritable);
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub mod encoding;
 pub mod expr;
 pub mod fault_table;
 pub mod health;
+pub mod in_place;
 pub mod indentation;
 mod init;
 pub mod kinds;
@@ -30,7 +31,7 @@ mod validate;
 pub mod yaml;
 
 pub use diagnostic::{Code, Diagnostic, LabError};
-pub use init::{NewFile, add_to_folder, init, into_new_folder, name_of, write_lab};
+pub use init::{NewFile, REFERENCE, add_to_folder, init, into_new_folder, name_of, write_lab};
 pub use kinds::haproxy::entry_points;
 pub use kinds::pgbouncer::pooler;
 pub use labrun_locale as locale;

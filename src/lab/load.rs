@@ -15,7 +15,7 @@ use super::model::{self, CheckUse, LabFile, Topology};
 use super::types::Type;
 use super::valid::{Check, ChecksFrom, Lab, Loaded, Part};
 use super::yaml::{self, Node, lookalikes};
-use super::{answers, naming, schema, shape, templates};
+use super::{answers, in_place, naming, schema, shape, templates};
 
 /// Loads a lab from a file or from a folder that contains a `lab.yaml`, or an included lab by name. A mistake in its
 /// templates is only a warning, because it affects no check.
@@ -120,16 +120,24 @@ fn build(
     if let Some(topology) = topology {
         lab.topology.clone_from(topology);
     }
+    let own: Vec<_> = lab.parts.iter_mut().map(in_place::extract).collect();
     naming::in_lab(&mut lab);
     let mut checks = Checks::new();
     let (vars, mut captured) = (Type::names(lab.vars.keys()), Captured::default());
-    for used in lab.parts.iter().flat_map(|part| &part.checks) {
-        if !checks.contains_key(&used.uses) {
-            let around = Surroundings { vars: vars.clone(), checks: captured.is() };
-            find_check(&used.uses, &around, &library, changed, &mut checks, findings);
+    for ((part, mut own), written) in lab.parts.iter().zip(own).zip(tree.get("parts")?.items()) {
+        for used in &part.checks {
+            if !checks.contains_key(&used.uses) {
+                let around = Surroundings { vars: vars.clone(), checks: captured.is() };
+                if let Some(check) = own.take() {
+                    let source = validated(check, (file, written.clone()), None, &around, findings);
+                    checks.insert(used.uses.clone(), Some(source));
+                } else {
+                    find_check(&used.uses, &around, &library, changed, &mut checks, findings);
+                }
+            }
+            let found = checks.get(&used.uses).and_then(Option::as_ref);
+            captured.add(used.id.as_ref().unwrap_or(&used.uses), found.map(|found| &found.captures));
         }
-        let found = checks.get(&used.uses).and_then(Option::as_ref);
-        captured.add(used.id.as_ref().unwrap_or(&used.uses), found.map(|found| &found.captures));
     }
     // Another lab's topology was validated with that lab.
     meaning::lab(&lab, (file, &tree), &library, &checks, topology.is_none(), findings);
@@ -197,11 +205,22 @@ fn read_check(
     findings: &mut Vec<Diagnostic>,
 ) -> Option<CheckSource> {
     let (tree, check) = read::<model::CheckFile>(file, schema::check(), findings)?;
+    Some(validated(check, (file, tree), Some(name), around, findings))
+}
+
+/// Validates the meaning of a check. `name` is that of its file; the steps of a part have none.
+fn validated(
+    check: model::CheckFile,
+    (file, tree): (&Arc<File>, Node),
+    name: Option<&str>,
+    around: &Surroundings,
+    findings: &mut Vec<Diagnostic>,
+) -> CheckSource {
     // The lab determines the DCS later. Any name is right for the templates.
     let mut named = check.clone();
     naming::in_check(&mut named, None);
     let captures = meaning::check(&named, (file, &tree), name, around, findings);
-    Some(CheckSource { check: Arc::new(check), file: Arc::clone(file), tree: Arc::new(tree), captures })
+    CheckSource { check: Arc::new(check), file: Arc::clone(file), tree: Arc::new(tree), captures }
 }
 
 /// Parses a file into a tree and a typed value. The rest is checked even if the shape has mistakes.

@@ -16,18 +16,20 @@ const ID: &str = "https://labrun.dev/schema";
 
 /// The schema of `lab.yaml`.
 pub fn lab() -> &'static Value {
-    static SCHEMA: LazyLock<Value> = LazyLock::new(|| of::<LabFile>("lab", "A labrun lab (labrun/v1)"));
+    static SCHEMA: LazyLock<Value> = LazyLock::new(|| with_results(of::<LabFile>("lab", "A labrun lab (labrun/v1)")));
     &SCHEMA
 }
 
 /// The schema of a file in `checks/`.
 pub fn check() -> &'static Value {
-    static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
-        let mut schema = of::<CheckFile>("check", "A check of a labrun lab (labrun/v1)");
-        StepAction::sections().iter().for_each(|result| describe(&mut schema, result));
-        schema
-    });
+    static SCHEMA: LazyLock<Value> =
+        LazyLock::new(|| with_results(of::<CheckFile>("check", "A check of a labrun lab (labrun/v1)")));
     &SCHEMA
+}
+
+fn with_results(mut schema: Value) -> Value {
+    StepAction::sections().iter().for_each(|result| describe(&mut schema, result));
+    schema
 }
 
 /// Adds the fields of a step's result to the step's description, which editors show.
@@ -58,6 +60,7 @@ fn tidy(schema: &mut Value) {
     match schema {
         Value::Object(map) => {
             drop_null(map);
+            map.shift_remove("writeOnly");
             if map.get("default").is_some_and(|value| value.is_null() || value.is_object() || value.is_array()) {
                 map.remove("default");
             }

@@ -205,7 +205,7 @@ fn every_built_in_lab_and_check_is_valid() {
 #[test]
 fn unused_checks_of_a_lab_are_validated() {
     let dir = tempfile::tempdir().expect("a folder");
-    super::init(&dir.path().join("mine")).expect("made");
+    super::init(&dir.path().join("mine"), super::REFERENCE).expect("made");
     let lab = dir.path().join("mine");
     std::fs::create_dir_all(lab.join("checks")).expect("a folder");
     std::fs::write(lab.join("checks/unused.yaml"), "check: labrun/v1\nname: other\n").expect("written");

@@ -159,6 +159,7 @@ impl Layout<'_> {
                 "check": {
                     "id": check.id,
                     "uses": check.uses,
+                    "in_place": check.uses == labrun_lab::in_place::check_name(part),
                     "title": self.text(&check.title),
                     "proves": self.text(&check.proves),
                     "verdict": self.verdict(check.verdict),

@@ -163,7 +163,9 @@ pub(crate) async fn verify_with(
     let _english = locale::english();
     let now = Timestamp::now();
     let runs = options.runs.clone().unwrap_or_else(|| deployment.dir.join("runs"));
-    let store = RunStore::create(&runs, now)?.with_lab(&loaded.source_text, !deployment.plan.secrets.is_empty())?;
+    let has_secrets =
+        !deployment.plan.secrets.is_empty() || !crate::runner::finish::written_secrets(&loaded.lab).is_empty();
+    let store = RunStore::create(&runs, now)?.with_lab(&loaded.source_text, has_secrets)?;
     consumers.insert(0, Box::new(store.events()?));
     // The times of the run are relative to this one. The folder may have taken a while to write.
     let started = Timestamp::now();

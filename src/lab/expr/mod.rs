@@ -11,6 +11,7 @@ mod builtins;
 mod compare;
 #[cfg(test)]
 mod compare_tests;
+mod extract;
 pub mod infer;
 mod mismatch;
 mod number;
@@ -91,6 +92,7 @@ fn strict_environment() -> Environment<'static> {
     static STRICT: LazyLock<Environment<'static>> = LazyLock::new(|| {
         let mut env = bounded();
         builtins::install(&mut env);
+        extract::install(&mut env);
         env
     });
     STRICT.clone()
@@ -99,6 +101,7 @@ fn strict_environment() -> Environment<'static> {
 /// Creates the environment for configuration files. Callers add templates, filters and functions.
 pub fn environment<'source>() -> Environment<'source> {
     let mut env = bounded();
+    extract::install(&mut env);
     env.set_fuel(Some(PAGE_FUEL));
     env
 }
@@ -397,7 +400,7 @@ mod tests {
 
     /// The names under a heading of an environment's debug output, which is the only place that lists them.
     fn listed(heading: &str) -> BTreeSet<String> {
-        let text = format!("{:#?}", bounded());
+        let text = format!("{:#?}", environment());
         let (_, rest) = text.split_once(&format!("{heading}: ")).expect(heading);
         let lines = rest.lines().skip(1).take_while(|line| !matches!(line.trim(), "]," | "},"));
         lines.filter_map(|line| Some(line.split('"').nth(1)?.to_owned())).collect()

@@ -232,7 +232,7 @@ fn field<'a, 't>(filter: &'a Filter<'t>) -> Option<&'a Expr<'t>> {
             let test = syntax::positional(args, 1).and_then(syntax::literal);
             syntax::positional(args, 0).filter(|_| !matches!(test, Some("defined" | "undefined")))
         }
-        Reads::Nothing | Reads::Test => None,
+        Reads::Nothing | Reads::Test | Reads::Pattern => None,
     };
     let is_short = |field: &&Expr<'_>| matches!(field, Expr::Const(_) | Expr::Var(_) | Expr::GetAttr(_));
     field.filter(is_short).filter(|_| syntax::named(args, "default").is_none())

@@ -27,6 +27,13 @@ pub struct CheckSource {
     pub captures: Type,
 }
 
+impl CheckSource {
+    /// Its name as the author knows it: that of its file, or the `id` of its part.
+    pub fn written_name(&self) -> &str {
+        self.tree.get("id").and_then(Node::text).unwrap_or(&self.check.name)
+    }
+}
+
 /// What the steps of a check can read, in addition to captured values and results.
 struct Shared<'a> {
     around: &'a Surroundings,
@@ -42,8 +49,8 @@ impl Shared<'_> {
 }
 
 impl Meaning<'_> {
-    /// Validates a check, and returns the types of its captured values.
-    pub(super) fn check(&mut self, check: &CheckFile, name: &str, around: &Surroundings) -> Type {
+    /// Validates what only a check in its own file has.
+    pub(super) fn check_file(&mut self, check: &CheckFile, name: &str) {
         self.format(&check.check, "check");
         if check.name != name {
             let place = self.value(&["name"]);
@@ -60,6 +67,10 @@ impl Meaning<'_> {
         }
         let place = self.value(&["name"]);
         self.id(&check.name, place);
+    }
+
+    /// Validates a check, and returns the types of its captured values.
+    pub(super) fn check(&mut self, check: &CheckFile, around: &Surroundings) -> Type {
         self.check_texts(check, around);
         if !check.steps.iter().any(Step::expects_something) {
             let place = self.key(&["steps"]);

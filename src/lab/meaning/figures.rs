@@ -52,8 +52,12 @@ impl Meaning<'_> {
             let ids = || check.steps.iter().filter_map(|step| step.id.as_deref());
             let help = nearest(&figure.step, ids())
                 .map_or_else(|| localized!("её шаги: {}", "its steps are {}", listed(ids())), did_you_mean);
-            let message =
-                localized!("в проверке `{}` нет шага `{}`", "the check `{}` has no step `{}`", check.name, figure.step);
+            let message = localized!(
+                "в проверке `{}` нет шага `{}`",
+                "the check `{}` has no step `{}`",
+                source.written_name(),
+                figure.step
+            );
             let place = self.value(&[path, &["step"]].concat());
             self.error(Code::UnknownName, message, place).with_help(help);
             return;

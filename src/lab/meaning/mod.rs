@@ -88,11 +88,15 @@ pub fn lab(
 pub fn check(
     check: &CheckFile,
     (file, tree): (&Arc<File>, &Node),
-    name: &str,
+    name: Option<&str>,
     around: &Surroundings,
     findings: &mut Vec<Diagnostic>,
 ) -> Type {
-    Meaning { file, tree, findings }.check(check, name, around)
+    let mut meaning = Meaning { file, tree, findings };
+    if let Some(name) = name {
+        meaning.check_file(check, name);
+    }
+    meaning.check(check, around)
 }
 
 impl Meaning<'_> {

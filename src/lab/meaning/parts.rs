@@ -5,8 +5,8 @@ use indexmap::IndexSet;
 use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::kinds::Site;
-use crate::localized;
-use crate::model::LabFile;
+use crate::model::{LabFile, Part};
+use crate::{in_place, localized};
 
 /// The files of a lab's compose project.
 pub fn project_files(site: &Site<'_>) -> Vec<String> {
@@ -15,6 +15,29 @@ pub fn project_files(site: &Site<'_>) -> Vec<String> {
 }
 
 impl Meaning<'_> {
+    /// Validates a part with `checks`. `own` has the names of the checks that other parts have in place.
+    fn with_checks(&mut self, part: &Part, at: &str, own: &IndexSet<String>) {
+        let tree = self.tree;
+        for key in in_place::KEYS.into_iter().filter(|key| tree.find(&["parts", at, key]).is_some()) {
+            let message =
+                localized!("у части с `checks` не может быть `{key}`", "a part with `checks` cannot have `{key}`");
+            let help = match key {
+                "points" | "figures" => localized!("напишите его рядом с `use`", "write it beside `use`"),
+                _ => localized!(
+                    "перенесите его в файл проверки или в отдельную часть со `steps`",
+                    "move it to the check's file, or to a separate part with `steps`"
+                ),
+            };
+            self.error(Code::UnknownKey, message, self.key(&["parts", at, key])).with_help(help);
+        }
+        for (index, used) in part.checks.iter().enumerate().filter(|(_, used)| own.contains(&used.uses)) {
+            let name = &used.uses;
+            let message = localized!("имя `{name}` занято шагами части", "`{name}` is the name of a part's steps");
+            self.error(Code::Twice, message, self.value(&["parts", at, "checks", &index.to_string(), "use"]))
+                .with_help(localized!("дайте файлу проверки другое имя", "give the check's file another name"));
+        }
+    }
+
     /// `site` is `None` for the topology of somebody else, whose files can have any names.
     pub(super) fn parts(&mut self, lab: &LabFile, site: Option<&Site<'_>>) {
         if lab.parts.is_empty() {
@@ -26,10 +49,17 @@ impl Meaning<'_> {
             )
             .with_help(localized!("добавьте часть хотя бы с одной проверкой", "add a part with at least one check"));
         }
+        let has_steps = |index: &usize| self.tree.find(&["parts", &index.to_string(), "steps"]).is_some();
+        let own = (0..lab.parts.len()).filter(has_steps).map(|index| in_place::check_name(&lab.parts[index].id));
+        let own: IndexSet<String> = own.collect();
+        // An invalid `checks` or `steps` was reported and dropped, so the part only seems to be empty.
+        let has_dropped_keys = self.findings.iter().any(|it| matches!(it.code, Code::UnknownKey | Code::WrongType));
         let files = site.map(project_files);
         for (index, part) in lab.parts.iter().enumerate() {
             let at = index.to_string();
-            if part.checks.is_empty() {
+            if self.tree.find(&["parts", &at, "checks", "0"]).is_some() {
+                self.with_checks(part, &at, &own);
+            } else if part.checks.is_empty() && !has_dropped_keys {
                 let place = self.value(&["parts", &at, "id"]);
                 self.error(
                     Code::Vacuous,
@@ -41,8 +71,8 @@ impl Meaning<'_> {
                     place,
                 )
                 .with_help(localized!(
-                    "добавьте проверку: `checks: [{{use: …}}]`",
-                    "add a check: `checks: [{{use: …}}]`"
+                    "добавьте шаги (`steps`) или проверку: `checks: [{{use: …}}]`",
+                    "add `steps`, or a check: `checks: [{{use: …}}]`"
                 ));
             }
             let Some(files) = &files else { continue };

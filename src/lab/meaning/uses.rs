@@ -63,7 +63,10 @@ impl Meaning<'_> {
         for (part, written) in lab.parts.iter().enumerate() {
             for (index, used) in written.checks.iter().enumerate() {
                 let (part, index) = (part.to_string(), index.to_string());
-                self.one_use(used, &["parts", &part, "checks", &index], library, &mut uses);
+                let path = ["parts", &part, "checks", &index];
+                // A part with `steps` is itself the use of its check.
+                let path = if self.tree.find(&path).is_some() { &path[..] } else { &path[..2] };
+                self.one_use(used, path, library, &mut uses);
             }
         }
     }
@@ -100,7 +103,7 @@ impl Meaning<'_> {
                 needs
             }
         };
-        self.needed_kinds(&source.check, path, needs, uses);
+        self.needed_kinds(source.written_name(), path, needs, uses);
         if uses.captured.contains(id) {
             self.error(
                 Code::Twice,
@@ -193,14 +196,13 @@ impl Meaning<'_> {
     }
 
     /// Checks that the topology has the kinds of nodes that the check needs.
-    fn needed_kinds(&mut self, check: &CheckFile, path: &[&str], needs: [usize; 4], uses: &Uses<'_>) {
+    fn needed_kinds(&mut self, name: &str, path: &[&str], needs: [usize; 4], uses: &Uses<'_>) {
         let dcs = uses.lab.topology.dcs().unwrap_or(DcsKind::Zookeeper);
         let kinds = ["postgres", "haproxy", dcs.word(), "pgbouncer"];
         for ((kind, needed), has) in kinds.into_iter().zip(needs).zip(uses.has) {
             // Without agents, roles need no store, and `plain_steps` reports the steps that do.
             if has < needed && !(kind == dcs.word() && uses.lab.topology.is_plain()) {
                 let place = self.value(&[path, &["use"]].concat());
-                let name = &check.name;
                 let message = match needed {
                     1 => localized!(
                         "для проверки `{name}` нужен узел `kind: {kind}`, а в топологии его нет",

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Lang, Span, Text, Topology};
+use super::{Lang, Span, Step, Text, Topology};
 
 /// A lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -95,8 +95,25 @@ pub struct Part {
     /// Files of the compose project that the report shows in this part.
     #[serde(default)]
     pub files: Vec<String>,
-    /// The checks, in order.
+    /// The checks, in order. A part has either `checks` or `steps`.
+    #[serde(default)]
     pub checks: Vec<CheckUse>,
+    // Loading turns the following fields into a check, so a run never stores them.
+    /// The steps, in order. They are one check, with the part's `id` and `title`.
+    #[serde(default, skip_serializing)]
+    pub steps: Vec<Step>,
+    /// With `steps`: steps that always run at the end, to clean up.
+    #[serde(default, skip_serializing)]
+    pub finally: Vec<Step>,
+    /// With `steps`: what a pass proves. The report shows it next to the verdict.
+    #[serde(default, skip_serializing)]
+    pub proves: Option<Text>,
+    /// With `steps`: the points for a pass [default: 1].
+    #[serde(default, skip_serializing)]
+    pub points: Option<u32>,
+    /// With `steps`: the key figures that the report shows for a pass.
+    #[serde(default, skip_serializing)]
+    pub figures: Vec<Figure>,
 }
 
 /// The use of a check from the library, with parameters.

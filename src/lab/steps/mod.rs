@@ -44,6 +44,21 @@ mod prelude {
     }
 }
 
+/// The times that the result of every step has, with their meanings.
+pub const TIMES: [(&str, &str); 2] = [
+    ("step_ms", "the time from the start of this step to its result in ms, with all attempts"),
+    ("clock_ms", "the time from the start of the run to this step's result in ms"),
+];
+
+/// They are optional, because runs of earlier versions lack them.
+fn with_times(mut result: Type) -> Type {
+    if let Type::Record(fields) | Type::Open(fields) = &mut result {
+        let times = TIMES.map(|(name, about)| prelude::optional(name, Type::Number, about));
+        std::sync::Arc::make_mut(fields).extend(times);
+    }
+    result
+}
+
 macro_rules! register {
     ($($(#[doc = $doc:tt])+ $variant:ident($options:ident) = $key:tt,)+) => {
         /// The action of a step, which is the key with the same name.
@@ -61,7 +76,7 @@ macro_rules! register {
 
             /// The type of its result. `started` are the workloads that the check starts.
             pub fn result(&self, started: &[&WorkloadStart]) -> Type {
-                match self { $(StepAction::$variant(step) => step.result(started),)+ }
+                with_times(match self { $(StepAction::$variant(step) => step.result(started),)+ })
             }
 
             /// The results of all kinds of steps.

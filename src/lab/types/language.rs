@@ -27,6 +27,8 @@ pub enum Gives {
     Item,
     /// A list with a field of each item, or with each item after a filter.
     Mapped,
+    /// The groups of a regular expression.
+    Match,
     /// A list of lists of the value's items.
     Batches,
     /// A list of pairs of a key and its value.
@@ -60,6 +62,8 @@ pub enum Reads {
     Test,
     /// `attribute`, or a filter for the value's items.
     AttributeOrFilter,
+    /// A regular expression, whose groups can have names.
+    Pattern,
 }
 
 /// A test: `VALUE is NAME`.
@@ -153,6 +157,7 @@ pub const FILTERS: &[Filter] = &[
     filter(&["first"], Gives::Item, "the first item"),
     filter(&["float"], Gives::Number, "the value as a number").keywords(&["default"]),
     filter(&["format"], Gives::Text, "the text with its `%s` replaced by the arguments"),
+    filter(&["from_json"], Gives::Any, "the value that a text in JSON describes"),
     filter(&["groupby"], Gives::Groups, "the items in groups with the same value of a field: `[VALUE, ITEMS]` each")
         .reads(Reads::Attribute(Some(0)))
         .keywords(&["case_sensitive", "default"]),
@@ -174,6 +179,9 @@ pub const FILTERS: &[Filter] = &[
     )
     .reads(Reads::AttributeOrFilter)
     .keywords(&["default"]),
+    filter(&["match"], Gives::Match, "the groups of the first match of a regular expression, or `none`")
+        .reads(Reads::Pattern),
+    filter(&["match_all"], Gives::Mapped, "a list with the groups of each match").reads(Reads::Pattern),
     filter(&["max"], Gives::Item, "the greatest item").reads(Reads::Attribute(None)).keywords(&["case_sensitive"]),
     filter(&["min"], Gives::Item, "the smallest item").reads(Reads::Attribute(None)).keywords(&["case_sensitive"]),
     filter(&["pprint"], Gives::Text, "the value as text for a developer"),
@@ -233,6 +241,7 @@ pub const TESTS: &[Test] = &[
     test(&["upper"], "it is a text in upper case"),
     test(&["startingwith"], "it starts with the argument"),
     test(&["endingwith"], "it ends with the argument"),
+    test(&["matching"], "a part of it matches the regular expression"),
     test(&["sequence"], "it is a list"),
     test(&["iterable"], "it has items"),
     test(&["mapping"], "it is a mapping"),

@@ -62,7 +62,10 @@ impl Page {
             ("run.id", "the id of the run"),
             ("nodes.NAME", "the address and the folders of a node; a captured value named `nodes` hides it"),
             ("workload.NAME.PATH", "the counts of a workload so far"),
-        ] {
+        ]
+        .into_iter()
+        .chain(crate::steps::TIMES)
+        {
             self.row(&[&format!("`{name}`"), about]);
         }
         self.say("\n`with` in a lab can use `vars`, `checks`, `run` and `workload`.\n\n`workload.NAME.PATH` has these fields:\n");

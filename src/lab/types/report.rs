@@ -39,7 +39,8 @@ pub fn check(words: Type) -> Type {
     ]);
     let check = Type::record([
         field("id", Type::Text, "its name in the lab"),
-        field("uses", Type::Text, "its name in the library"),
+        field("uses", Type::Text, "its name in the library; `part_ID` for the steps of a part"),
+        field("in_place", Type::Bool, "whether it consists of the `steps` of its part"),
         field("title", Type::Text, "its title"),
         field("proves", Type::Text, "what a pass proves"),
         field("verdict", verdict(), "its verdict"),

@@ -34,6 +34,8 @@ pub(super) struct CheckRun<'a> {
     pub scope: Scope,
     pub log_marks: BTreeMap<String, u64>,
     pub sessions: KeptSessions,
+    /// When the current step began.
+    pub step_began_ms: u64,
 }
 
 /// The result of a check that did not run, for `reason`.
@@ -189,6 +191,7 @@ fn prepare<'a>(
         scope,
         log_marks: BTreeMap::new(),
         sessions: KeptSessions::default(),
+        step_began_ms: 0,
     })
 }
 

@@ -9,7 +9,7 @@ mod control_tests;
 #[cfg(test)]
 mod drill_tests;
 mod explain;
-mod finish;
+pub(crate) mod finish;
 mod judge;
 mod needs;
 #[cfg(test)]

@@ -65,6 +65,7 @@ impl CheckRun<'_> {
     pub(super) async fn step(&mut self, step: &Step, id: &str, cancel: &Cancel) -> Option<StepResult> {
         let name = format!("{}/{id}", self.name);
         let began_ms = self.run.recorder.now_ms();
+        self.step_began_ms = began_ms;
         let left_out = match self.when(step) {
             Ok(false) => return None,
             Ok(true) => None,
@@ -290,7 +291,10 @@ impl CheckRun<'_> {
             library: Some(loaded.report_library()),
         };
         let began_ms = self.run.recorder.now_ms();
-        let attempt = Box::pin(steps::attempt(step, &env, &Limit::new(time, stop))).await;
+        let mut attempt = Box::pin(steps::attempt(step, &env, &Limit::new(time, stop))).await;
+        if let Ok(seen) = &mut attempt {
+            steps::evidence::add_times(&mut seen.observation, step, self.step_began_ms, self.run.recorder.now_ms());
+        }
         let (counts, has_store) = (self.run.workloads.counts(), !self.run.world.deployment().is_plain());
         let mut ruling = rule(step, &attempt, &self.scope, &counts);
         let passed = attempt.as_ref().ok().filter(|_| ruling.verdict == Verdict::Pass);

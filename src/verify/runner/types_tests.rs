@@ -83,3 +83,15 @@ async fn an_undefined_value_proves_nothing() {
         assert!(texts(&run).contains(named), "{step}: {}", texts(&run));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_duration_of_a_step_includes_all_of_its_attempts() {
+    let run = run_steps(&steps(json!([
+        {"cluster": {}, "during": "5s", "expect": ["cluster.leader is not none"], "capture": {"began": "clock_ms"}},
+        {"cluster": {}, "within": "9s", "expect": ["clock_ms - began >= 2000"], "capture": {"took": "step_ms"}},
+    ])))
+    .await;
+    let took = run.parts[0].checks[0].captures["took"].as_u64().unwrap();
+    assert!((1500..4000).contains(&took), "{took}");
+    assert!(run.facts.iter().any(|fact| fact.output.contains(&format!("(step_ms: {took})"))));
+}

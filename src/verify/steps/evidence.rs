@@ -3,8 +3,9 @@
 use serde_json::Value;
 
 use super::bounded;
+use crate::Observation;
 use labrun_lab::model::{MASK, Step, StepAction};
-use labrun_lab::steps::is_secret_name;
+use labrun_lab::steps::{TIMES, is_secret_name};
 
 /// The longest value that is added, in characters.
 const MAX_VALUE: usize = 2_000;
@@ -51,6 +52,17 @@ pub(super) fn completed(output: String, step: &Step, result: &Value) -> String {
         _ => Vec::new(),
     };
     if added.is_empty() { output } else { format!("{output}\n{}", added.join(" ")).trim_start_matches('\n').to_owned() }
+}
+
+/// Adds the step's duration and the run's clock to a result.
+pub(crate) fn add_times(seen: &mut Observation, step: &Step, began_ms: u64, now_ms: u64) {
+    let Value::Object(result) = &mut seen.value else { return };
+    for ((name, _), ms) in TIMES.into_iter().zip([now_ms.saturating_sub(began_ms), now_ms]) {
+        result.insert(name.to_owned(), ms.into());
+        if mentions(step, name) {
+            seen.output = format!("{}\n({name}: {ms})", seen.output).trim_start_matches('\n').to_owned();
+        }
+    }
 }
 
 /// Inserts all headers after the status, because a condition can also be about one that is missing. Those that the step

@@ -5,9 +5,13 @@ use std::ops::Range;
 use minijinja::machinery::ast::{self, Expr};
 
 use super::{Infer, syntax};
+use crate::expr::extract;
 use crate::localized;
 use crate::types::Type;
 use crate::types::language::{Filter, Gives, Reads, TESTS, is_test};
+
+/// The test whose argument is a regular expression.
+const MATCHING: &str = "matching";
 
 impl<'a, 't> Infer<'a, 't> {
     /// `VALUE | NAME(…)`
@@ -41,7 +45,18 @@ impl<'a, 't> Infer<'a, 't> {
             let at = self.name_after(Some(&test.expr), test.name);
             self.unknown_test(test.name, at);
         }
+        if test.name == MATCHING {
+            self.pattern(&test.args, 0);
+        }
         Type::Bool
+    }
+
+    /// Checks the regular expression at a position, if it is a literal, and returns the type of a match.
+    fn pattern(&mut self, args: &'a [ast::CallArg<'t>], position: usize) -> Option<Type> {
+        let written = syntax::positional(args, position)?;
+        let compiled = extract::compile(syntax::literal(written)?);
+        let compiled = compiled.map_err(|mistake| self.wrong(syntax::range(written), mistake.message, mistake.help));
+        compiled.ok().as_ref().map(extract::type_of)
     }
 
     /// Checks the literal that a test compares with a value.
@@ -96,6 +111,7 @@ impl<'a, 't> Infer<'a, 't> {
         let attribute = syntax::named(args, "attribute");
         let (field, test) = match filter.reads {
             Reads::Nothing => return None,
+            Reads::Pattern => return self.pattern(args, 0),
             Reads::Attribute(position) => {
                 (position.and_then(|position| syntax::positional(args, position)).or(attribute), None)
             }
@@ -104,7 +120,7 @@ impl<'a, 't> Infer<'a, 't> {
             Reads::AttributeOrFilter => {
                 let name = syntax::positional(args, 0);
                 if let Some((value, name)) = name.and_then(|value| Some((value, syntax::literal(value)?))) {
-                    return Some(self.applied(name, inner(value), &of.item()));
+                    return Some(self.applied(name, inner(value), &of.item(), args));
                 }
                 (attribute, None)
             }
@@ -134,6 +150,9 @@ impl<'a, 't> Infer<'a, 't> {
             if !is_test(name) {
                 self.unknown_test(name, inner(value));
             }
+            if name == MATCHING {
+                self.pattern(args, position + 1);
+            }
             self.compared(&is, path, name, args.get(position + 1));
         }
         Some(is)
@@ -160,8 +179,9 @@ impl<'a, 't> Infer<'a, 't> {
     }
 
     /// The type of an item after `map('NAME')`.
-    fn applied(&mut self, name: &str, at: Range<usize>, item: &Type) -> Type {
+    fn applied(&mut self, name: &str, at: Range<usize>, item: &Type, args: &'a [ast::CallArg<'t>]) -> Type {
         match self.language.filter(name) {
+            Some(filter) if filter.reads == Reads::Pattern => gives(filter.gives, item, None, self.pattern(args, 1)),
             Some(filter) => gives(filter.gives, item, None, None),
             None => {
                 self.unknown_filter(name, at);
@@ -197,6 +217,7 @@ fn gives(gives: Gives, of: &Type, first: Option<&Type>, field: Option<Type>) -> 
         Gives::Groups => Type::list(Type::Tuple([field.unwrap_or(Type::Any), Type::list(of.item())].into())),
         Gives::Either => of.clone().or(first.cloned().unwrap_or(Type::Text)),
         Gives::Mapped => Type::list(field.unwrap_or(Type::Any)),
+        Gives::Match => field.unwrap_or(Type::Any),
         Gives::Bool => Type::Bool,
         Gives::Number => Type::Number,
         Gives::Text => Type::Text,
