@@ -34,6 +34,8 @@ if [ "$wanted" != reference ]; then
     ls /usr/lib/*/libnss_wrapper.so >/dev/null 2>&1 || missing="$missing libnss-wrapper"
     command -v ansible-playbook >/dev/null 2>&1 || optional="$optional ansible-core"
     command -v caddy >/dev/null 2>&1 || optional="$optional caddy"
+    # For the lab nginx-tls.
+    { command -v nginx >/dev/null 2>&1 || [ -x /usr/sbin/nginx ]; } || missing="$missing nginx"
     # For nodes with a network of their own.
     { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
     { command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
@@ -84,7 +86,7 @@ restore() {
         case "$package" in
             etcd-server) units=etcd ;;
             openssh-server) units='ssh.socket ssh.service' ;;
-            caddy | haproxy | pgbouncer | prometheus*) units=$package ;;
+            caddy | haproxy | nginx | pgbouncer | prometheus*) units=$package ;;
             *) units='' ;;
         esac
         for unit in $units; do

@@ -138,6 +138,27 @@ impl ServerCertVerifier for AcceptAll {
     verify_signatures!();
 }
 
+/// Verifies the name and the dates of a server's certificate, but not who signed it.
+#[derive(Debug)]
+pub struct AnyIssuer;
+
+impl ServerCertVerifier for AnyIssuer {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer,
+        chain: &[CertificateDer],
+        name: &ServerName,
+        ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        let itself = Trust::of(vec![certificate.clone().into_owned()]).ok_or(CertificateError::BadEncoding)?;
+        let verifier = server_verifier(itself, Vec::new(), Name::AlsoCommon, crate::provider());
+        verifier.map_err(|_| CertificateError::BadEncoding)?.verify_server_cert(certificate, chain, name, ocsp, now)
+    }
+
+    verify_signatures!();
+}
+
 /// Accepts no server certificate, for a system without CAs.
 #[derive(Debug)]
 pub struct RejectAll;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::local::programs::Search;
-use labrun_deploy::{DeployError, sketch};
+use labrun_deploy::{DeployError, exported_certificates, sketch};
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, uses_agent, whole_project};
@@ -36,6 +36,7 @@ impl Args {
         output::warnings(&loaded);
         let mut plan = sketch(&loaded, 0).map_err(DeployError::from)?;
         plan.project = whole_project(&loaded).map_err(DeployError::from)?;
+        plan.project.extend(exported_certificates(&plan)?);
         let needs_agent = uses_agent(&plan.project);
         let agent =
             needs_agent.then(|| Search::from_env().agent_for_images()).transpose().map_err(DeployError::from)?;

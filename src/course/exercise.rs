@@ -77,7 +77,7 @@ impl Exercise {
     pub fn hidden_check(&self) -> &'static str {
         let topology = &self.loaded.lab.file.topology;
         if topology.is_plain() {
-            return "node-restart";
+            return if topology.postgres_nodes().count() > 1 { "node-restart" } else { "crash-recovery" };
         }
         let nodes = topology.nodes.values().filter_map(|node| match node {
             Node::Postgres(node) => Some(settings::patroni(&topology.defaults, node)),

@@ -16,7 +16,7 @@ const TOPOLOGY: &str = "topology";
 /// Its key for the nodes.
 pub const NODES: &str = "nodes";
 /// The mutant of each lab that students get. It is named here, because no rule can tell whether a mistake belongs to the topic.
-const MUTANTS: [(&str, &str); 22] = [
+const MUTANTS: [(&str, &str); 23] = [
     ("asynchronous", "it-is-synchronous"),
     ("backup-restore", "archiving-is-off"),
     ("cascading", "the-tag-names-nobody"),
@@ -38,6 +38,7 @@ const MUTANTS: [(&str, &str); 22] = [
     ("second-site", "not-a-standby-cluster"),
     ("streaming-replication", "without-wal-log-hints"),
     ("tls", "certificate-for-another-host"),
+    ("transactions", "another-default-level"),
     ("wal-gone", "too-little-is-kept"),
 ];
 

@@ -35,6 +35,7 @@ pub use readiness::diagnosis::{Concern, Watch, proxy_mistake};
 pub use readiness::probe::{listening_addresses, unready_reason};
 pub use readiness::unready::Unready;
 pub use remove::{destroy, destroy_locked};
+pub use start::certificates::for_exported_services as exported_certificates;
 pub use start::placement::{sketch, sketch_for};
 pub use start::waves::{lacks_quorum, until_answers};
 pub use start::{Deployed, Request, all_run, deploy};

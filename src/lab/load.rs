@@ -322,9 +322,14 @@ questions:
         let page = include_str!("../../docs/instructors/authors.md");
         let examples: Vec<&str> = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         let dir = tempfile::tempdir().expect("a folder");
-        let lab =
-            format!("{}{}", examples[0], examples[2].replace(", answer: restart", "").replace(", model: outage", ""));
-        let files = [("lab.yaml", lab.as_str()), ("checks/has-books.yaml", examples[1]), ("answers.yaml", examples[3])];
+        let lab = format!(
+            "{}{}{}",
+            examples[0],
+            examples[2],
+            examples[3].replace(", answer: restart", "").replace(", model: outage", "")
+        );
+        let files = [("lab.yaml", lab.as_str()), ("checks/has-rows.yaml", examples[1]), ("answers.yaml", examples[4])];
+        assert_eq!(Some(examples[0]), library::builtin("templates/init/lab.yaml"));
         assert_eq!(messages(&write(dir.path(), &files)), Vec::<String>::new());
     }
 

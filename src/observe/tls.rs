@@ -52,6 +52,11 @@ pub fn trusting(pem: &str) -> Result<Arc<ClientConfig>, String> {
     Ok(Arc::new(verifying(Some(trusted.ok_or_else(missing)?), Name::AlsoCommon)?.with_no_client_auth()))
 }
 
+/// The configuration for clients that verify only the name and the dates of a certificate.
+pub fn with_any_issuer() -> Result<Arc<ClientConfig>, String> {
+    Ok(Arc::new(builder(Arc::new(trust::AnyIssuer))?.with_no_client_auth()))
+}
+
 /// Without `trusted`, every certificate is accepted.
 fn verifying(trusted: Option<Trust>, name: Name) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
     let verifier: Arc<dyn ServerCertVerifier> = match trusted {
@@ -61,6 +66,10 @@ fn verifying(trusted: Option<Trust>, name: Name) -> Result<ConfigBuilder<ClientC
         }
         None => Arc::new(AcceptAll),
     };
+    builder(verifier)
+}
+
+fn builder(verifier: Arc<dyn ServerCertVerifier>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
     let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
     Ok(builder.map_err(|error| error.to_string())?.dangerous().with_custom_certificate_verifier(verifier))
 }

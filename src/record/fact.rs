@@ -37,6 +37,9 @@ pub enum Source {
         statement: String,
         /// `proxy`, or the node that received it directly.
         via: String,
+        /// Who sent it, and how far it got.
+        #[serde(default, skip_serializing_if = "SqlClient::is_usual")]
+        client: SqlClient,
     },
     /// An HTTP endpoint.
     Http {
@@ -121,4 +124,42 @@ pub enum Source {
         /// The workload's name.
         name: String,
     },
+}
+
+/// The client of an SQL statement.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SqlClient {
+    /// The name of its session, if that stays open.
+    pub session: Option<String>,
+    /// The database, if the lab names one.
+    pub database: Option<String>,
+    /// The user, if the lab names one.
+    pub user: Option<String>,
+    /// Whether the lab names a password.
+    pub has_password: bool,
+    /// What the fact shows of the statement.
+    pub stage: SqlStage,
+}
+
+impl SqlClient {
+    fn is_usual(&self) -> bool {
+        *self == SqlClient::default()
+    }
+}
+
+/// What a fact shows of an SQL statement.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SqlStage {
+    /// All of it.
+    #[default]
+    Whole,
+    /// That no session could be opened for it.
+    NotSent,
+    /// That it waits for another session.
+    Blocked,
+    /// Its end, after it had waited.
+    Awaited,
+    /// What became of it at the end of its check, because no step awaited it.
+    Abandoned,
 }

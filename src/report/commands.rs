@@ -4,8 +4,9 @@ use serde_json::Value;
 
 use labrun_compose::project::Service;
 use labrun_lab::expr;
-use labrun_lab::model::DcsKind;
-use labrun_record::{Fact, Run, Source, StepResult};
+use labrun_lab::kinds::postgres::credentials;
+use labrun_lab::model::{DcsKind, MASK};
+use labrun_record::{Fact, Run, Source, SqlClient, SqlStage, StepResult};
 
 /// The command that shows the state of the cluster.
 pub const STATUS: &str = "labrun status";
@@ -16,7 +17,8 @@ const SLOW_MS: u64 = 15_000;
 /// The command that reproduces the output of a fact.
 pub fn of(fact: &Fact, run: &Run) -> Option<String> {
     Some(match &fact.source {
-        Source::Sql { statement, via } => sql(statement, via, fact, run),
+        Source::Sql { client: SqlClient { stage: SqlStage::Abandoned, .. }, .. } => return None,
+        Source::Sql { statement, via, client } => sql(statement, via, client, fact, run),
         Source::Http { method, url, curl: more } => curl(method, url, more),
         Source::Haproxy { url } => format!("curl -s {}", curl_url(url)),
         Source::Dcs { path, tls } => key_command(run, "get", path, *tls)?,
@@ -61,15 +63,31 @@ pub fn session<'r>(fact: &Fact, run: &'r Run) -> Option<&'r str> {
 
 /// `labrun sql` for the named session of a statement, if it has one.
 pub fn in_session(fact: &Fact, run: &Run) -> Option<String> {
-    let Source::Sql { via, .. } = &fact.source else { return None };
-    let name = session(fact, run)?;
+    let Source::Sql { via, client, .. } = &fact.source else { return None };
+    let name = client.session.as_deref().or_else(|| session(fact, run))?;
     Some(format!("labrun sql --on {} --session {}", quoted(via), quoted(name)))
 }
 
-fn sql(statement: &str, via: &str, fact: &Fact, run: &Run) -> String {
+fn sql(statement: &str, via: &str, client: &SqlClient, fact: &Fact, run: &Run) -> String {
     let mut command = in_session(fact, run).unwrap_or_else(|| format!("labrun sql --on {}", quoted(via)));
     if fact.took_ms > SLOW_MS && fact.value["error"].is_null() {
         command += &format!(" --timeout {}", fact.took_ms.div_ceil(1000) * 2);
+    }
+    if client.stage == SqlStage::Awaited {
+        return command + " --await";
+    }
+    // Later commands of a session need no login, just as its later steps.
+    let is_written = |key: &str| option(fact, run, &format!("/sql/{key}")).is_some();
+    let mut user = client.user.clone().filter(|_| is_written("user"));
+    if is_written("password") {
+        command = format!("PGPASSWORD={} {command}", quoted(MASK));
+        user = client.user.clone().or_else(|| Some(credentials(&run.lab.topology).superuser));
+    }
+    for (key, name) in [("database", client.database.clone().filter(|_| is_written("database"))), ("user", user)] {
+        command.extend(name.map(|name| format!(" --{key} {}", quoted(&name))));
+    }
+    if is_written("blocks") {
+        command += " --blocks";
     }
     // A comment at its start would be taken for an option.
     let end_of_options = if statement.starts_with('-') { " --" } else { "" };

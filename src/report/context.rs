@@ -219,8 +219,12 @@ impl Layout<'_> {
         let mut labrun: Vec<String> = facts.clone().filter_map(|fact| commands::of(fact, self.run())).collect();
         // Any other command can change something, also when it is repeated.
         labrun.dedup_by(|next, last| next == last && last == commands::STATUS);
-        let sessions =
-            std::collections::BTreeSet::from_iter(facts.filter_map(|fact| commands::in_session(fact, self.run())));
+        // A statement that still waits would take effect if the session that blocks it were closed first.
+        let facts = super::sessions::abandoned(self.run(), part, check).chain(facts);
+        let facts = facts.filter(|_| self.evidence.own_project().is_none());
+        let mut sessions: Vec<String> = facts.filter_map(|fact| commands::in_session(fact, self.run())).collect();
+        let mut seen = std::collections::BTreeSet::new();
+        sessions.retain(|session| seen.insert(session.clone()));
         labrun.extend(sessions.into_iter().map(|session| format!("{session} --close")));
         let by_hand = self.evidence.by_hand(self.lang).get(&(part.to_owned(), check.id.clone())).cloned();
         let Commands { preparation, steps, clean_up } = by_hand.unwrap_or_default();

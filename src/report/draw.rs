@@ -17,7 +17,7 @@ use super::picture::svg::Svg;
 use super::picture::terminal::{self, Entry};
 use super::picture::{self, Screen, topology};
 use super::words::fill;
-use super::{format, roles, words::Words};
+use super::{format, roles, sessions, words::Words};
 use labrun_lab::model::Lang;
 use labrun_record::outage::phases;
 use labrun_record::run::Outage;
@@ -65,7 +65,7 @@ impl Artist {
         self.pictures.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Adds `terminal`, `terminals`, `lanes`, `outage_picture`, `fork_picture` and `topology_picture` to templates.
+    /// Adds `terminal`, `terminals`, `sessions`, `lanes`, `outage_picture`, `fork_picture` and `topology_picture` to templates.
     pub fn add_functions(&self, env: &mut Environment<'static>) {
         let artist = self.clone();
         env.add_function("terminal", move |state: &State, names: Rest<String>| {
@@ -74,6 +74,8 @@ impl Artist {
         });
         let artist = self.clone();
         env.add_function("terminals", move |state: &State| Value::from_safe_string(artist.terminals(&scope(state))));
+        let artist = self.clone();
+        env.add_function("sessions", move |state: &State| Value::from_safe_string(artist.sessions(&scope(state))));
         let artist = self.clone();
         env.add_function("lanes", move |state: &State| Value::from_safe_string(artist.lanes(&scope(state))));
         let artist = self.clone();
@@ -121,13 +123,22 @@ impl Artist {
         self.window(scope, &format!("{}-{}-{}", scope.part, scope.check, names.join("-")), &facts)
     }
 
-    /// Windows for all facts of a check, with as many commands in each as fit.
+    fn sessions(&self, scope: &Scope) -> String {
+        let table = |check| sessions::table(&self.evidence, &scope.part, check, self.lang);
+        self.check(scope).and_then(table).unwrap_or_default()
+    }
+
+    /// The table of a check's sessions, and windows for its other facts, with as many commands in each as fit.
     fn terminals(&self, scope: &Scope) -> String {
         let Some(check) = self.check(scope) else { return String::new() };
+        let table = self.sessions(scope);
         let mut groups: Vec<Vec<&Fact>> = Vec::new();
         let mut lines = WINDOW_LINES;
         for step in &check.steps {
             let Some(fact) = step.facts.last().and_then(|id| self.evidence.fact(id)) else { continue };
+            if !table.is_empty() && sessions::client(fact).is_some() {
+                continue;
+            }
             let more = fact.output.lines().count().min(SHOWN_LINES) + 3;
             match groups.last_mut() {
                 Some(group) if lines + more <= WINDOW_LINES => group.push(fact),
@@ -141,7 +152,7 @@ impl Artist {
         let windows = groups.iter().enumerate();
         windows
             .map(|(count, facts)| self.window(scope, &format!("{}-{}-{}", scope.part, scope.check, count + 1), facts))
-            .collect()
+            .fold(table, |all, window| all + &window)
     }
 
     fn check(&self, scope: &Scope) -> Option<&CheckResult> {

@@ -38,6 +38,7 @@ pub mod redact;
 mod render;
 mod required;
 mod roles;
+mod sessions;
 mod settings;
 mod stored;
 mod templates;

@@ -9,7 +9,7 @@ use super::commands::{self, one_block, quoted};
 use labrun_compose::project::{Project, Service};
 use labrun_lab::kinds::postgres::credentials;
 use labrun_lab::model::DcsKind;
-use labrun_record::{Fact, NodeFacts, Run, Source};
+use labrun_record::{Fact, NodeFacts, Run, Source, SqlClient, SqlStage};
 
 /// The port that psql uses by default.
 const SQL_PORT: u16 = 5432;
@@ -30,7 +30,9 @@ impl<'r> OwnProject<'r> {
     pub fn command(&self, fact: &Fact) -> Option<String> {
         let node = fact.node.as_deref();
         match &fact.source {
-            Source::Sql { statement, via } => self.psql(statement, via, fact),
+            // The result appears in the psql into which the statement was typed.
+            Source::Sql { client: SqlClient { stage: SqlStage::Awaited | SqlStage::Abandoned, .. }, .. } => None,
+            Source::Sql { statement, via, client } => self.psql(statement, via, client, fact),
             Source::Cluster => self.status(fact),
             Source::Http { url, .. } | Source::Haproxy { url } | Source::Operation { url, .. } => {
                 self.request(commands::of(fact, self.run)?, url, node)
@@ -93,20 +95,24 @@ impl<'r> OwnProject<'r> {
     }
 
     /// It connects over the network, as labrun does: a project need not allow connections over the Unix socket.
-    fn psql(&self, statement: &str, via: &str, fact: &Fact) -> Option<String> {
+    fn psql(&self, statement: &str, via: &str, login: &SqlClient, fact: &Fact) -> Option<String> {
         let server = self.node(fact.node.as_deref()?)?;
         let client = server.service.member().map(|_| server).or_else(|| self.running_member(fact))?;
         let entry = labrun_lab::entry_points::find(&self.run.lab.topology, via).filter(|entry| !entry.is_main());
         let port = entry.map(|entry| entry.port).or(server.service.port("sql"))?;
         let user = self.service(&client.name).and_then(|it| it.environment.get("PATRONI_SUPERUSER_USERNAME").cloned());
-        let user = user.unwrap_or_else(|| credentials(&self.run.lab.topology).superuser);
+        let user = login.user.clone().or(user).unwrap_or_else(|| credentials(&self.run.lab.topology).superuser);
         // psql needs a terminal to ask for the password. Compose provides one by default.
         let exec = if self.container_name(&client.name).is_some() { "exec -it" } else { "exec" };
         let mut psql = format!("{} psql -h {}", self.docker(exec, &client.name), quoted(&server.name));
         if port != SQL_PORT {
             psql += &format!(" -p {port}");
         }
-        psql += &format!(" -U {}{}", quoted(&user), if user == "postgres" { "" } else { " -d postgres" });
+        psql += &format!(" -U {}", quoted(&user));
+        let database = login.database.as_deref().unwrap_or("postgres");
+        if database != user {
+            psql += &format!(" -d {}", quoted(database));
+        }
         let statement = one_block(statement);
         Some(match commands::session(fact, self.run) {
             // The statement is typed into a psql that stays open.

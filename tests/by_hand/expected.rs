@@ -50,6 +50,7 @@ pub fn results(lab: &str) -> &'static [&'static str] {
             r#""alertname":"PostgresDown""#,
             r"(?m)^\[\]$",
         ],
+        "nginx-tls" => &["red site", "blue site", r"Location: https://blue.test:8443/a/b\?c=1", "shared note"],
         "partition" => &["UP in postgres: pg-b", NO_LOSS, "UP in postgres: pg-a", NO_LOSS],
         "pgbouncer" => &[
             r"timeline\n00000001",
@@ -71,6 +72,7 @@ pub fn results(lab: &str) -> &'static [&'static str] {
         "tls" => {
             &["TLSv1", "no pg_hba.conf entry", "Verification: OK", NO_LOSS, "certificate has expired", r"t\|TLSv1"]
         }
+        "transactions" => &["session-b waits", "ERROR:  40001", "sum\n-100", "session-c waits: tuple", "ERROR:  40P01"],
         "wal-gone" => &[NO_LOSS, "has already been removed", "reinitialize started", r"count\n0\n", NO_LOSS],
         other => panic!("add the results of the lab {other}"),
     }

@@ -41,7 +41,7 @@ fn fault(kind: FaultKind) -> Given {
 }
 
 fn sql(step: Value, result: Value) -> Given {
-    (step, Source::Sql { statement: String::new(), via: "pg-master".to_owned() }, result)
+    (step, Source::Sql { statement: String::new(), via: "pg-master".to_owned(), client: Default::default() }, result)
 }
 
 #[test]

@@ -4,19 +4,21 @@ mod json;
 mod session;
 mod text;
 mod unavailable;
+mod waiting;
 
 use labrun_lab::pooler::CONSOLE;
 use labrun_lab::{entry_points, localized};
-use labrun_observe::sql::{CONSOLE_DATABASE, DATABASE};
+use labrun_observe::sql::{CONSOLE_DATABASE, DATABASE, Login};
 use std::io::{BufWriter, IsTerminal, Read, Stdout, Write};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use self::session::{Request, Work};
 use self::unavailable::Sent;
 use super::node::resolve;
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::Deployment;
-use labrun_observe::{Piece, Sql};
+use labrun_observe::Piece;
 
 /// Size of the output buffer in bytes. If a statement fails before the buffer is full, only the error is printed.
 const HELD_BACK: usize = 1 << 20;
@@ -25,12 +27,18 @@ const HELD_BACK: usize = 1 << 20;
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// One or more statements, run as one transaction; `-` reads them from stdin.
-    #[arg(required_unless_present_any = ["close", "serve"])]
+    #[arg(required_unless_present_any = ["close", "serve", "awaits"])]
     statements: Option<String>,
     /// Where to run them: proxy, proxy:NAME (another entry point), pooler, pooler:admin (the console of PgBouncer), leader,
     /// sync_standby, replica, a role in another cluster (leader@CLUSTER), or a node [default: the proxy, or the leader if there is no proxy]
     #[arg(long, value_name = "WHERE")]
     on: Option<String>,
+    /// The database [default: postgres]
+    #[arg(long, value_name = "NAME")]
+    database: Option<String>,
+    /// The user, whose password is in the variable PGPASSWORD [default: the superuser]
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
     /// Timeout in seconds, for connecting and then for the statements.
     #[arg(long, value_name = "S", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: u64,
@@ -38,7 +46,13 @@ pub struct Args {
     /// after 10 minutes without a command.
     #[arg(long, value_name = "NAME")]
     session: Option<String>,
-    /// Close that session.
+    /// Return as soon as the server says that the statements wait for another session. They keep waiting.
+    #[arg(long, requires = "session", requires = "statements")]
+    blocks: bool,
+    /// Get the result of the statements that --blocks has left in the session.
+    #[arg(long = "await", requires = "session", conflicts_with_all = ["statements", "close", "blocks"])]
+    awaits: bool,
+    /// Close that session, and cancel the statements that wait in it.
     #[arg(long, requires = "session", conflicts_with = "statements")]
     close: bool,
     /// Be the process that keeps a session open.
@@ -65,13 +79,25 @@ impl Args {
         let (node, address) = target(&deployment, on).await?;
         let database = if is_console(&deployment, on) { CONSOLE_DATABASE } else { DATABASE };
         let limit = Duration::from_secs(self.timeout);
-        let request = session::Request { address, database: database.to_owned(), statements, limit };
+        let password = self.user.as_ref().and_then(|_| std::env::var("PGPASSWORD").ok());
+        let login = Login { database: self.database, user: self.user, password };
+        let work = match statements.clone() {
+            Some(statements) if self.blocks => Work::Block(statements),
+            Some(statements) => Work::Run(statements),
+            None if self.awaits => Work::Await,
+            None => Work::Close,
+        };
+        let request = Request { node: node.clone(), address, database: database.to_owned(), login, work, limit };
         let run = async |take: Take<'_>| {
             if let Some(name) = &self.session {
                 return session::ask((globals, &deployment), name, &request, take);
             }
-            match Sql::connect_to((address, database), deployment.credentials(), limit).await {
-                Ok(session) => session.each(request.statements.as_deref().unwrap_or_default(), take).await,
+            match request.connect(&deployment).await {
+                Ok(session) => {
+                    let ended = session.each(statements.as_deref().unwrap_or_default(), take).await;
+                    session.remarks().lines().iter().for_each(|line| output::message!("{line}"));
+                    ended
+                }
                 Err(error) => Err(unavailable::explain(&deployment, &node, error, Sent::No).await),
             }
         };

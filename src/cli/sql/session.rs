@@ -16,9 +16,11 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{CliError, Globals};
+use super::waiting::{Kept, nothing_waits};
+use crate::{CliError, Globals, output};
 use labrun_deploy::Deployment;
 use labrun_lab::{locale, localized};
+use labrun_observe::sql::Login;
 use labrun_observe::{Piece, Sql, SqlError};
 
 /// A session can hold locks, so it ends after this time without a command.
@@ -29,15 +31,39 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// What a command asks of the session.
 #[derive(Serialize, Deserialize)]
 pub struct Request {
+    pub node: String,
     pub address: SocketAddr,
+    /// The database, unless the login has one.
     pub database: String,
-    /// Without statements, the session ends.
-    pub statements: Option<String>,
+    pub login: Login,
+    pub work: Work,
     pub limit: Duration,
 }
 
-/// A line of the answer. Anything but a piece is the last one.
-type Line = Result<Option<Piece>, SqlError>;
+#[derive(Serialize, Deserialize)]
+pub enum Work {
+    Run(String),
+    /// Run statements until they wait for another session.
+    Block(String),
+    Await,
+    Close,
+}
+
+impl Request {
+    pub async fn connect(&self, deployment: &Deployment) -> Result<Sql, SqlError> {
+        let database = self.login.database.as_ref().unwrap_or(&self.database);
+        Sql::connect_to((self.address, database), &self.login.applied_to(deployment.credentials()), self.limit).await
+    }
+}
+
+/// A line of the answer.
+#[derive(Serialize, Deserialize)]
+pub enum Line {
+    Piece(Piece),
+    /// A text for stderr.
+    Remark(String),
+    End(Result<(), SqlError>),
+}
 
 /// Sends a request to the session `name`, which is opened if necessary, and passes the result to `take`.
 pub fn ask(
@@ -46,13 +72,18 @@ pub fn ask(
     request: &Request,
     mut take: impl FnMut(Piece) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
-    let Some(stream) = connect(globals, deployment, name, request).map_err(failed)? else { return Ok(()) };
+    let Some(stream) = connect(globals, deployment, name, request).map_err(failed)? else {
+        return if matches!(request.work, Work::Close) { Ok(()) } else { Err(nothing_waits().into()) };
+    };
     write(&stream, request)?;
     let mut answer = BufReader::new(stream);
-    while let Some(piece) = read::<Line>(&mut answer)?? {
-        take(piece)?;
+    loop {
+        match read(&mut answer)? {
+            Line::Piece(piece) => take(piece)?,
+            Line::Remark(text) => output::message!("{text}"),
+            Line::End(end) => return Ok(end?),
+        }
     }
-    Ok(())
 }
 
 fn connect(
@@ -71,7 +102,7 @@ fn connect(
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         connected => return connected.map(Some),
     }
-    if request.statements.is_none() {
+    if matches!(request.work, Work::Await | Work::Close) {
         return Ok(None);
     }
     let listener = UnixListener::bind(&path)?;
@@ -93,17 +124,20 @@ pub async fn serve(globals: &Globals, deployment: &Deployment, file: &str) -> Re
         let Ok(accepted) = tokio::time::timeout(INTERVAL, listener.accept()).await else { continue };
         let stream = accepted.and_then(|(stream, _)| stream.into_std()).map_err(failed)?;
         stream.set_nonblocking(false).map_err(failed)?;
-        let line: Line = match answer(&stream, &mut session, deployment).await {
-            Ok(()) => Ok(None),
+        let end = match answer(&stream, &mut session, deployment).await {
+            Ok(()) => Ok(()),
             Err(CliError::Sql(error)) => Err(error),
             Err(_) => break,
         };
-        if session.is_none() || !matches!(line, Ok(_) | Err(SqlError::Refused { .. })) {
-            last = Some((stream, line));
+        if session.is_none() || !matches!(end, Ok(()) | Err(SqlError::Refused { .. })) {
+            last = Some((stream, Line::End(end)));
             break;
         }
-        write(&stream, &line)?;
+        write(&stream, &Line::End(end))?;
         used = Instant::now();
+    }
+    if let Some(session) = session {
+        session.close().await;
     }
     // The socket is gone before the last command returns, so the next one opens a new session.
     let _ = fs::remove_file(deployment.dir.join(file));
@@ -117,15 +151,18 @@ fn inherited() -> io::Result<tokio::net::UnixListener> {
     tokio::net::UnixListener::from_std(listener)
 }
 
-async fn answer(stream: &UnixStream, session: &mut Option<Sql>, deployment: &Deployment) -> Result<(), CliError> {
-    let Request { address, database, statements, limit } = read(&mut BufReader::new(stream))?;
-    let (open, Some(statements)) = (session.take(), statements) else { return Ok(()) };
-    let open = session.insert(match open {
-        Some(open) => open.with_limit(limit),
-        None => Sql::connect_to((address, &database), deployment.credentials(), limit).await?,
-    });
+async fn answer(stream: &UnixStream, session: &mut Option<Kept>, deployment: &Deployment) -> Result<(), CliError> {
+    let request: Request = read(&mut BufReader::new(stream))?;
+    let open = match (session.take(), &request.work) {
+        (Some(open), Work::Close) => {
+            open.close().await;
+            return Ok(());
+        }
+        (Some(open), _) => open,
+        (None, _) => Kept::open(&request, deployment).await?,
+    };
     let mut out = BufWriter::new(stream);
-    open.each(&statements, |piece| write(&mut out, &Line::Ok(Some(piece)))).await?;
+    session.insert(open).answer(&request, deployment, &mut |line| write(&mut out, &line)).await?;
     out.flush().map_err(failed)
 }
 

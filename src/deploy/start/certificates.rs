@@ -49,11 +49,25 @@ pub fn create(deployment: &Deployment) -> Result<(), DeployError> {
     if deployment.plan.certificates.is_empty() || is_complete {
         return Ok(());
     }
-    let files = issue_all(&deployment.plan)
-        .map_err(|error| DeployError::process(localized!("создать сертификаты", "create the certificates"), error))?;
+    let files = issue_all(&deployment.plan).map_err(not_issued)?;
     remove_tree(&dir)?;
     DirBuilder::new().mode(0o700).create(&dir).map_err(DeployError::io(FileAct::Create, &dir))?;
     write_files(&files, &dir)
+}
+
+/// New certificates for the services of an exported project, which may not start without them. They are among the other files
+/// of their nodes.
+pub fn for_exported_services(plan: &Plan) -> Result<Vec<ConfigFile>, DeployError> {
+    let in_project = |file: ConfigFile| {
+        let (name, rest) = file.path.split_once('/')?;
+        plan.nodes.iter().find(|node| node.name == name && matches!(node.service, Service::Generic { .. }))?;
+        Some(ConfigFile { path: format!("{name}/{FOLDER}/{rest}"), ..file })
+    };
+    Ok(issue_all(plan).map_err(not_issued)?.into_iter().filter_map(in_project).collect())
+}
+
+fn not_issued(error: rcgen::Error) -> DeployError {
+    DeployError::process(localized!("создать сертификаты", "create the certificates"), error)
 }
 
 /// The files of a node. Their paths are relative to the folder of its configuration file.

@@ -72,6 +72,7 @@ impl Meaning<'_> {
     /// Validates a check, and returns the types of its captured values.
     pub(super) fn check(&mut self, check: &CheckFile, around: &Surroundings) -> Type {
         self.check_texts(check, around);
+        self.sessions(check);
         if !check.steps.iter().any(Step::expects_something) {
             let place = self.key(&["steps"]);
             self.error(

@@ -11,6 +11,7 @@ mod needs;
 mod parts;
 mod questions;
 mod scope;
+mod sessions;
 mod storage;
 mod targets;
 #[cfg(test)]
@@ -136,6 +137,18 @@ impl Meaning<'_> {
         // `paths` is optional only in a workload with `http`.
         let is_missing = path.ends_with(&["start", "paths"]) && self.tree.find(&path).is_none();
         let code = if is_missing { Code::MissingKey } else { mistake.code };
+        // A key that is misspelled or has the wrong type was reported and dropped, so it only seems to be missing.
+        let entries = self.tree.find(&path).map_or(&[][..], Node::entries);
+        let is_here =
+            |at: &Range<usize>| entries.iter().any(|entry| [&entry.key_span, &entry.value.span].contains(&at));
+        let was_dropped = |known: &Diagnostic| {
+            matches!(known.code, Code::UnknownKey | Code::WrongType)
+                && known.labels.iter().any(|(at, _)| is_here(at))
+                && known.file.as_ref() == Some(self.file)
+        };
+        if code == Code::MissingKey && self.findings.iter().any(was_dropped) {
+            return;
+        }
         self.error(code, mistake.message, place).with_help(mistake.help).warning = mistake.is_warning;
     }
 

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A certificate. Each PostgreSQL and etcd node gets its own, with a new key.
+/// A certificate. Each PostgreSQL node with an agent, etcd node and service gets its own, with a new key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {

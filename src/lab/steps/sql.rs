@@ -1,16 +1,29 @@
 //! The step `sql`.
 
+use super::WorkloadStart;
 use super::prelude::*;
+use crate::model::{Node, Topology};
+use crate::pooler;
 
 /// Run SQL.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SqlStep {
     /// Where to run it: a role, a node, `proxy`, `proxy:NAME` for another entry point of HAProxy, or `pooler:admin` for the
     /// console of PgBouncer.
     pub on: String,
-    /// The statement or statements; a template.
-    pub run: String,
+    /// The statement or statements; a template. Only a step with `await` has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    /// The database; a template [default: that of the `session`, or `postgres`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<String>,
+    /// The user who logs in; a template [default: that of the `session`, or the superuser].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The user's password; a template [default: none, except for the superuser and the replication user].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
     /// The SQLSTATE with which PostgreSQL must reject the statement (such as `25006`).
     #[serde(default)]
     pub expect_error: Option<String>,
@@ -25,11 +38,40 @@ pub struct SqlStep {
     /// Whether it runs only once, even if it fails. `within` is then only its time limit [default: false].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub once: bool,
+    /// The statement must wait for another session. The step passes when the server says so, and the statement keeps
+    /// waiting in its `session`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocks: bool,
+    /// Instead of `run`: get the result or the error of the statement that `blocks` has left in this `session`.
+    #[serde(default, rename = "await", skip_serializing_if = "std::ops::Not::not")]
+    pub awaits: bool,
+}
+
+const NOTICES: &str = "the messages of the server's notices and warnings, in order";
+
+fn blocked_type() -> Type {
+    Type::record([
+        field(
+            "blocked_by",
+            Type::list(Type::Text),
+            "the sorted names of the sessions it waits for; `pid N` for others",
+        ),
+        or_none("wait_event", Type::Text, "what it waits for, as in `pg_stat_activity`: `transactionid`, `tuple`, …"),
+        field("notices", Type::list(Type::Text), NOTICES),
+        field("node", Type::Text, "the node where it runs"),
+        partial(),
+    ])
 }
 
 impl Action for SqlStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on"], templates: &["run"], runs_once: self.once, is_long: true, ..default() }
+        Properties {
+            targets: &["on"],
+            templates: &["run", "database", "user", "password"],
+            runs_once: self.once || self.blocks || self.awaits,
+            is_long: true,
+            ..default()
+        }
     }
 
     fn result_type() -> Type {
@@ -45,28 +87,83 @@ impl Action for SqlStep {
             field("node", Type::Text, "the node where it ran"),
             or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected the statement"),
             or_none("error", Type::Text, "the error, if there was one"),
+            field("notices", Type::list(Type::Text), NOTICES),
             partial(),
         ])
     }
 
+    fn result(&self, _: &[&WorkloadStart]) -> Type {
+        if self.blocks { blocked_type() } else { Self::result_type() }
+    }
+
+    fn sections(_: &str) -> Vec<ResultSection> {
+        vec![
+            ResultSection::new("`sql`", "SqlStep", Self::result_type()),
+            ResultSection::new("`sql` with `blocks`", "SqlStep/properties/blocks", blocked_type()),
+        ]
+    }
+
     fn preview(&self, fill: Fill<'_>) -> Preview {
-        let (statement, sessions) = (fill(&self.run), self.sessions.unwrap_or(1));
-        let summary = || match sessions {
-            1 => localized!("выполняет SQL", "runs SQL"),
-            _ => localized!(
-                "выполняет SQL в {sessions} сеансах, одном за другим",
-                "runs SQL in {sessions} sessions, one after another"
-            ),
+        let [statement, database, user] = [&self.run, &self.database, &self.user].map(|text| text.as_deref().map(fill));
+        let sessions = self.sessions.unwrap_or(1);
+        let summary = || {
+            let action = match &self.session {
+                Some(name) if self.awaits => localized!(
+                    "ждёт результата запроса в сеансе `{name}`",
+                    "waits for the result of the statement in the session `{name}`"
+                ),
+                Some(name) if self.blocks => localized!(
+                    "запускает в сеансе `{name}` SQL, который должен ждать другой сеанс",
+                    "starts SQL in the session `{name}`, which must wait for another session"
+                ),
+                Some(name) => localized!("выполняет SQL в сеансе `{name}`", "runs SQL in the session `{name}`"),
+                None if sessions == 1 => localized!("выполняет SQL", "runs SQL"),
+                None => localized!(
+                    "выполняет SQL в {sessions} сеансах, одном за другим",
+                    "runs SQL in {sessions} sessions, one after another"
+                ),
+            };
+            let user = user.iter().map(|user| localized!("; пользователь `{user}`", "; user `{user}`"));
+            let database = database.iter().map(|name| localized!("; база `{name}`", "; database `{name}`"));
+            [action].into_iter().chain(user).chain(database).collect()
         };
-        Preview::new(summary, json!({"sql": {"statement": statement, "sessions": sessions}}), Some(statement))
+        let mut data = json!({"statement": statement, "sessions": sessions});
+        let names = [("session", json!(self.session)), ("database", json!(database)), ("user", json!(user))];
+        let more = names.into_iter().chain([("blocks", json!(self.blocks)), ("await", json!(self.awaits))]);
+        more.filter(|(_, value)| value.is_string() || *value == true).for_each(|(key, value)| data[key] = value);
+        Preview::new(summary, json!({ "sql": data }), statement)
     }
 
     fn expectations(&self) -> Vec<String> {
-        self.expect_error.iter().map(|state| format!("sqlstate == '{state}'")).collect()
+        let error = self.expect_error.iter().map(|state| format!("sqlstate == '{state}'"));
+        error.chain(self.blocks.then(|| "blocked_by != []".to_owned())).collect()
     }
 
-    fn mistakes_in(&self, topology: &crate::model::Topology) -> Vec<Mistake> {
+    fn mask(&mut self) {
+        self.password = self.password.take().map(|_| MASK.to_owned());
+    }
+
+    /// A password that is also the name of a user or a database is an ordinary word.
+    fn secrets(&self, fill: Fill<'_>) -> Vec<String> {
+        let is_name =
+            |word: &str| word == "postgres" || self.user.iter().chain(&self.database).any(|it| fill(it) == word);
+        self.password.as_deref().map(fill).into_iter().filter(|password| !is_name(password)).collect()
+    }
+
+    fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let on = &self.on;
+        let is_pooler = match topology.nodes.get(on) {
+            Some(node) => matches!(node, Node::Pgbouncer(_)),
+            None => on == pooler::ROLE || pooler::is_console(topology, on),
+        };
+        if self.blocks && is_pooler {
+            let message = localized!(
+                "PgBouncer скрывает процесс сервера, поэтому `blocks` через него доказать нельзя",
+                "PgBouncer hides the server's process, so `blocks` cannot be proved through it"
+            );
+            let help = localized!("укажите узел PostgreSQL или его роль", "name a PostgreSQL node or its role");
+            return vec![Mistake::new(Code::UnknownTarget, &["on"], message, help)];
+        }
         let is_node = topology.nodes.contains_key(on);
         if !is_node || topology.ports_of(on).first().is_some_and(|port| port.name == "sql") {
             return Vec::new();
@@ -80,17 +177,45 @@ impl Action for SqlStep {
     }
 
     fn mistakes(&self) -> Vec<Mistake> {
-        if self.session.is_none() || self.sessions.is_none() {
-            return Vec::new();
+        let mut found = Vec::new();
+        let mut conflict = |key: &str, other: &str, help: String| {
+            let message = localized!(
+                "`{key}` и `{other}` нельзя указать вместе",
+                "`{key}` and `{other}` cannot be used together"
+            );
+            found.push(Mistake::new(Code::UnknownValue, &[key], message, help).at_key());
+        };
+        if self.session.is_some() && self.sessions.is_some() {
+            let help = localized!(
+                "`session` — один сеанс для нескольких шагов, `sessions` — число новых сеансов",
+                "`session` is one session for several steps, `sessions` the number of new ones"
+            );
+            conflict("session", "sessions", help);
         }
-        let message = localized!(
-            "`session` и `sessions` нельзя указать вместе",
-            "`session` and `sessions` cannot be used together"
-        );
-        let help = localized!(
-            "`session` — один сеанс для нескольких шагов, `sessions` — число новых сеансов",
-            "`session` is one session for several steps, `sessions` the number of new ones"
-        );
-        vec![Mistake::new(Code::UnknownValue, &["session"], message, help).at_key()]
+        let two_steps = || {
+            localized!(
+                "шаг с `run` и `blocks` запускает запрос; его результат или ошибку получает другой шаг, с `await`",
+                "a step with `run` and `blocks` starts the statement; a later one with `await` gets its result or error"
+            )
+        };
+        if self.awaits && (self.blocks || self.run.is_some()) {
+            conflict("await", if self.blocks { "blocks" } else { "run" }, two_steps());
+        } else if self.blocks && self.expect_error.is_some() {
+            conflict("expect_error", "blocks", two_steps());
+        }
+        if self.session.is_none() && (self.blocks || self.awaits) {
+            let key = if self.blocks { "blocks" } else { "await" };
+            let message = localized!("с `{key}` нужен `session`", "`{key}` requires a `session`");
+            let help = localized!(
+                "назовите сеанс, в котором ждёт запрос: `session: b`",
+                "name the session in which the statement waits: `session: b`"
+            );
+            found.push(Mistake::new(Code::MissingKey, &[key], message, help).at_key());
+        }
+        if self.run.is_none() && !self.awaits {
+            let help = localized!("добавьте запрос или `await: true`", "add the statement, or `await: true`");
+            found.push(Mistake::new(Code::MissingKey, &[], localized!("не хватает `run`", "missing `run`"), help));
+        }
+        found
     }
 }

@@ -27,6 +27,11 @@ pub fn step(value: Type) -> Type {
 fn source() -> Type {
     Type::record([
         field("kind", Type::Text, "the kind of source"),
+        optional(
+            "client",
+            Type::Any,
+            "for SQL: its `session`, `database`, `user` and `stage`, unless all are the usual ones",
+        ),
         optional("statement", Type::Text, "the SQL statement"),
         optional("via", Type::Text, "`proxy`, or the node that received the statement"),
         optional("method", Type::Text, "the method of an HTTP request"),

@@ -290,7 +290,11 @@ const REPORT_FUNCTIONS: &[Function] = &[
     of_evidence("claim", "binds a sentence to its evidence; see below"),
     of_evidence("has", "whether all named evidence exists"),
     of_evidence("terminal", "a picture of the commands and outputs of the named steps"),
-    function("terminals", "the same for all steps of the check"),
+    function(
+        "terminals",
+        "the same for all steps of the check; `sessions()` replaces those with SQL if it has a table",
+    ),
+    function("sessions", "a table with the named SQL sessions of the check side by side, if there are at least two"),
     function("lanes", "a picture of the nodes' roles during the check"),
     function("outage_picture", "a picture of the outages during the check"),
     function(

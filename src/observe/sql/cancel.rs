@@ -69,12 +69,23 @@ impl Sql {
         })
     }
 
-    /// The request has no answer, so its errors do not matter: only the end of the statement shows that it has worked.
-    async fn request_cancellation(&self) -> Option<()> {
-        // tokio-postgres would close the connection at once, and PgBouncer then discards the request.
+    /// The id of the server's process, which is part of the request to cancel. A query for it would take a snapshot in the
+    /// session's transaction.
+    pub async fn pid(&self) -> Option<i32> {
+        Some(i32::from_be_bytes(self.cancel_request().await?.get(8..12)?.try_into().ok()?))
+    }
+
+    async fn cancel_request(&self) -> Option<Vec<u8>> {
         let mut request = Vec::new();
         let buffer = tokio::io::join(tokio::io::empty(), &mut request);
         self.client.cancel_token().cancel_query_raw(buffer, NoTls).await.ok()?;
+        Some(request)
+    }
+
+    /// The request has no answer, so its errors do not matter: only the end of the statement shows that it has worked.
+    async fn request_cancellation(&self) -> Option<()> {
+        // tokio-postgres would close the connection at once, and PgBouncer then discards the request.
+        let request = self.cancel_request().await?;
         let stream = TcpStream::connect(self.address).await.ok()?;
         let mut stream = encrypted(self.address, access::known(self.address).as_ref(), stream).await.ok()?;
         stream.write_all(&request).await.ok()?;

@@ -2,17 +2,21 @@
 //!
 //! tokio-postgres buffers complete messages, and a row is one message, so a value of 1 GB would need several GB of
 //! memory. Every message starts with its length, so a message that is too long is rejected before it is read.
+//! Command tags are read here, too, because tokio-postgres drops them.
 
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 
+use super::remarks::SharedRemarks;
 use labrun_lab::localized;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// A type byte, and four bytes with the length of the rest, including these four bytes.
 const HEADER: usize = 5;
+/// The type of the message with a command tag.
+const COMMAND_COMPLETE: u8 = b'C';
 
 /// The size of the rejected message, if there was one.
 pub(super) type Refused = Arc<OnceLock<u64>>;
@@ -30,6 +34,11 @@ impl<S> Limited<S> {
         Limited { stream, frames: Frames { most, ..Frames::default() }, refused: Refused::default() }
     }
 
+    /// The remarks, which get the command tags.
+    pub(super) fn remarks(&self) -> SharedRemarks {
+        self.frames.remarks.clone()
+    }
+
     /// A handle to read the size of a rejected message.
     pub(super) fn refused(&self) -> Refused {
         Arc::clone(&self.refused)
@@ -45,6 +54,9 @@ struct Frames {
     known: usize,
     /// The number of bytes of the current message that are still missing.
     left: u64,
+    /// The part of a command tag that has arrived.
+    tag: Vec<u8>,
+    remarks: SharedRemarks,
 }
 
 impl Frames {
@@ -54,6 +66,12 @@ impl Frames {
             if self.left > 0 {
                 let here = usize::try_from(self.left).unwrap_or(usize::MAX).min(bytes.len());
                 self.left -= here as u64;
+                if self.header[0] == COMMAND_COMPLETE {
+                    self.tag.extend(bytes[..here].iter().filter(|byte| **byte != 0));
+                    if self.left == 0 {
+                        self.remarks.lock().tag = String::from_utf8(std::mem::take(&mut self.tag)).ok();
+                    }
+                }
                 bytes = &bytes[here..];
                 continue;
             }

@@ -6,6 +6,7 @@ mod cancel;
 mod frames;
 mod greeting;
 mod kept;
+mod remarks;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryFutureExt};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
-use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
+use tokio_postgres::error::DbError;
+use tokio_postgres::{AsyncMessage, Client, NoTls, SimpleQueryMessage};
 
 use super::access::{self, Known};
 use super::certificate;
@@ -26,6 +28,8 @@ pub use kept::{Room, SqlOutput};
 use labrun_lab::localized;
 use labrun_operation::wait::Patience;
 use labrun_topology::Credentials;
+pub use remarks::Remarks;
+use remarks::SharedRemarks;
 
 /// The database in which labrun opens its sessions.
 pub const DATABASE: &str = "postgres";
@@ -40,6 +44,7 @@ pub struct Sql {
     client: Client,
     driver: tokio::task::JoinHandle<()>,
     refused: Refused,
+    remarks: SharedRemarks,
     limit: Duration,
 }
 
@@ -121,6 +126,32 @@ impl SqlError {
     }
 }
 
+/// What a session has instead of the superuser's login. It has no `Debug`, because of the password.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Login {
+    /// The database.
+    pub database: Option<String>,
+    /// The user.
+    pub user: Option<String>,
+    /// The password.
+    pub password: Option<String>,
+}
+
+impl Login {
+    /// The credentials with this login. No user gets the password of another one.
+    pub fn applied_to(&self, known: &Credentials) -> Credentials {
+        let user = self.user.as_ref().unwrap_or(&known.superuser);
+        let users = [(&known.superuser, &known.superuser_password), (&known.replication, &known.replication_password)];
+        let password = users.into_iter().find(|(name, _)| *name == user).map(|(_, password)| password);
+        Credentials {
+            superuser: user.clone(),
+            superuser_password: self.password.as_ref().or(password).cloned().unwrap_or_default(),
+            database: self.database.clone().or_else(|| known.database.clone()),
+            ..known.clone()
+        }
+    }
+}
+
 /// The database in which sessions with these credentials are opened.
 pub fn database(credentials: &Credentials) -> &str {
     credentials.database.as_deref().unwrap_or(DATABASE)
@@ -153,27 +184,36 @@ impl Sql {
             stream.set_nodelay(true).map_err(unreachable)?;
             let stream = encrypted(address, known.as_ref(), stream).await?;
             let stream = Limited::new(stream, MAX_MESSAGE);
-            let refused = stream.refused();
+            let (refused, remarks) = (stream.refused(), stream.remarks());
             let opened = config.connect_raw(stream, NoTls).await;
             // With TLS 1.3, the server rejects a client certificate only after the handshake.
             let failed = |error: tokio_postgres::Error| {
                 of_certificate(address, known.as_ref(), &error).unwrap_or_else(|| explain(address, &error))
             };
-            opened.map(|opened| (opened, refused)).map_err(failed)
+            opened.map(|opened| (opened, refused, remarks)).map_err(failed)
         };
-        let ((client, connection), refused) =
+        let ((client, mut connection), refused, remarks) =
             tokio::time::timeout(limit, open).await.map_err(|_| timed_out(address, limit))??;
+        let heard = remarks.clone();
         let driver = tokio::spawn(async move {
             // An error ends the session. The next statement reports it.
-            let _ = connection.await;
+            while let Some(Ok(message)) = std::future::poll_fn(|context| connection.poll_message(context)).await {
+                if let AsyncMessage::Notice(notice) = message {
+                    heard.lock().add(notice.severity(), whole_message(&notice));
+                }
+            }
         });
-        Ok(Sql { address, client, driver, refused, limit })
+        Ok(Sql { address, client, driver, refused, remarks, limit })
     }
 
-    /// The same session with another time limit for each call.
-    pub fn with_limit(mut self, limit: Duration) -> Sql {
+    /// What the server has said about the last statements so far.
+    pub fn remarks(&self) -> Remarks {
+        self.remarks.lock().clone()
+    }
+
+    /// Sets the time limit for each call.
+    pub fn set_limit(&mut self, limit: Duration) {
         self.limit = limit;
-        self
     }
 
     /// Runs `statements` and returns the complete result of the last one. Only for statements with small results.
@@ -217,6 +257,7 @@ impl Sql {
         limit: Duration,
         mut take: impl FnMut(SimpleQueryMessage) -> Result<(), E>,
     ) -> Result<(), E> {
+        *self.remarks.lock() = Remarks::default();
         let late = || timed_out(self.address, limit);
         let mut patience = Patience::new(limit);
         let asked = self.client.simple_query_raw(statements).map_err(|error| self.failed(&error));
@@ -312,10 +353,10 @@ fn explain(address: SocketAddr, error: &tokio_postgres::Error) -> SqlError {
             .unwrap_or_default();
         return SqlError::Broken { address, why: format!("{error}{cause}") };
     };
-    let mut message = refusal.message().to_owned();
-    for more in [refusal.detail(), refusal.hint()].into_iter().flatten() {
-        message.push_str("; ");
-        message.push_str(more);
-    }
-    SqlError::Refused { sqlstate: refusal.code().code().to_owned(), message }
+    SqlError::Refused { sqlstate: refusal.code().code().to_owned(), message: whole_message(refusal) }
+}
+
+/// The message of an error or a notice, with its detail and hint.
+fn whole_message(said: &DbError) -> String {
+    [Some(said.message()), said.detail(), said.hint()].into_iter().flatten().collect::<Vec<_>>().join("; ")
 }

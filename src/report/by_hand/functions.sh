@@ -25,7 +25,7 @@ check() { "$@" || { echo "UNEXPECTED: $*" >&2; return 1; }; }
 #ru sql АДРЕС ЗАПРОС
 #en sql HOST STATEMENT
 sql() {
-  show docker exec lab-client psql -XqA -P footer=off -v SHOW_ALL_RESULTS=off -v VERBOSITY=verbose \
+  show docker exec -e PGPASSWORD lab-client psql -XqA -P footer=off -v SHOW_ALL_RESULTS=off -v VERBOSITY=verbose \
     -d "postgresql://$1" -c "$2"
 }
 
@@ -53,28 +53,42 @@ text_after() { local all; all=$(cat); printf '%s\n' "${all##*"$1"}"; }
 #en rejected SQLSTATE COMMAND…: whether PostgreSQL rejects the statement with this code.
 rejected() { OUT=$("${@:2}" 2>&1) || true; printf '%s\n' "$OUT"; has "ERROR:  $1"; }
 
+#ru no_login КОМАНДА…: отказывает ли PostgreSQL во входе. Код при этом psql не показывает.
+#en no_login COMMAND…: whether PostgreSQL rejects the login. psql shows no code for that.
+no_login() { OUT=$("$@" 2>&1) || true; printf '%s\n' "$OUT"; has "FATAL: "; }
+
 #ru in_sessions ЧИСЛО АДРЕС ЗАПРОС: выполняет запрос в нескольких сеансах и считает одинаковые ответы.
 #en in_sessions COUNT HOST STATEMENT: runs the statement in several sessions, and counts equal answers.
 in_sessions() {
-  docker exec lab-client bash -o pipefail -ec \
+  docker exec -e PGPASSWORD lab-client bash -o pipefail -ec \
     'for n in $(seq "$0"); do psql -XqAt -d "postgresql://$1" -c "$2"; done | sort | uniq -c' "$@"
+}
+
+#ru send_to ИМЯ АДРЕС ЗАПРОС: отправляет запрос в сеанс, который остаётся открытым, и не ждёт результата.
+#en send_to NAME HOST STATEMENT: sends the statement to a session that stays open, without waiting for its result.
+send_to() {
+  docker exec -e PGPASSWORD lab-client bash -c '
+    cd /tmp; : >"$0.out"
+    if [ ! -p "$0.in" ]; then
+      mkfifo "$0.in"
+      { PGAPPNAME=$0 psql -XqA -P footer=off -v VERBOSITY=verbose -d "postgresql://$1"
+        rm "$0.in"; echo "ERROR: the session has ended"; echo END; } <>"$0.in" >>"$0.out" 2>&1 &
+    fi
+    printf "%s\n" "$2" ";" "\echo END" >"$0.in"' "$@"
+}
+
+#ru result_of ИМЯ: ждёт результата последнего запроса в сеансе.
+#en result_of NAME: waits for the result of the session's last statement.
+result_of() {
+  show docker exec lab-client bash -c '
+    cd /tmp; until grep -qx END "$0.out"; do sleep 0.1; done
+    grep -E "^(WARNING|NOTICE):" "$0.out" >&2
+    grep -vE "^(END$|(WARNING|NOTICE|LOCATION):)" "$0.out"; ! grep -q ^ERROR: "$0.out"' "$1"
 }
 
 #ru in_session ИМЯ АДРЕС ЗАПРОС: выполняет запрос в сеансе, который остаётся открытым.
 #en in_session NAME HOST STATEMENT: runs the statement in a session that stays open.
-in_session() {
-  show docker exec lab-client bash -c '
-    cd /tmp; : >"$0.out"
-    if [ ! -p "$0.in" ]; then
-      mkfifo "$0.in"
-      { psql -XqA -P footer=off -v VERBOSITY=verbose -d "postgresql://$1"
-        rm "$0.in"; echo "ERROR: the session has ended"; echo END; } <>"$0.in" >>"$0.out" 2>&1 &
-    fi
-    printf "%s\n" "$2" ";" "\echo END" >"$0.in"
-    until grep -qx END "$0.out"; do sleep 0.1; done
-    grep -E "^(WARNING|NOTICE):" "$0.out" >&2
-    grep -vE "^(END$|(WARNING|NOTICE|LOCATION):)" "$0.out"; ! grep -q ^ERROR: "$0.out"' "$@"
-}
+in_session() { send_to "$@" && result_of "$1"; }
 
 #ru end_session ИМЯ
 #en end_session NAME
@@ -85,6 +99,20 @@ end_session() {
 #ru ask АДРЕС ЗАПРОС: только значение, без сообщений об ошибках.
 #en ask HOST STATEMENT: only the value, without error messages.
 ask() { docker exec lab-client psql -XAt -d "postgresql://$1" -c "$2" 2>/dev/null; }
+
+#ru is_blocked ИМЯ АДРЕС: ждёт ли этот сеанс другого, по словам сервера.
+#en is_blocked NAME HOST: whether the server says that this session waits for another one.
+is_blocked() {
+  ask "$2" "SELECT '$1 waits: ' || wait_event FROM pg_stat_activity WHERE application_name = '$1'
+    AND pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'" | grep .
+}
+
+#ru cancel_in ИМЯ АДРЕС: отменяет запрос в сеансе.
+#en cancel_in NAME HOST: cancels the statement in a session.
+cancel_in() {
+  ask "$2" "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE application_name = '$1'" >/dev/null
+  result_of "$1" || true
+}
 
 #ru streams УЗЕЛ: получает ли узел WAL.
 #en streams NODE: whether the node receives WAL.

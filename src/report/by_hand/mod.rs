@@ -13,6 +13,7 @@ mod preparation;
 mod script;
 mod services;
 mod settings;
+mod sql;
 mod steps;
 mod values;
 mod waits;
@@ -52,7 +53,10 @@ pub fn of(evidence: &Evidence, lang: Lang) -> ByCheck {
         let mut writer = Writer::new(evidence, nodes);
         let checks = run.parts.iter().flat_map(|part| part.checks.iter().map(move |check| (part, check)));
         let all = checks.map(|(part, check)| {
-            ((part.id.clone(), check.id.clone()), Commands { steps: writer.check(check), ..Commands::default() })
+            (
+                (part.id.clone(), check.id.clone()),
+                Commands { steps: writer.check(&part.id, check), ..Commands::default() },
+            )
         });
         let mut all: Vec<_> = all.filter(|(_, commands)| !commands.steps.is_empty()).collect();
         let lines: Vec<&str> = all.iter().flat_map(|(_, commands)| &commands.steps).map(String::as_str).collect();
@@ -130,7 +134,7 @@ impl<'r> Writer<'r> {
         }
     }
 
-    fn check(&mut self, check: &CheckResult) -> Vec<String> {
+    fn check(&mut self, part: &str, check: &CheckResult) -> Vec<String> {
         self.values = Values::new(self.run, check, self.nodes.layout());
         self.roles.may_have_changed();
         let is_borrowed = |step: &StepResult| step.definition.is_none() && definition::of(check, step).is_some();
@@ -144,10 +148,16 @@ impl<'r> Writer<'r> {
             let address = format!("\"$(address_of {})\"", self.nodes.container(&node.name));
             self.script.assign(&address_variable(&node.name), &address);
         }
+        let mut abandoned = crate::sessions::abandoned(self.run, part, check).peekable();
         for result in &check.steps {
+            let is_earlier = |fact: &&Fact| result.facts.iter().any(|id| (fact.id.len(), &fact.id) < (id.len(), id));
+            while let Some(fact) = abandoned.next_if(is_earlier) {
+                self.cancel(fact);
+            }
             self.titled_step(check, result);
         }
         self.script.title(&localized!("Конец проверки", "The end of the check"));
+        abandoned.for_each(|fact| self.cancel(fact));
         self.restart_for_dcs_settings();
         for session in std::mem::take(&mut self.sessions) {
             self.script.run(format!("end_session {}", word(&session)));

@@ -131,11 +131,16 @@ impl<'r> Nodes<'r> {
         Some(word(&format!("{scheme}{}:{port}{path}", self.host(node))))
     }
 
-    /// The word for a page on a named port, or on the default one of an `http` step.
-    pub fn url_at(&self, node: &str, (name, is_encrypted): (Option<&str>, bool), path: &str) -> Option<String> {
+    /// The number of a named port, or of the default one of an `http` step.
+    pub fn http_port(&self, node: &str, name: Option<&str>) -> Option<u16> {
         let service = &self.get(node)?.service;
         let (first, second) = service.ports();
-        let port = name.map_or(Some(second.unwrap_or(first)), |name| service.port(name))?;
+        name.map_or(Some(second.unwrap_or(first)), |name| service.port(name))
+    }
+
+    /// The word for a page on such a port.
+    pub fn url_at(&self, node: &str, (name, is_encrypted): (Option<&str>, bool), path: &str) -> Option<String> {
+        let (port, (_, second)) = (self.http_port(node, name)?, self.get(node)?.service.ports());
         let is_encrypted = is_encrypted || Some(port) == second && self.encrypted.contains(node);
         Some(word(&format!("{}{}:{port}{path}", if is_encrypted { "https://" } else { "" }, self.host(node))))
     }

@@ -126,7 +126,7 @@ fn client(nodes: &Nodes<'_>) -> Vec<String> {
     ]
 }
 
-/// Creates the lab's certificates, which are not part of a project, and copies them to the nodes.
+/// Creates the lab's certificates, and copies them to the nodes.
 fn certificates(run: &Run, nodes: &Nodes<'_>) -> Vec<String> {
     let wanted = &run.lab.topology.certificates;
     if wanted.is_empty() {
@@ -151,6 +151,10 @@ fn certificates(run: &Run, nodes: &Nodes<'_>) -> Vec<String> {
         // A service may not start without its keys, and its user is not known.
         let mode = if nodes.is_service(&node.name) { " --mode=a+rX" } else { "" };
         commands.push(format!("docker exec lab-client tar -c{mode} -C {folder} certificates | {copy}"));
+        if nodes.is_service(&node.name) {
+            // It has read the certificates of the exported project, which another authority has signed.
+            commands.push(format!("docker restart {container}"));
+        }
     }
     commands
 }

@@ -1,47 +1,19 @@
 //! The commands of steps that send a request or run a program.
 
-use labrun_lab::model::{DcsKind, ExecStep, HttpMethod, HttpStep, LogsStep, MASK, SqlStep};
+use labrun_lab::model::{DcsKind, ExecStep, HttpMethod, HttpStep, LogsStep, MASK};
 use labrun_lab::{expr, localized};
 use labrun_record::Source;
 use serde_json::Value;
 
 use super::expressions::Expressions;
 use super::script::{until, with_placeholders, word, words};
-use super::settings::recovery_setting;
 use super::{Done, Writer, texts};
-use crate::commands::{delete_verb, etcdctl, one_block, zookeeper_shell};
-use crate::markdown::slug;
+use crate::commands::{delete_verb, etcdctl, zookeeper_shell};
 
 /// The number of lines of a log step without `last`.
 const LOG_LINES: usize = 50;
 
 impl Writer<'_> {
-    pub(super) fn sql(&mut self, sql: &SqlStep, done: &Done<'_>) -> Option<()> {
-        let Source::Sql { via, .. } = &done.fact.source else { return None };
-        let statement = one_block(&self.text(&sql.run)?);
-        if let Some((name, value)) = recovery_setting(&statement).filter(|_| done.has_passed() && !self.run.is_plain())
-        {
-            return self.set_recovery_setting(done.fact.node.as_deref()?, name, value);
-        }
-        let statement = word(&statement);
-        let address = word(&self.on_role(&sql.on, done, |writer| writer.nodes.sql_address(via))?);
-        let sqlstate = done.fact.value["sqlstate"].as_str();
-        let (command, tests) = match (&sql.session, sql.sessions) {
-            (Some(name), _) => {
-                let name = format!("session-{}", slug(name));
-                self.sessions.insert(name.clone());
-                (format!("in_session {name} {address} {statement}"), self.tests(done))
-            }
-            (None, Some(count)) => (format!("in_sessions {count} {address} {statement}"), Vec::new()),
-            (None, None) => (format!("sql {address} {statement}"), self.tests(done)),
-        };
-        match sqlstate {
-            Some(sqlstate) => self.command(done, &format!("rejected {} {command}", word(sqlstate)), &[]),
-            None => self.command(done, &command, &tests),
-        }
-        Some(())
-    }
-
     pub(super) fn exec(&mut self, exec: &ExecStep, done: &Done<'_>) -> Option<()> {
         let argv: Option<Vec<String>> = exec.argv.iter().map(|template| self.text(template)).collect();
         let node = done.fact.node.as_deref()?;
@@ -95,7 +67,7 @@ impl Writer<'_> {
         Some(())
     }
 
-    fn note_on_secrets(&mut self, command: &str) {
+    pub(super) fn note_on_secrets(&mut self, command: &str) {
         if command.contains(MASK) {
             self.script.note(&localized!(
                 "Замените {MASK} секретом из лабораторной.",
@@ -116,18 +88,30 @@ impl Writer<'_> {
         let (request, node) = (serde_json::from_value::<HttpStep>(filled).ok()?, done.fact.node.as_deref()?);
         let (path, is_encrypted) = (with_placeholders(&request.path_and_query()), request.tls.is_some());
         let port = request.port.as_deref();
-        let url = self.on_role(&http.on, done, |writer| writer.nodes.url_at(node, (port, is_encrypted), &path))?;
+        let mut url = self.on_role(&http.on, done, |writer| writer.nodes.url_at(node, (port, is_encrypted), &path))?;
         let mut more = match request.method {
             HttpMethod::Get if request.payload().is_none() => Vec::new(),
             HttpMethod::Head => vec!["-I".to_owned()],
             other => vec!["-X".to_owned(), other.word().to_owned()],
         };
         more.extend(request.curl_arguments().iter().map(|argument| with_placeholders(argument)));
-        if request.tls.as_ref().is_some_and(|tls| !tls.insecure || tls.host.is_some()) {
-            self.script.note(&localized!(
-                "В отличие от labrun, эта команда обращается к серверу по имени узла и не проверяет сертификат.",
-                "Unlike labrun, this command calls the server by its node's name and does not verify the certificate."
-            ));
+        if let Some(host) = request.tls.as_ref().and_then(|tls| tls.host.as_ref()) {
+            let server = self.on_role(&http.on, done, |writer| Some(writer.nodes.host(node)))?;
+            url = word(&format!("https://{host}:{}{path}", self.nodes.http_port(node, port)?));
+            more.extend(["--connect-to".to_owned(), format!("::{server}:")]);
+        }
+        match &request.tls {
+            Some(tls) if tls.uses_authority() => {
+                more.extend(["--no-insecure", "--cacert", "/tmp/ca.crt"].map(str::to_owned))
+            }
+            Some(tls) if !tls.insecure => self.script.note(&localized!(
+                "В отличие от labrun, эта команда не проверяет сертификат; с -v она его покажет.",
+                "Unlike labrun, this command does not verify the certificate; with -v, it shows it."
+            )),
+            _ => {}
+        }
+        if done.mentions("headers") && request.method != HttpMethod::Head {
+            more.push("-i".to_owned());
         }
         self.note_on_secrets(&format!("{path} {}", more.join(" ")));
         Some(more.iter().fold(url, |all, argument| format!("{all} {}", word(argument))))
@@ -172,7 +156,7 @@ impl Writer<'_> {
     }
 
     /// The tests for the conditions of a step about its output.
-    fn tests(&self, done: &Done<'_>) -> Vec<String> {
+    pub(super) fn tests(&self, done: &Done<'_>) -> Vec<String> {
         // The step's own values are captured after its tests.
         let is_own = |name: &String| done.step.capture.contains_key(name) && done.fact.value.get(name).is_none();
         let uses_own = |condition: &&str| expr::check_expression(condition).is_ok_and(|names| names.iter().any(is_own));
@@ -183,7 +167,7 @@ impl Writer<'_> {
     }
 
     /// Writes a command with the tests of its output. It is repeated until they hold if labrun did so.
-    fn command(&mut self, done: &Done<'_>, command: &str, tests: &[String]) {
+    pub(super) fn command(&mut self, done: &Done<'_>, command: &str, tests: &[String]) {
         // Without a condition, `within` is the time limit of a program.
         let is_time_limit = matches!(done.fact.source, Source::Exec { .. }) && done.conditions().is_empty();
         if done.has_waited() && !is_time_limit {

@@ -4,7 +4,7 @@
 use crate::picture::svg::escape;
 
 /// Tags that are kept.
-const TAGS: [&str; 5] = ["</a>", "<details>", "</details>", "<summary>", "</summary>"];
+const TAGS: [&str; 6] = ["</a>", "<br/>", "<details>", "</details>", "<summary>", "</summary>"];
 
 /// The HTML with all tags escaped except those that reports use.
 pub fn html(text: &str) -> String {

@@ -13,7 +13,7 @@ use crate::control::{AfterFailure, BeforeStep, StepPosition};
 use crate::entry::unread;
 use crate::scope::Scope;
 use crate::steps::sessions::KeptSessions;
-use crate::steps::target;
+use crate::steps::{sql, target};
 use crate::{Cancel, Recorder};
 use labrun_deploy::{LogPart, proxy_mistake};
 use labrun_diagnosis::Diagnosis;
@@ -240,6 +240,8 @@ impl CheckRun<'_> {
             let Some((step, id)) = named_steps(&text.steps, "").nth(progress.at) else { break };
             self.next(step, &id, &mut progress, result, keep).await;
         }
+        // Before `finally`, whose end of a transaction would let them take effect.
+        sql::abandon(&self.sessions, &self.run.recorder, &self.name).await;
         if progress.back.is_none() {
             let vacuous = (Verdict::Inconclusive, texts::vacuous());
             let decided = progress.decided.take().or_else(|| (!progress.proves).then_some(vacuous));
@@ -252,7 +254,10 @@ impl CheckRun<'_> {
                 None => (Verdict::Pass, None),
             };
         }
-        self.finally(progress.back.take(), result, keep).await
+        let back = self.finally(progress.back.take(), result, keep).await;
+        sql::abandon(&self.sessions, &self.run.recorder, &self.name).await;
+        self.sessions.close(&*self.run.world.dial()).await;
+        back
     }
 
     /// The reason of a failure, with a known mistake in the settings that can be its cause.

@@ -93,13 +93,12 @@ fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
         Service::Postgres { .. } => {
             let sql = SqlStep {
                 on: name.clone(),
-                run: "SELECT application_name, client_addr, state, sync_state, sent_lsn, replay_lsn \
+                run: Some(
+                    "SELECT application_name, client_addr, state, sync_state, sent_lsn, replay_lsn \
                       FROM pg_stat_replication"
-                    .to_owned(),
-                expect_error: None,
-                sessions: None,
-                session: None,
-                once: false,
+                        .to_owned(),
+                ),
+                ..SqlStep::default()
             };
             questions.push((format!("replication-{name}"), StepAction::Sql(sql)));
         }
@@ -109,8 +108,7 @@ fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
         Service::Pgbouncer { .. } => {
             for (id, run) in [("pools", "SHOW POOLS"), ("servers", "SHOW SERVERS")] {
                 let on = format!("{name}:{CONSOLE}");
-                let sql =
-                    SqlStep { on, run: run.to_owned(), expect_error: None, sessions: None, session: None, once: false };
+                let sql = SqlStep { on, run: Some(run.to_owned()), ..SqlStep::default() };
                 questions.push((format!("{id}-{name}"), StepAction::Sql(sql)));
             }
         }

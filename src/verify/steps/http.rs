@@ -135,6 +135,9 @@ fn encrypted(
     if options.insecure {
         return Ok(Transport::Tls(host, tls::config().map_err(Trouble::Infra)?));
     }
+    if options.any_issuer {
+        return Ok(Transport::Tls(host, tls::with_any_issuer().map_err(Trouble::Infra)?));
+    }
     let (path, pem) = match &options.ca {
         Some(path) => {
             let file = env.library.map(|library| library.file(path)).transpose().map_err(|finding| finding.to_string());

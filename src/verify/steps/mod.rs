@@ -10,8 +10,9 @@ pub(crate) mod http;
 pub mod limit;
 mod logs;
 mod operate;
+pub mod running;
 pub mod sessions;
-mod sql;
+pub(crate) mod sql;
 pub mod target;
 pub mod truncated;
 mod wait;
@@ -139,7 +140,7 @@ impl StepEnv<'_> {
 pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
     let asked = names_read(step);
     let mut seen = match &step.action {
-        StepAction::Sql(sql) => sql::run(sql, &asked, env, limit).await,
+        StepAction::Sql(sql) => Box::pin(sql::run(sql, step, &asked, env, limit)).await,
         StepAction::Http(http) => http::run(http, &asked, env, limit).await,
         StepAction::Exec(exec) => exec::run(exec, step, &asked, env, limit).await,
         StepAction::Dcs(dcs) => limit.unless_stopped(dcs::run(dcs, env)).await?,

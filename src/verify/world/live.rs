@@ -22,7 +22,7 @@ use labrun_observe::dcs::server;
 use labrun_observe::http;
 use labrun_observe::http::Answer;
 use labrun_observe::observer::QUESTION_LIMIT;
-use labrun_observe::sql::{CONSOLE_DATABASE, GivenUp};
+use labrun_observe::sql::{CONSOLE_DATABASE, GivenUp, Login, Remarks};
 use labrun_observe::{ClusterView, DcsKey, ObserveError, Observer, ProxyView, Room, Sql, SqlError, SqlOutput, haproxy};
 use labrun_topology::Credentials;
 
@@ -202,7 +202,7 @@ impl World for Live<'_> {
     }
 }
 
-/// Opens sessions with the servers as the superuser.
+/// Opens sessions with the servers, by default as the superuser.
 pub struct Sessions {
     /// The address of each node and of its entry points, and the database if it is not that of the credentials.
     addresses: BTreeMap<String, (SocketAddr, Option<&'static str>)>,
@@ -227,8 +227,13 @@ impl Sessions {
 #[async_trait]
 impl Dial for Sessions {
     async fn open(&self, node: &str, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
+        self.open_as(node, &Login::default(), limit).await
+    }
+
+    async fn open_as(&self, node: &str, login: &Login, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
+        let credentials = login.applied_to(&self.credentials);
         if let Some(host) = self.entries.get(node) {
-            return Ok(Box::new(host.open(&self.credentials, limit).await?));
+            return Ok(Box::new(host.open(&credentials, limit).await?));
         }
         let unknown = SocketAddr::from(([0, 0, 0, 0], 0));
         let (address, database) = self
@@ -237,8 +242,8 @@ impl Dial for Sessions {
             .copied()
             .ok_or_else(|| SqlError::Broken { address: unknown, why: format!("there is no node `{node}`") })?;
         Ok(Box::new(match database {
-            Some(database) => Sql::connect_to((address, database), &self.credentials, limit).await?,
-            None => Sql::connect(address, &self.credentials, limit).await?,
+            Some(database) => Sql::connect_to((address, database), &credentials, limit).await?,
+            None => Sql::connect(address, &credentials, limit).await?,
         }))
     }
 }
@@ -256,5 +261,13 @@ impl Session for Sql {
         give_up: GiveUp<'_>,
     ) -> Result<Result<SqlOutput, SqlError>, GivenUp> {
         Sql::run_until(self, statements, room, give_up).await
+    }
+
+    fn remarks(&self) -> Remarks {
+        Sql::remarks(self)
+    }
+
+    async fn pid(&self) -> Option<i32> {
+        Sql::pid(self).await
     }
 }

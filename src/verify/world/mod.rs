@@ -21,7 +21,7 @@ use labrun_deploy::{
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::model::{FaultKind, Operation, Text};
 use labrun_observe::http::{Answer, Call, Failure};
-use labrun_observe::sql::GivenUp;
+use labrun_observe::sql::{GivenUp, Login, Remarks};
 use labrun_observe::{ClusterView, DcsKey, ObserveError, ProxyView, Room, SqlError, SqlOutput};
 
 /// A session with a PostgreSQL server, directly or through a proxy.
@@ -46,6 +46,14 @@ pub trait Session: Send + Sync {
             answer = self.run_within(statements, room) => Ok(answer),
         }
     }
+    /// What the server has said about the last statements so far.
+    fn remarks(&self) -> Remarks {
+        Remarks::default()
+    }
+    /// The id of the server's process.
+    async fn pid(&self) -> Option<i32> {
+        None
+    }
 }
 
 /// Opens sessions. The clients of a workload keep it after the step that created it.
@@ -54,6 +62,10 @@ pub trait Dial: Send + Sync {
     /// Opens a session with the main port of `node`, or with the entry point `NODE:NAME`; `limit` applies to every statement
     /// on it.
     async fn open(&self, node: &str, limit: Duration) -> Result<Box<dyn Session>, SqlError>;
+    /// The same with another login. Simulated servers have no users.
+    async fn open_as(&self, node: &str, _: &Login, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
+        self.open(node, limit).await
+    }
 }
 
 /// The environment of a run.

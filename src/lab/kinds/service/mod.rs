@@ -94,7 +94,7 @@ impl NodeKind for ServiceNode {
         Ok((process, files))
     }
 
-    fn container(&self, site: &Site<'_>, name: &str, _: Purpose) -> Result<Container, TemplateError> {
+    fn container(&self, site: &Site<'_>, name: &str, purpose: Purpose) -> Result<Container, TemplateError> {
         let templates = Templates::new(site, name, self, None);
         let files = templates.files(self)?.into_iter();
         let files =
@@ -123,7 +123,7 @@ impl NodeKind for ServiceNode {
         container.build = match (&self.image, &self.build) {
             (Some(_), _) => None,
             (None, Some(folder)) => Some(own_image(site, name, folder).map_err(|finding| templates.error(finding))?),
-            (None, None) => Some(self.image_with_packages(site, name, &mut container)?),
+            (None, None) => Some(self.image_with_packages(site, name, purpose, &mut container)?),
         };
         Ok(container)
     }
@@ -217,6 +217,7 @@ impl ServiceNode {
         &self,
         site: &Site<'_>,
         name: &str,
+        purpose: Purpose,
         container: &mut Container,
     ) -> Result<Build, TemplateError> {
         let packages = self.program.iter().flat_map(|program| program.package.iter().chain(program.tools.values()));
@@ -225,7 +226,7 @@ impl ServiceNode {
             "image": BASE_IMAGE,
             "name": name,
             "packages": packages.collect::<BTreeSet<_>>(),
-            "has_files": !files.is_empty(),
+            "has_files": !files.is_empty() || purpose == Purpose::Export && !site.topology().certificates.is_empty(),
             "volumes": container.volumes.iter().map(|(_, at)| at).collect::<Vec<_>>(),
         });
         let dockerfile = ConfigFile::plain(format!("Dockerfile.{name}"), site.render(DOCKERFILE, &context)?);

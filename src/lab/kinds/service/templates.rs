@@ -39,6 +39,10 @@ impl<'a> Templates<'a> {
         let mut own = of_node(name);
         own["listen"] = json!(folders.map_or("0.0.0.0".to_owned(), |_| site.address(name)));
         own["dir"] = folders.map_or(json!(FOLDER), |folders| json!(folders.nodes.join(name)));
+        if !site.topology().certificates.is_empty() {
+            let parent = own["dir"].as_str().filter(|_| folders.is_some() || node.uses_folder()).unwrap_or_default();
+            own["certificates"] = json!(format!("{parent}/certificates"));
+        }
         own["volumes"] = node.volumes.iter().map(volume).collect();
         let nodes: Map<_, _> = site.nodes().map(|(name, _)| (name.to_owned(), of_node(name))).collect();
         let mut public = json!({"node": own, "nodes": nodes, "vars": site.lab.vars});

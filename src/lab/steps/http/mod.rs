@@ -90,6 +90,22 @@ pub struct HttpTls {
     /// Whether to accept every certificate [default: false].
     #[serde(default)]
     pub insecure: bool,
+    /// Whether to verify only the name and the dates, as for a student's self-signed certificate [default: false].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_issuer: bool,
+}
+
+impl HttpTls {
+    /// The options that are set instead of the lab's authority.
+    fn ways(&self) -> Vec<&'static str> {
+        let all = [("insecure", self.insecure), ("any_issuer", self.any_issuer), ("ca", self.ca.is_some())];
+        all.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
+    }
+
+    /// Whether the lab's authority must have signed the certificate.
+    pub fn uses_authority(&self) -> bool {
+        self.ways().is_empty()
+    }
 }
 
 /// The method of an HTTP request.
@@ -265,28 +281,30 @@ impl Action for HttpStep {
             );
             wrong(&["login"], message, help);
         }
-        if self.tls.as_ref().is_some_and(|tls| tls.insecure && tls.ca.is_some()) {
-            let message =
-                localized!("`insecure` и `ca` нельзя указать вместе", "`insecure` and `ca` cannot be used together");
-            let help = localized!(
-                "с `insecure` сертификат не проверяется",
-                "with `insecure`, the certificate is not verified"
+        if let [first, second, ..] = self.tls.as_ref().map(HttpTls::ways).unwrap_or_default()[..] {
+            let message = localized!(
+                "`{first}` и `{second}` нельзя указать вместе",
+                "`{first}` and `{second}` cannot be used together"
             );
-            wrong(&["tls", "ca"], message, help);
+            let help = localized!(
+                "с `insecure` сертификат не проверяется, с `any_issuer` — только его имя и срок",
+                "with `insecure`, the certificate is not verified; with `any_issuer`, only its name and dates are"
+            );
+            wrong(&["tls", second], message, help);
         }
         found
     }
 
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let mut found = Vec::from_iter(self.unknown_port(topology));
-        if self.tls.as_ref().is_some_and(|tls| !tls.insecure && tls.ca.is_none()) && topology.certificates.is_empty() {
+        if self.tls.as_ref().is_some_and(HttpTls::uses_authority) && topology.certificates.is_empty() {
             let message = localized!(
                 "в лабораторной нет `certificates`, поэтому сервер нечем проверить",
                 "the lab has no `certificates`, so there is no authority to verify the server with"
             );
             let help = localized!(
-                "укажите файл из папки лабораторной в `ca` или напишите `insecure: true`",
-                "name a file in the lab's folder with `ca`, or write `insecure: true`"
+                "добавьте `certificates` в `topology`, укажите файл в `ca` или напишите `any_issuer: true`",
+                "add `certificates` under `topology`, name a file with `ca`, or write `any_issuer: true`"
             );
             found.push(Mistake::new(Code::MissingKey, &["tls"], message, help));
         }

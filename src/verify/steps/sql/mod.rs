@@ -1,61 +1,90 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
+mod request;
 mod send;
+mod waiting;
 mod words;
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+pub(super) use self::request::Request;
 use self::send::{Failure, send};
+pub(crate) use self::waiting::abandon;
+use super::evidence::mentions;
 use super::limit::Limit;
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, StepEnv, Unmet, bounded, target};
+use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
 use crate::Observation;
-use labrun_lab::expr;
-use labrun_lab::model::{SqlStep, Text};
-use labrun_observe::SqlOutput;
-use labrun_observe::table;
-use labrun_record::Source;
+use labrun_lab::model::{SqlStep, Step, Text};
+use labrun_observe::sql::Remarks;
+use labrun_observe::{SqlOutput, table};
+use labrun_record::SqlStage;
 use labrun_record::texts::{and, both, displayed};
 
-/// The longest table in a fact, in characters.
-const MAX_OUTPUT: usize = 20_000;
-
-pub(super) async fn run(step: &SqlStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
-    let context = env.context();
-    let selector = expr::render(&step.on, &context)?;
-    let statement = expr::render(&step.run, &context)?;
-    let (target, at) = limit.unless_stopped(target::resolve_session(&selector, env.world)).await??;
-    let proxy = env.world.deployment().proxy().map(|proxy| &proxy.name);
-    let answer = send(step, &at, &statement, env, limit).await?;
-    let caveat = answer.as_ref().err().and_then(|failure| failure.caveat(step, &statement));
-    let unmet = unmet(step, asked, &answer).map(Unmet::from);
-    // In a compose project, a rejected login is a mistake of its author.
-    let is_given = env.world.deployment().has_given_logins();
-    if let Some(error) = answer
-        .as_ref()
-        .err()
-        .and_then(Failure::error)
-        .filter(|error| is_given && unmet.is_some() && error.is_about_access())
-    {
-        return Err(super::Trouble::Infra(error.to_string()));
+pub(super) async fn run(
+    step: &SqlStep,
+    whole: &Step,
+    asked: &BTreeSet<String>,
+    env: &StepEnv<'_>,
+    limit: &Limit,
+) -> Attempt {
+    let shows_notices = mentions(whole, "notices");
+    if step.blocks {
+        return waiting::block(step, shows_notices, env, limit).await;
     }
-    let via = match proxy.filter(|proxy| **proxy == target.node) {
-        Some(proxy) => at.replacen(proxy.as_str(), "proxy", 1),
-        None => at,
+    let (stage, (request, reply)) = if step.awaits {
+        (SqlStage::Awaited, waiting::finish(step, env, limit).await?)
+    } else {
+        let request = limit.unless_stopped(Request::of(step, env)).await??;
+        let reply = send(step, &request, env, limit).await?;
+        (SqlStage::Whole, (request, reply))
     };
-    Ok(ActionResult {
-        caveat,
-        observation: Observation {
-            output: bounded(&output(&statement, &answer), MAX_OUTPUT),
-            value: value(&target.node, &answer),
-            node: Some(target.node),
-            role: target.role,
-            source: Source::Sql { statement: statement.trim().to_owned(), via },
-        },
-        unmet,
-    })
+    let caveat = reply.answer.as_ref().err().and_then(|failure| failure.caveat(step, &request.statement));
+    let unmet = unmet(step, asked, &reply.answer).map(Unmet::from);
+    if unmet.is_some() {
+        reply.admitted(&request, env)?;
+    }
+    Ok(ActionResult { caveat, observation: reply.observation(&request, stage, shows_notices), unmet })
+}
+
+/// The end of a statement, with the server's remarks.
+struct Reply {
+    answer: Result<SqlOutput, Failure>,
+    remarks: Remarks,
+}
+
+impl Reply {
+    /// A login that was given to labrun says nothing about the cluster. That of a compose project or of a step does.
+    fn admitted(&self, request: &Request, env: &StepEnv<'_>) -> Result<(), Trouble> {
+        let is_given = env.world.deployment().has_given_logins() && request.login.user.is_none();
+        match self.answer.as_ref().err().and_then(Failure::error) {
+            Some(error) if is_given && error.is_about_access() => Err(Trouble::Infra(error.to_string())),
+            _ => Ok(()),
+        }
+    }
+
+    fn observation(&self, request: &Request, stage: SqlStage, shows_notices: bool) -> Observation {
+        let output = match (&self.answer, &self.remarks.tag) {
+            (Ok(result), Some(tag)) if result.columns.is_empty() => tag.clone(),
+            _ => output(&request.statement, &self.answer),
+        };
+        let (output, value) =
+            add_notices((output, value(&request.target.node, &self.answer)), &self.remarks, shows_notices);
+        let stage = if matches!(self.answer, Err(Failure::NotSent(_))) { SqlStage::NotSent } else { stage };
+        request.observation(stage, &output, value)
+    }
+}
+
+/// Most notices are noise, as after `DROP TABLE IF EXISTS`, so the output has them only if the step reads them.
+fn add_notices((output, mut value): (String, Value), remarks: &Remarks, are_shown: bool) -> (String, Value) {
+    value["notices"] = remarks.notices.iter().map(|(_, message)| message.as_str()).collect();
+    if remarks.left_out > 0 {
+        let kept = remarks.notices.len() as u64;
+        value = truncated::note(value, "notices", Missing::Items, kept, kept + remarks.left_out);
+    }
+    (if are_shown { [remarks.lines(), vec![output]].concat().join("\n") } else { output }, value)
 }
 
 fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, Failure>) -> Option<Text> {
@@ -135,7 +164,7 @@ mod tests {
 
     fn step(expect_error: Option<&str>) -> SqlStep {
         let expect_error = expect_error.map(str::to_owned);
-        SqlStep { on: "replica".into(), run: "insert".into(), expect_error, sessions: None, session: None, once: false }
+        SqlStep { expect_error, ..SqlStep::default() }
     }
 
     fn refused(sqlstate: &str) -> Result<SqlOutput, Failure> {

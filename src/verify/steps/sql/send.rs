@@ -5,19 +5,22 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 
 use super::super::limit::{Limit, TRY_LIMIT, shown};
+use super::super::running::Outcome;
 use super::super::{Caveat, StepEnv, Trouble};
 use super::words::is_query;
+use super::{Reply, Request};
 use crate::world::{Session, World};
 use labrun_lab::localized;
 use labrun_lab::model::SqlStep;
 use labrun_observe::observer::QUESTION_LIMIT;
-use labrun_observe::sql::GivenUp;
+use labrun_observe::sql::{GivenUp, Remarks};
 use labrun_observe::{Room, SqlError, SqlOutput};
 
 /// The size limit for the rows in a result.
-const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
+pub(super) const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
 /// The most sessions of one step.
 const MAX_SESSIONS: u32 = 1_000;
+const WRONG_PASSWORD: &str = "28P01";
 /// The statements that a server is running for labrun. It shows only the beginning of a long one.
 const RUNNING: &str = "SELECT query FROM pg_stat_activity WHERE state = 'active' AND usename = session_user";
 
@@ -54,6 +57,11 @@ fn given_up(end: GivenUp, time: &str) -> String {
 }
 
 impl Failure {
+    /// The result of a statement that was sent, and had this time.
+    pub(super) fn of(outcome: Outcome, waited: std::time::Duration) -> Result<SqlOutput, Failure> {
+        outcome.map_err(|end| Failure::GivenUp(end, waited))?.map_err(Failure::Sent)
+    }
+
     /// The error, unless the statement was given up.
     pub(super) fn error(&self) -> Option<&SqlError> {
         match self {
@@ -89,17 +97,18 @@ impl Failure {
 /// rows.
 pub(super) async fn send(
     step: &SqlStep,
-    node: &str,
-    statement: &str,
+    request: &Request,
     env: &StepEnv<'_>,
     limit: &Limit,
-) -> Result<Result<SqlOutput, Failure>, Trouble> {
-    let may_move = !step.once && step.session.is_none() && is_query(statement);
-    let mut all = SqlOutput::default();
+) -> Result<Reply, Trouble> {
+    let (node, statement) = (request.at.as_str(), request.statement.as_str());
+    // `RUNNING` does not show the statements of other users.
+    let may_move = !step.once && step.session.is_none() && step.user.is_none() && is_query(statement);
+    let (mut all, mut remarks) = (SqlOutput::default(), Remarks::default());
     for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
-        let session = match limit.unless_stopped(open(step, node, env, limit)).await? {
+        let session = match limit.unless_stopped(open(request, env, limit)).await? {
             Ok(session) => session,
-            Err(error) => return Ok(Err(Failure::NotSent(error))),
+            Err(error) => return Ok(Reply { answer: Err(Failure::NotSent(error)), remarks }),
         };
         let mut waited = limit.time;
         let give_up = Box::pin(async {
@@ -110,25 +119,37 @@ pub(super) async fn send(
             waited = limit.elapsed().min(limit.time);
         });
         let answer = session.run_until(statement, KEPT.after(&all), give_up).await;
-        let one = match answer {
-            Ok(Ok(one)) => one,
-            Ok(Err(error)) => return Ok(Err(Failure::Sent(error))),
-            Err(end) => return Ok(Err(Failure::GivenUp(end, waited))),
+        let own = session.remarks();
+        own.notices.into_iter().for_each(|(severity, message)| remarks.add(&severity, message));
+        remarks.left_out += own.left_out;
+        // With several sessions, the count in the tag is that of all.
+        remarks.tag = own.tag.filter(|_| step.sessions.is_none());
+        let one = match Failure::of(answer, waited) {
+            Ok(one) => one,
+            answer => return Ok(Reply { answer, remarks }),
         };
         all.columns = one.columns;
         all.rows.extend(one.rows);
         all.count += one.count;
         all.left_out += one.left_out;
     }
-    Ok(Ok(all))
+    Ok(Reply { answer: Ok(all), remarks })
 }
 
-async fn open(step: &SqlStep, node: &str, env: &StepEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {
-    let (dial, limit) = (env.world.dial(), limit.time.min(TRY_LIMIT));
-    match &step.session {
-        Some(name) => env.sessions.get(name, node, &*dial, limit).await,
-        None => dial.open(node, limit).await.map(Arc::from),
+pub(super) async fn open(request: &Request, env: &StepEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {
+    let (dial, limit, Request { at, login, .. }) = (env.world.dial(), limit.time.min(TRY_LIMIT), request);
+    let mut opened = match &request.session {
+        Some(name) => env.sessions.get((name, at), login, &*dial, limit).await,
+        None => dial.open_as(at, login, limit).await.map(Arc::from),
+    };
+    if let Err(SqlError::Refused { sqlstate, message }) = &mut opened
+        && sqlstate == WRONG_PASSWORD
+        && login.user.is_some()
+        && login.password.is_none()
+    {
+        *message += "; the step has no `password`";
     }
+    opened
 }
 
 /// Waits until no server says that it runs the statement. This tells a slow query from one whose server is frozen or cut

@@ -40,7 +40,11 @@ impl Meaning<'_> {
             return;
         }
         let of_nodes = places.iter().flat_map(|place| AGENT_KEYS.map(|keys| [&place[..], keys].concat()));
-        for path in of_nodes.chain(["backups", "certificates", "upgrade"].map(|key| vec!["topology", key])) {
+        // Services can use certificates, but these nodes get none.
+        let certificates = topology.service_nodes().next().is_none().then_some("certificates");
+        for path in
+            of_nodes.chain(["backups", "upgrade"].into_iter().chain(certificates).map(|key| vec!["topology", key]))
+        {
             self.only_with_agent(&path);
         }
         self.plain_defaults(topology);

@@ -1,0 +1,76 @@
+//! The statement of a step with the values of its templates, its target and its login.
+
+use serde_json::Value;
+
+use super::super::target::{self, Target};
+use super::super::{StepEnv, Trouble, bounded};
+use crate::Observation;
+use labrun_lab::model::{Action, SqlStep};
+use labrun_lab::{expr, localized};
+use labrun_observe::sql::Login;
+use labrun_record::{Source, SqlClient, SqlStage};
+
+/// The longest table in a fact, in characters.
+const MAX_OUTPUT: usize = 20_000;
+
+pub(crate) struct Request {
+    pub statement: String,
+    /// The target as it is written.
+    pub on: String,
+    pub target: Target,
+    /// The node or entry point to connect to.
+    pub at: String,
+    /// The same as facts name it.
+    via: String,
+    pub session: Option<String>,
+    pub login: Login,
+}
+
+impl Request {
+    /// From now on, the run hides the step's password.
+    pub(super) async fn of(step: &SqlStep, env: &StepEnv<'_>) -> Result<Request, Trouble> {
+        let context = env.context();
+        let fill = |text: &Option<String>| text.as_ref().map(|text| expr::render(text, &context)).transpose();
+        env.recorder.hide(step.secrets(&|text| expr::render(text, &context).unwrap_or_default()));
+        let statement = fill(&step.run)?.unwrap_or_default();
+        let mut login =
+            Login { database: fill(&step.database)?, user: fill(&step.user)?, password: fill(&step.password)? };
+        let (target, at) = target::resolve_session(&expr::render(&step.on, &context)?, env.world).await?;
+        if let Some(name) = &step.session
+            && let Some(first) = env.sessions.login(name, &at)
+        {
+            let differs = |now: &Option<String>, then: &Option<String>| now.is_some() && now != then;
+            if differs(&login.database, &first.database) || differs(&login.user, &first.user) {
+                return Err(Trouble::NoValue(localized!(
+                    "сеанс `{name}` уже открыт с другим `user` или `database`",
+                    "the session `{name}` was opened with another `user` or `database`"
+                )));
+            }
+            if env.sessions.has(|waiting| waiting.request.session == step.session && waiting.request.at == at) {
+                return Err(Trouble::NoValue(localized!(
+                    "в сеансе `{name}` ещё не получен результат запроса с `blocks`; для этого нужен шаг с `await`",
+                    "the session `{name}` still has a statement with `blocks`; it needs a step with `await` first"
+                )));
+            }
+            login = first;
+        }
+        let via = match env.world.deployment().proxy().filter(|proxy| proxy.name == target.node) {
+            Some(proxy) => at.replacen(&proxy.name, "proxy", 1),
+            None => at.clone(),
+        };
+        Ok(Request { statement, on: step.on.clone(), target, at, via, session: step.session.clone(), login })
+    }
+
+    pub(super) fn observation(&self, stage: SqlStage, output: &str, value: Value) -> Observation {
+        let Login { database, user, password } = self.login.clone();
+        let client =
+            SqlClient { session: self.session.clone(), database, user, has_password: password.is_some(), stage };
+        Observation {
+            output: bounded(output, MAX_OUTPUT),
+            value,
+            node: Some(self.target.node.clone()),
+            role: self.target.role.clone(),
+            source: Source::Sql { statement: self.statement.trim().to_owned(), via: self.via.clone(), client },
+        }
+    }
+}

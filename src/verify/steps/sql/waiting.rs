@@ -1,0 +1,113 @@
+//! Statements that wait: `blocks` leaves one in its session, and `await` or the end of the check ends it.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use serde_json::json;
+
+use super::super::limit::Limit;
+use super::super::running::{Outcome, Running, Sight, servers};
+use super::super::sessions::{KeptSessions, Waiting};
+use super::super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
+use super::send::{Failure, KEPT, open};
+use super::{Reply, Request, add_notices};
+use crate::Recorder;
+use crate::world::Session;
+use labrun_lab::localized;
+use labrun_lab::model::SqlStep;
+use labrun_observe::sql::{GivenUp, Remarks};
+use labrun_record::SqlStage;
+use labrun_record::texts::{and, both, displayed};
+
+/// Sends the statement, and leaves it when the server says that it waits.
+pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
+    // `labrun step` can repeat a step whose statement waits, but whose conditions were not met.
+    let (request, session, running) = match env.sessions.take(|waiting| waiting.step == env.scope_name) {
+        Some(Waiting { request, session, running, .. }) => (request, session, running),
+        None => {
+            let request = limit.unless_stopped(Request::of(step, env)).await??;
+            let session = match limit.unless_stopped(open(&request, env, limit)).await? {
+                Ok(session) => session,
+                Err(error) => {
+                    let reason = displayed(&error).into();
+                    let reply = Reply { answer: Err(Failure::NotSent(error)), remarks: Remarks::default() };
+                    reply.admitted(&request, env)?;
+                    return Ok(not_blocked(&request, &reply, reason));
+                }
+            };
+            let running = Running::start(Arc::clone(&session), &request.statement, KEPT).await;
+            (request, session, running)
+        }
+    };
+    let servers = servers(env.world.deployment(), &request.target.node);
+    let sight = running.watch(&*env.world.dial(), &servers, limit.reached()).await;
+    let Sight::Blocked(wait) = sight else {
+        let reply = reply(running.end(ready(())).await, &*session, limit);
+        return Ok(not_blocked(&request, &reply, why_not(&reply, matches!(sight, Sight::Unseen))));
+    };
+    let blocked_by = env.sessions.blockers(&wait);
+    let output = format!("(waiting for {}: {})", blocked_by.join(", "), wait.event);
+    let value = json!({"blocked_by": blocked_by, "wait_event": wait.event, "node": request.target.node});
+    let (output, value) = add_notices((output, value), &session.remarks(), shows_notices);
+    let observation = request.observation(SqlStage::Blocked, &output, value);
+    env.sessions.leave(Waiting { step: env.scope_name.to_owned(), request, session, running, blocked_by }, wait.server);
+    Ok(ActionResult { observation, unmet: None, caveat: None })
+}
+
+fn why_not(reply: &Reply, is_unseen: bool) -> Unmet {
+    let words = match is_unseen {
+        true => both(
+            "не удалось узнать у сервера, ждёт ли запрос другой сеанс",
+            "the server could not be asked whether the statement waits for another session",
+        ),
+        false => both(
+            "запрос должен был ждать другой сеанс, но сервер такого ожидания не показал",
+            "expected the statement to wait for another session, but the server showed no such wait",
+        ),
+    };
+    let end = reply.answer.as_ref().map_or_else(displayed, |_| both("запрос выполнен", "the statement succeeded"));
+    Unmet { is_undefined: is_unseen, ..and(words, "; ", &end).into() }
+}
+
+fn not_blocked(request: &Request, reply: &Reply, unmet: Unmet) -> ActionResult {
+    let mut observation = reply.observation(request, SqlStage::Whole, true);
+    observation.value["blocked_by"] = json!([]);
+    observation.value["wait_event"] = json!(null);
+    ActionResult { observation, unmet: Some(unmet), caveat: None }
+}
+
+/// Waits for the end of the statement in the step's session. Its target is not resolved again, because a role can have moved.
+pub(super) async fn finish(step: &SqlStep, env: &StepEnv<'_>, limit: &Limit) -> Result<(Request, Reply), Trouble> {
+    let found = env.sessions.take(|waiting| waiting.request.session == step.session && waiting.request.on == step.on);
+    let Waiting { request, session, running, .. } = found.ok_or_else(|| {
+        let name = step.session.as_deref().unwrap_or_default();
+        Trouble::NoValue(localized!(
+            "в сеансе `{name}` нет ждущего запроса",
+            "no statement waits in the session `{name}`"
+        ))
+    })?;
+    Ok((request, reply(running.end(limit.reached()).await, &*session, limit)))
+}
+
+fn reply(outcome: Outcome, session: &dyn Session, limit: &Limit) -> Reply {
+    Reply { answer: Failure::of(outcome, limit.elapsed().min(limit.time)), remarks: session.remarks() }
+}
+
+/// Cancels the statements that no step of the check `name` has awaited, and records what became of each.
+pub(crate) async fn abandon(sessions: &KeptSessions, recorder: &Recorder, name: &str) {
+    while let Some(Waiting { request, session, running, .. }) = sessions.take_last_in_queue() {
+        let began_ms = recorder.now_ms();
+        let given_up = |words: &str| request.observation(SqlStage::Abandoned, words, json!({}));
+        let observation = match running.end(ready(())).await {
+            Ok(answer) => {
+                let reply = Reply { answer: answer.map_err(Failure::Sent), remarks: session.remarks() };
+                reply.observation(&request, SqlStage::Abandoned, false)
+            }
+            Err(GivenUp::Cancelled) => given_up("(cancelled)"),
+            Err(GivenUp::Completed) => given_up("(succeeded before it could be cancelled)"),
+            Err(GivenUp::Unconfirmed) => given_up("(the server did not confirm that it is cancelled)"),
+        };
+        let scope = format!("{name}/not-awaited/{}", request.session.as_deref().unwrap_or_default());
+        recorder.observed(&scope, began_ms, observation);
+    }
+}
