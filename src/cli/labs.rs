@@ -72,7 +72,7 @@ struct Details {
 impl Details {
     fn of(lab: &LabFile, lang: Lang) -> Details {
         let own = lab.language(lang);
-        let part = |part: &labrun_lab::model::Part| json!({"id": part.id, "title": part.title.get(own)});
+        let part = |part: &labrun_lab::model::Part| json!({"id": part.id, "title": part.title.get(own), "text": part.text.get(own).trim()});
         Details {
             entry: Entry::of(lab, lang),
             title: lab.title.get(own).trim().to_owned(),
@@ -91,7 +91,10 @@ impl Details {
             (localized!("После", "After"), entry.after.join(", ")),
             (localized!("Узлы", "Nodes"), entry.nodes_text()),
         ];
-        let parts = self.parts.iter().filter_map(|part| Some(part["title"].as_str()?.to_owned())).collect();
+        let task = |part: &Value| {
+            Some(format!("{}\n  {}", part["title"].as_str()?, part["text"].as_str()?).trim_end().to_owned())
+        };
+        let parts = self.parts.iter().filter_map(task).collect();
         let lists = [
             (localized!("Чему научит", "You learn to"), entry.learn.clone()),
             (localized!("Части", "Parts"), parts),
@@ -136,5 +139,6 @@ mod tests {
         assert!(asynchronous.contains("\nYou learn to:\n- find the writes"), "{asynchronous}");
         assert!(!asynchronous.contains("Questions"), "{asynchronous}");
         assert!(!text("ha-postgres").contains("\nAfter:"));
+        assert!(text("nginx-tls").contains("- Two virtual hosts\n  `https://red.test/` must answer"));
     }
 }
