@@ -36,6 +36,8 @@ if [ "$wanted" != reference ]; then
     command -v caddy >/dev/null 2>&1 || optional="$optional caddy"
     # For the lab nginx-tls.
     { command -v nginx >/dev/null 2>&1 || [ -x /usr/sbin/nginx ]; } || missing="$missing nginx"
+    # For the lab redis-sentinel. The package brings redis-cli.
+    command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
     # For nodes with a network of their own.
     { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
     { command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
@@ -86,7 +88,7 @@ restore() {
         case "$package" in
             etcd-server) units=etcd ;;
             openssh-server) units='ssh.socket ssh.service' ;;
-            caddy | haproxy | nginx | pgbouncer | prometheus*) units=$package ;;
+            caddy | haproxy | nginx | pgbouncer | prometheus* | redis-server) units=$package ;;
             *) units='' ;;
         esac
         for unit in $units; do

@@ -109,6 +109,7 @@ pub fn empty_topology() -> Topology {
         certificates: Default::default(),
         upgrade: None,
         nodes: Default::default(),
+        roles: Vec::new(),
     }
 }
 

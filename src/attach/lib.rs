@@ -197,6 +197,8 @@ fn deployment(
         images: Vec::new(),
         certificates: Default::default(),
         new_bin_dir: None,
+        roles: labrun_topology::RolesPlan::of(&loaded.lab.file),
+        clients: loaded.lab.file.topology.client_names(),
         secrets: services::secrets(loaded, &cluster.nodes),
     };
     Deployment {

@@ -9,6 +9,7 @@ use labrun_lab::model::FaultKind;
 use labrun_lab::{clusters, localized, pooler};
 use labrun_operation::file_error::FileAct;
 use labrun_verify::faults::journal::{self, Entry, FaultSpec, Journal, State};
+use labrun_verify::roles::ServiceRoles;
 
 /// Stop, start, kill or restart nodes.
 #[derive(Debug, clap::Args)]
@@ -197,6 +198,9 @@ pub async fn resolve_all(deployment: &Deployment, asked: &str) -> Result<Vec<Str
 pub async fn resolve(deployment: &Deployment, asked: &str) -> Result<String, CliError> {
     if deployment.node(asked).is_some() {
         return Ok(asked.to_owned());
+    }
+    if let Some(found) = ServiceRoles::new(deployment, None).find(asked).await {
+        return found.map_err(|why| CliError::NoOne { role: asked.to_owned(), why: format!(": {why}") });
     }
     let (role, cluster) = deployment.role_in_cluster(asked)?;
     if clusters::ROLES.contains(&role) {

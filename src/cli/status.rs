@@ -12,6 +12,8 @@ use labrun_lab::kinds::Layer;
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_observe::{ClusterView, Observer, ProxyView, ServerView, not_ready};
+use labrun_record::secrets::Secrets;
+use labrun_verify::roles::{self, ServiceRoles};
 
 /// Show roles, replication lag, nodes and HAProxy's view.
 #[derive(Debug, clap::Args)]
@@ -46,9 +48,21 @@ impl Args {
             None => unready_service(&*backend, &nodes).await,
             why => why,
         };
+        let services = ServiceRoles::new(&deployment, None);
+        let answers = services.look().await;
         if globals.json {
-            output::json(&as_json(&deployment, &nodes, (&views, &proxies), not_yet.as_deref()))?;
+            let mut status = as_json(&deployment, &nodes, (&views, &proxies), not_yet.as_deref());
+            if !answers.is_empty() {
+                status["roles"] = answers.iter().map(|(node, answer)| (*node, answer.role())).collect();
+            }
+            output::json(&status)?;
         } else {
+            if !answers.is_empty() {
+                let (mut secrets, mut table) = (Secrets::default(), roles::print(&answers));
+                secrets.add(deployment.plan.secrets.clone());
+                secrets.mask(&mut table);
+                output::print(&format!("{table}\n\n"))?;
+            }
             output::print(&globals.suggest(&as_text(&deployment, &nodes, (&views, &proxies), not_yet.as_deref())))?;
         }
         Ok(exit::OK)

@@ -19,6 +19,7 @@ pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_en
 pub use backends::containers::process_of;
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
+pub use backends::shell::{Reply, Shell};
 pub use backends::{
     Backend, ExecOutput, LinkFault, NetworkRule, NodeAction, NodeStatus, ProcessGroup, ProcessSignal, Processes, local,
     whole_node,

@@ -130,6 +130,8 @@ fn plan() -> Plan {
         images: Vec::new(),
         certificates: Default::default(),
         new_bin_dir: None,
+        roles: None,
+        clients: Vec::new(),
         secrets: Vec::new(),
     }
 }

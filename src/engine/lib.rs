@@ -5,6 +5,7 @@
 pub mod address;
 pub mod container;
 pub mod error;
+mod pipes;
 mod ssh;
 pub mod visit;
 
@@ -12,6 +13,7 @@ use bollard::{API_DEFAULT_VERSION, Docker};
 
 pub use address::Address;
 pub use error::EngineError;
+pub use pipes::Pipes;
 
 /// The time limit for one response, in seconds. It is long because stopping waits for a service to end, and disks can
 /// be slow.

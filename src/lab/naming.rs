@@ -16,7 +16,9 @@ pub fn in_lab(lab: &mut LabFile) {
 /// Replaces the topology of a lab by that of a cluster, which can have another DCS, and names this DCS in the texts.
 pub fn with_topology(loaded: &mut Loaded, topology: Topology) {
     let (from, to) = (shown(loaded.lab.file.topology.dcs()), shown(topology.dcs()));
-    loaded.lab.file.topology = topology;
+    // Only the lab knows how the roles of its services are recognized.
+    let roles = std::mem::take(&mut loaded.lab.file.topology.roles);
+    loaded.lab.file.topology = Topology { roles, ..topology };
     if from != to {
         replace_in_lab(&mut loaded.lab.file, from, to);
         let parts = &mut loaded.lab.parts;

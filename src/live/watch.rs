@@ -142,9 +142,10 @@ impl Watch {
         changes.max().is_some_and(|last| last + ms > *now)
     }
 
-    /// Services have no roles. Their states take that place in the story.
+    /// For services without roles, their states take that place in the story.
     async fn read_states(&mut self) {
-        for node in self.backend.deployment().services() {
+        let deployment = self.backend.deployment();
+        for node in deployment.services().filter(|node| !deployment.role_groups().any(|group| group.has(&node.name))) {
             let state = match self.backend.status(&node.name).await {
                 Ok(NodeStatus::Stopped) => "down",
                 Ok(status) => status.word(),

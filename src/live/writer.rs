@@ -78,6 +78,7 @@ impl Writer {
         let start = WorkloadStart {
             name: NAME.to_owned(),
             http: None,
+            commands: None,
             table: TABLE.to_owned(),
             every: Some(Span(EVERY)),
             give_up: None,

@@ -142,10 +142,12 @@ async fn prepare(mutant: &Mutant, backend: &dyn Backend) -> Result<(), String> {
         restarted.await.map_err(|error| error.to_string())?;
     }
     let world = Live::new(backend);
+    let services = labrun_verify::roles::ServiceRoles::new(deployment, None);
     let journal = Journal::of(&deployment.dir);
     for (number, before) in mutant.before.iter().enumerate() {
         let view = deployment.observer().look().await;
         let node = match before.on.as_str() {
+            role if services.defines(role) => services.find(role).await.transpose()?,
             node if deployment.is_node_instead_of_role(node) => Some(node.to_owned()),
             "leader" => view.leader.clone(),
             "sync_standby" => view.sync_standbys.first().cloned(),

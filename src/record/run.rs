@@ -259,7 +259,7 @@ pub struct RoleChange {
     /// The node.
     pub node: String,
     /// Its new role: `leader`, `sync_standby`, `replica`, `down`; `primary` for a node that accepts writes without the
-    /// leader key.
+    /// leader key. A service has a role that its lab defines, `down` or `unknown`.
     pub role: String,
     /// Its timeline, if known.
     pub timeline: Option<u64>,
@@ -278,8 +278,8 @@ impl RoleChange {
 pub struct Outage {
     /// The workload.
     pub workload: String,
-    /// The path: `proxy`, `proxy:NAME` for another entry point, `pooler`, `pooler:NODE`, `entry:NAME`, `direct`, or `http` for
-    /// HTTP requests.
+    /// The path: `proxy`, `proxy:NAME` for another entry point, `pooler`, `pooler:NODE`, `entry:NAME`, `direct`, `http` for
+    /// HTTP requests, or `commands`.
     pub path: String,
     /// The fact with the evaluated history.
     pub fact: String,
@@ -340,6 +340,11 @@ impl Outage {
     /// The observed cause of a phase.
     pub fn cause(&self, phase: &str) -> Option<&Text> {
         if self.dominant.as_deref() == Some(phase) { self.advice.as_ref() } else { self.causes.get(phase) }
+    }
+
+    /// Whether its workload wrote to PostgreSQL, so that the cluster's settings and events can explain it.
+    pub fn is_of_cluster(&self) -> bool {
+        !self.is_http() && self.path != WorkloadStart::COMMANDS_PATH
     }
 
     /// Whether its workload sent HTTP requests instead of writes.

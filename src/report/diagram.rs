@@ -2,7 +2,6 @@
 //! from whom. Both follow from the lab's settings and from the roles that were observed. Services are connected by their
 //! `needs`.
 
-use super::markdown;
 use super::picture::topology::{EdgeWords, NodeBox, View};
 use super::words::{Words, fill};
 use labrun_lab::clusters::{self, STANDBY_LEADER};
@@ -198,6 +197,7 @@ fn node_box(run: &Run, words: &Words, node: &NodeFacts) -> NodeBox {
         name: node.name.clone(),
         about,
         ports: if ports.is_empty() { node.address.clone() } else { ports.join(", ") },
-        role: role(run, &node.name).map(|role| (markdown::slug(role).replace('-', "_"), words.role(role).to_owned())),
+        role: role(run, &node.name)
+            .map(|role| (super::roles::class(run, &node.name, role), words.role(role).to_owned())),
     }
 }

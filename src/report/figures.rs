@@ -1,7 +1,6 @@
 //! What the pictures of a run show: the lanes of its nodes, its faults, and the phases of its outages.
 
 use super::format;
-use super::markdown;
 use super::picture;
 use super::picture::lanes::{Lane, Mark, Segment};
 use super::words::{Words, fill};
@@ -29,7 +28,7 @@ fn mark(fact: &Fact, words: &Words) -> Option<Mark> {
     Some(Mark { at, text: format!("{} {node}", words.fault(word)) })
 }
 
-/// The roles of the PostgreSQL nodes over time, and the states of the services whose states were observed.
+/// The roles of the PostgreSQL nodes over time, and the observed roles or states of services.
 pub fn lanes(run: &Run, words: &Words) -> Vec<Lane> {
     run.nodes.iter().filter_map(|node| lane(run, words, node)).collect()
 }
@@ -43,7 +42,7 @@ fn lane(run: &Run, words: &Words, node: &NodeFacts) -> Option<Lane> {
     let segment = |from: u64, to: u64, role: &str, timeline: Option<u64>| Segment {
         from,
         to,
-        role: markdown::slug(role).replace('-', "_"),
+        role: super::roles::class(run, &node.name, role),
         word: words.role(role).to_owned(),
         timeline,
     };
@@ -71,7 +70,7 @@ pub fn path(
         let text = format!("{} · {}", words.phase(&phase.name), format::millis(phase.took(), lang));
         (phase.name, text, phase.from, phase.to)
     });
-    let budgets = outage::bounds(fault, &seen.path, timing).into_iter().filter(|_| !seen.is_http()).map(|bound| {
+    let budgets = outage::bounds(fault, &seen.path, timing).into_iter().filter(|_| seen.is_of_cluster()).map(|bound| {
         let text = fill(&words.picture.budget, &[&bound_words(&bound, words, lang)]);
         let from = bound.begins(seen);
         (text, from, from + bound.ms)

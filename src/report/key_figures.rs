@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::evidence::{Evidence, Reference, Scope, reference};
 use super::format;
+use super::words::fill;
 use labrun_lab::expr;
 use labrun_lab::model::{Figure, Lang};
 use labrun_record::{CheckResult, Fact, Source, Verdict};
@@ -38,6 +39,7 @@ pub fn rows(evidence: &Evidence, lang: Lang) -> Vec<Row> {
                 Some(used) => rows.extend(used.figures.iter().filter_map(|figure| source.named(figure))),
                 None => rows.extend(source.of_workloads()),
             }
+            rows.extend(source.resolutions());
         }
     }
     rows
@@ -88,6 +90,17 @@ impl CheckFigures<'_> {
         rows
     }
 
+    /// How exact the figures of each workload of commands are.
+    fn resolutions(&self) -> Vec<Row> {
+        let prefix = format!("{}/{}/", self.scope.part, self.scope.check);
+        let row = |fact: &Fact| {
+            let time = |name: &str| Some(format::millis(fact.value[name].as_u64()?, self.lang));
+            let value = fill(self.label("resolution_value"), &[&time("resolution_ms")?, &time("worst_resolution_ms")?]);
+            Some(self.row(self.label("resolution").to_owned(), value, fact))
+        };
+        self.evidence.run().facts.iter().filter(|fact| fact.scope.starts_with(&prefix)).filter_map(row).collect()
+    }
+
     fn gaps(&self, fact: &Fact) -> Vec<(String, String)> {
         let gap = |kind: &str, path: &str, ms: u64, is_closed: bool| {
             let time = format::millis(ms, self.lang);
@@ -105,7 +118,7 @@ impl CheckFigures<'_> {
         });
         // A run records a short gap as an outage only after a fault.
         let paths: &[&str] =
-            if fact.value.get("requests").is_some() { &["http"] } else { &["direct", "proxy", "pooler"] };
+            if fact.value.get("requests").is_some() { &["http"] } else { &["direct", "proxy", "pooler", "commands"] };
         let short = paths.iter().copied().filter_map(|path| {
             let measured = &fact.value["paths"][path];
             let ms = measured["gap_ms"].as_u64().filter(|_| outages.iter().all(|outage| outage.path != path))?;

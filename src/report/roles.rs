@@ -22,6 +22,16 @@ fn first_observed<'r>(run: &'r Run, node: &str) -> Option<&'r str> {
     Some(&changes.take_while(|change| change.at_ms <= end_ms).last().unwrap_or(first).role)
 }
 
+/// The name of a role in the classes of pictures. Those that a lab defines take the colours of the built-in ones.
+pub fn class(run: &Run, node: &str, role: &str) -> String {
+    let Some(group) = run.lab.topology.group_of(node).filter(|group| group.matches.contains_key(role)) else {
+        return super::markdown::slug(role).replace('-', "_");
+    };
+    let others = group.matches.keys().filter(|other| !group.is_single(other));
+    let mut colours = others.zip(["sync_standby", "replica", "third", "fourth"].into_iter().cycle());
+    colours.find(|(other, _)| *other == role).map_or("leader", |(_, colour)| colour).to_owned()
+}
+
 /// The role of a node in a fact about the cluster.
 pub fn in_fact<'f>(fact: &'f Fact, node: &str) -> Option<&'f str> {
     fact.value["cluster"]["members"].as_array()?.iter().find(|member| member["node"] == node)?["role"].as_str()

@@ -85,6 +85,13 @@ impl Words {
                 }
             }
         }
+        if !run.lab.topology.roles.is_empty() {
+            // The lab's roles keep their names: its `primary` has nothing to do with a leader key.
+            self.roles.retain(|role, _| run.lab.topology.group_with(role).is_none());
+            self.roles.insert("down".to_owned(), self.label("service_down").to_owned());
+            let note = format!("{} {}", self.label("roles_note"), self.label("service_roles_note"));
+            self.page.insert("roles_note".to_owned(), note);
+        }
         self
     }
 

@@ -134,6 +134,8 @@ pub fn plan(loaded: &Loaded, options: &PlanOptions) -> Result<Plan, PlanError> {
         PlanPlace::Docker => None,
     };
     Ok(Plan {
+        roles: super::RolesPlan::of(lab),
+        clients: lab.topology.client_names(),
         secrets: super::secrets::to_hide(&site, folders),
         deployment: options.deployment.clone(),
         lab: lab.name.clone(),

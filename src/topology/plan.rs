@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{ConfigFile, Credentials, Service};
 use crate::lab::kinds::{Probe, Process};
-use crate::lab::model::{AgentKind, Certificate};
+use crate::lab::model::{AgentKind, Certificate, LabFile, RoleGroup};
 
 /// The plan of one deployment on one backend.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -46,6 +46,31 @@ pub struct Plan {
     /// The secrets of the services, the longest first. labrun hides them in all its output.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub secrets: Vec<String>,
+    /// How the roles of services are recognized, if the lab defines any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<RolesPlan>,
+    /// The lab's own clients.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clients: Vec<String>,
+}
+
+/// The roles of services.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RolesPlan {
+    /// The definitions. Their commands are still templates.
+    pub groups: Vec<RoleGroup>,
+    /// The lab's values, if a command uses them.
+    pub vars: BTreeMap<String, serde_json::Value>,
+}
+
+impl RolesPlan {
+    /// Those of a lab.
+    pub fn of(lab: &LabFile) -> Option<RolesPlan> {
+        let groups = lab.topology.roles.clone();
+        let uses_vars = groups.iter().flat_map(|group| &group.argv).any(|word| word.contains("vars"));
+        let vars = lab.vars.clone().into_iter().filter(|_| uses_vars).collect();
+        (!groups.is_empty()).then_some(RolesPlan { groups, vars })
+    }
 }
 
 /// An image that the docker backend builds.

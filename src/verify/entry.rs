@@ -175,7 +175,7 @@ pub(crate) async fn verify_with(
     let watch = if options.drill.is_some() { Watcher::start_gently } else { Watcher::start };
     let watcher = watch(deployment, &recorder);
     let disk = disk::Watch::begin(backend).await;
-    let world = Live::new(backend).watched(&disk);
+    let world = Live::new(backend).watched(&disk).sharing(&watcher.roles);
     let active_run = ActiveRun {
         id: store.id().to_owned(),
         lab,

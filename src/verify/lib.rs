@@ -15,6 +15,7 @@ pub mod experiments;
 pub mod faults;
 pub mod recorder;
 mod reserve;
+pub mod roles;
 pub mod runner;
 pub mod scope;
 pub mod stepping;

@@ -28,6 +28,7 @@ phases:
   lock_free: the lock is free
   lock_taken: new leader acquired the lock
   promoted: new leader accepts writes
+  role_taken: another node took the role
   proxy_up: HAProxy reports the new leader as up
   first_ack: first acknowledged write
   unacknowledged: no further acknowledged write
@@ -40,6 +41,7 @@ paths:
   proxy: through HAProxy
   pooler: through PgBouncer
   direct: on direct connections
+  commands: by the client's commands
   http: HTTP requests
 faults:
   stop: stop
@@ -78,6 +80,8 @@ page:
   ready: Time from the start of the deployment until the cluster was ready
   outage: Writes unavailable
   pause: Longest pause between writes
+  resolution: "Resolution: time between two writes"
+  resolution_value: "{}, at most {}"
   http_gap: Longest time without a successful HTTP request
   http_failed: Failed HTTP requests
   http_picture: The outage and its phases
@@ -150,6 +154,10 @@ page:
   setting: Setting
   not_read: not read from the cluster; the deadlines use assumed values
   not_measured: not measured
+  service_down: down
+  service_roles_note: >-
+    It asks each service with the lab's command, with pauses of 0.2 s during checks with faults or workloads and of 0.5 s otherwise.
+    A service is down if it does not run, or if the command fails or takes more than 2 s.
   roles_heading: Roles of the nodes over time
   roles_note: >-
     The times are those at which labrun saw a change. It asks the nodes and the DCS separately, so a role that lasts a
@@ -223,6 +231,8 @@ without_agents:
     recovery. A server that does not answer, or has no data yet, is shown as down.
 terms: {}
 without_postgres:
+  lanes_note: Roles change during a run, and node names do not. Each lane is a node, and its colour is the node's role. Dashed lines are faults.
+  roles_note: The times are those at which labrun saw a change.
   ready: Time from the start of the deployment until all nodes were ready
   backend_attached: a project that was started separately
   ran_attached: The program labrun ran the checks on nodes that were already running.

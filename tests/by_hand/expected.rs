@@ -64,6 +64,9 @@ pub fn results(lab: &str) -> &'static [&'static str] {
         ],
         "quorum" => &[r"\|quorum\n.*\|quorum\n", "UP in postgres: pg-[bc]", NO_LOSS],
         "reads" => &[READ_ONLY, r"old\|t", r"\d+ new\n +\d+ old", "UP in postgres: pg-[bc]", NO_LOSS],
+        "redis-sentinel" => {
+            &["READONLY", r"redis-\d: down", r"pause_s\n[1-9]", r"pause_s\n\d+\|[1-9]", "NOREPLICAS", r"pause_s\n[1-9]"]
+        }
         "rolling-restart" => &[SWITCHOVER, "pending_restart", r"setting\n120", NO_LOSS, r"setting\n120"],
         "second-site" => &[READ_ONLY, r"second-a +\| Leader", LOSS, r"main-. +\| Standby Leader", NO_LOSS],
         "streaming-replication" => {

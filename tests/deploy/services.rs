@@ -32,7 +32,7 @@ fn the_examples_of_the_manual_work() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["run", &example(&sandbox, "docs/instructors/services.md"), "--no-publish"]).ends(0);
     let sandbox = Sandbox::new();
-    sandbox.labrun(&["validate", &example(&sandbox, "docs/instructors/redis.md")]).ends(0);
+    sandbox.labrun(&["run", &example(&sandbox, "docs/instructors/redis.md")]).ends(0);
 }
 
 #[test]

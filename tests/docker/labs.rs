@@ -32,6 +32,11 @@ pub fn without_agent() {
     assert_eq!(passed("streaming-replication").points, (10, 10));
 }
 
+pub fn roles() {
+    passed(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verify/labs/roles"));
+    assert_eq!(passed("redis-sentinel").points, (10, 10));
+}
+
 pub fn upgrade() {
     let run = passed("major-upgrade");
     let majors: Vec<_> = run.versions["postgres"].split(", ").map(|version| &version[..2]).collect();

@@ -19,6 +19,7 @@ const TESTS: [(&str, fn()); 13] = [
     ("labs::certificates_and_edited_files_reach_the_containers", labs::tls),
     ("labs::both_kinds_of_major_upgrade_are_measured", labs::upgrade),
     ("labs::a_standby_is_created_and_rewound_without_an_agent", labs::without_agent),
+    ("labs::roles_and_commands_work_in_containers", labs::roles),
     ("life::a_cluster_in_containers_is_used_changed_repaired_and_removed", life::whole),
     ("life::destroy_removes_everything_that_a_killed_labrun_left", life::killed),
     ("passes::the_reference_lab_passes_with_patroni_and_with_both_agents", passes::patroni),

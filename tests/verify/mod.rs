@@ -22,6 +22,7 @@ mod output;
 mod passes;
 mod plain;
 mod requests;
+mod roles;
 mod run;
 mod safety;
 mod series;

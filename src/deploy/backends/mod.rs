@@ -10,6 +10,7 @@ pub(crate) mod containers;
 pub mod local;
 pub mod log;
 pub(crate) mod program;
+pub(crate) mod shell;
 mod tail;
 
 use std::ops::ControlFlow;
@@ -207,6 +208,14 @@ pub trait Backend: Send + Sync {
             )),
         }
     }
+    /// Starts `sh` on a node, for a [`shell::Shell`].
+    async fn shell(&self, node: &str) -> Result<labrun_engine::Pipes, DeployError> {
+        Err(DeployError::process(
+            localized!("запустить программу на {node}", "run a program on {node}"),
+            localized!("labrun знает только его порты", "labrun knows only its ports"),
+        ))
+    }
+
     /// Reads a node's configuration file, even if the node is stopped. `file` is its name in the plan.
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {
         Err(no_file(node, file))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{BackendKind, DeployError, DeployedNode, Deployment};
 use labrun_lab::clusters::{ALL, ROLES, split};
 use labrun_lab::localized;
-use labrun_lab::model::FaultKind;
+use labrun_lab::model::{FaultKind, RoleGroup};
 use labrun_observe::observer::{PostgresNode, QUESTION_LIMIT};
 use labrun_observe::plain::PlainNode;
 use labrun_observe::{Dcs, Observer};
@@ -52,10 +52,17 @@ impl Deployment {
         })
     }
 
+    /// The services with roles that the lab defines.
+    pub fn role_groups(&self) -> impl Iterator<Item = &RoleGroup> {
+        self.plan.roles.iter().flat_map(|roles| &roles.groups)
+    }
+
     /// The advice to name a role instead of a node, if there are roles.
     pub(super) fn roles_help(&self) -> Option<String> {
-        let roles = "leader, sync_standby, replica, proxy, dcs";
-        self.has_postgres().then(|| localized!("можно указать и роль: {roles}", "roles also work: {roles}"))
+        let own = self.role_groups().flat_map(|group| group.matches.keys()).map(String::as_str);
+        let built_in = self.has_postgres().then_some("leader, sync_standby, replica, proxy, dcs");
+        let roles = own.chain(built_in).collect::<Vec<_>>().join(", ");
+        (!roles.is_empty()).then(|| localized!("можно указать и роль: {roles}", "roles also work: {roles}"))
     }
 
     /// The roles with their clusters, such as `leader@second`; empty if there is only one cluster.

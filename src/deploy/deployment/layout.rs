@@ -14,6 +14,12 @@ impl Deployment {
         self.plan.nodes.iter().map(|node| (node.name.clone(), self.layout_of(node))).collect()
     }
 
+    /// The value of `to` in a command that is meant for this node.
+    pub fn addressee(&self, node: &str) -> Value {
+        let layout = &self.layout()[node];
+        json!({"name": node, "address": layout["address"], "ports": layout["ports"]})
+    }
+
     fn layout_of(&self, node: &NodePlan) -> Value {
         let config: Value =
             node.config().and_then(|file| serde_saphyr::from_str(&file.content).ok()).unwrap_or_default();

@@ -29,6 +29,9 @@ pub fn differences(deployed: &Plan, asked: &Plan) -> Vec<String> {
     if !alike(&deployed.images, &asked.images) {
         lines.push(localized!("отличаются собранные образы", "the built images differ"));
     }
+    if deployed.roles != asked.roles {
+        lines.push(localized!("отличаются роли сервисов", "the roles of services differ"));
+    }
     if deployed.certificates != asked.certificates {
         lines.push(localized!("отличаются сертификаты", "the certificates differ"));
     }
@@ -177,6 +180,8 @@ mod tests {
             images: Vec::new(),
             certificates: Default::default(),
             new_bin_dir: None,
+            roles: None,
+            clients: Vec::new(),
             secrets: Vec::new(),
         }
     }

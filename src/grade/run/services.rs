@@ -31,6 +31,8 @@ fn with_choices_of(node: ServiceNode, student: &ServiceNode) -> ServiceNode {
 /// correct. The error is the name of a service that is neither.
 pub fn replace(student: &mut Topology, dir: &Path, course: &Course) -> Result<(), String> {
     let (given, own_files) = (course.visible(), in_folder(dir));
+    // Roles are recognized by commands, too.
+    student.roles.clone_from(&given.lab.file.topology.roles);
     for (name, node) in &mut student.nodes {
         let Node::Service(own) = node else { continue };
         let runs = program(own, &own_files).ok_or_else(|| name.clone())?;
@@ -56,6 +58,7 @@ pub fn has_foreign_login(student: &Loaded, course: &Course) -> bool {
 /// The other nodes of a topology.
 pub fn without(topology: &Topology) -> Topology {
     let mut rest = topology.clone();
+    rest.roles.clear();
     rest.nodes.retain(|_, node| !matches!(node, Node::Service(_)));
     rest
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Meaning;
 use super::names::{ALL, ROLES};
-use super::scope::{Captures, ParamScope, RESERVED, StepScope, Surroundings};
+use super::scope::{Captures, OwnScope, ParamScope, RESERVED, StepScope, Surroundings};
 use crate::diagnostic::{Code, File};
 use crate::expr;
 use crate::localized;
@@ -125,7 +125,8 @@ impl Meaning<'_> {
         }
         let properties = step.action.properties();
         for (keys, value) in step.action.options(&[properties.targets, properties.templates].concat()) {
-            self.values(&value, &[path, &keys].concat(), &before);
+            let own = step.action.own_values(keys.last().copied().unwrap_or_default());
+            self.values(&value, &[path, &keys].concat(), &OwnScope { own, outer: Some(&before) });
         }
         self.template_text(&step.title, &[path, &["title"]].concat(), &before);
         let (result, action) = (step.action.result(&shared.workloads), [path, &[step.action.kind()]].concat());

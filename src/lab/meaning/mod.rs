@@ -10,6 +10,7 @@ mod names;
 mod needs;
 mod parts;
 mod questions;
+mod roles;
 mod scope;
 mod sessions;
 mod storage;
@@ -67,6 +68,7 @@ pub fn lab(
     if has_own_topology {
         meaning.topology(&site);
         meaning.storage(&lab.topology);
+        meaning.roles(lab);
         meaning.certificates(&lab.topology);
         meaning.upgrade(&lab.topology);
         meaning.plain_postgres(&lab.topology);
@@ -131,7 +133,7 @@ impl Meaning<'_> {
     }
 
     /// Reports a mistake in the options at `path`.
-    fn mistake(&mut self, path: &[&str], mistake: Mistake) {
+    pub(crate) fn mistake(&mut self, path: &[&str], mistake: Mistake) {
         let path: Vec<&str> = path.iter().copied().chain(mistake.keys.iter().map(String::as_str)).collect();
         let place = if mistake.is_at_key { self.key(&path) } else { self.value(&path) };
         // `paths` is optional only in a workload with `http`.

@@ -68,6 +68,25 @@ impl Scope for StepScope<'_> {
     }
 }
 
+/// The names for the words of a command.
+pub struct OwnScope<'a> {
+    /// Those that only this command has.
+    pub own: Vec<(&'static str, Type)>,
+    /// Those of its step.
+    pub outer: Option<&'a StepScope<'a>>,
+}
+
+impl Scope for OwnScope<'_> {
+    fn get(&self, name: &str) -> Option<Type> {
+        self.own.iter().find(|(own, _)| *own == name).map(|(_, is)| is.clone()).or_else(|| self.outer?.get(name))
+    }
+
+    fn names(&self) -> Vec<String> {
+        let own = self.own.iter().map(|(name, _)| (*name).to_owned());
+        own.chain(self.outer.into_iter().flat_map(Scope::names)).collect()
+    }
+}
+
 /// The names for the parameters of a check: in `with`, and in their default values.
 pub struct ParamScope<'a> {
     /// The lab.

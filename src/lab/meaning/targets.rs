@@ -17,14 +17,18 @@ impl Meaning<'_> {
     /// Checks that the nodes in the check's steps exist in this lab.
     pub(super) fn targets(&mut self, source: &CheckSource, topology: &Topology) {
         let clusters = clusters::clusters(topology);
+        // Without PostgreSQL, `leader` is then a mistake for one of the lab's roles, and not a missing node.
+        let has_only_own_roles = topology.has_only_own_roles();
+        let is_named = |on: &str| names_node(on) || has_only_own_roles && ROLES.contains(&on);
+        self.named_roles(source, topology);
         for (list, index, action) in actions(source) {
             self.clusters(source, (list, &index, action), &clusters);
             let (kind, targets) = (action.kind(), action.targets());
-            for (keys, on) in targets.iter().map(|(keys, on)| (keys, on.as_str())).filter(|(_, on)| names_node(on)) {
+            for (keys, on) in targets.iter().map(|(keys, on)| (keys, on.as_str())).filter(|(_, on)| is_named(on)) {
                 if topology.nodes.contains_key(on) || kind == "sql" && pooler::is_console(topology, on) {
                     continue;
                 }
-                if clusters::split(on).1.is_some() {
+                if clusters::split(on).1.is_some() || topology.group_with(on).is_some() {
                     continue;
                 }
                 if kind == "sql" && entry_points::split(on).is_some() {
@@ -34,12 +38,13 @@ impl Meaning<'_> {
                 let nodes = || topology.nodes.keys().map(String::as_str);
                 let has_pooler = topology.nodes.values().any(|node| matches!(node, Node::Pgbouncer(_)));
                 let exists = |role: &&str| match *role {
+                    _ if has_only_own_roles => false,
                     pooler::ROLE => has_pooler,
                     STANDBY_LEADER => clusters.len() > 1,
                     _ => true,
                 };
-                let roles = || ROLES.into_iter().filter(exists);
-                let near = other_word(on).or(nearest(on, roles().chain(nodes())));
+                let roles = || topology.own_roles().chain(ROLES.into_iter().filter(exists));
+                let near = other_word(on).filter(|_| !has_only_own_roles).or(nearest(on, roles().chain(nodes())));
                 let near = near
                     .map(|near| localized!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "))
                     .unwrap_or_default();

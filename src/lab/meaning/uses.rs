@@ -224,7 +224,8 @@ impl Meaning<'_> {
 fn needed(step: &Step, topology: &Topology) -> [usize; 4] {
     let is = |role: &str, on: &str| entry_points::split(on).map_or(on, |(node, _)| node) == role;
     let targets = step.action.targets();
-    let role = targets.first().filter(|(_, on)| !topology.nodes.contains_key(on));
+    let is_own = |on: &str| topology.nodes.contains_key(on) || topology.group_with(on).is_some();
+    let role = targets.first().filter(|(_, on)| !is_own(on) && !topology.has_only_own_roles());
     let by_role = match role.map(|(_, on)| clusters::split(on).0) {
         Some("leader" | STANDBY_LEADER) => [1, 0, 1, 0],
         Some("sync_standby" | "replica") => [2, 0, 1, 0],

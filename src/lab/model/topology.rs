@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Backups, Certificate, DcsKind, Node, NodeDefaults, PostgresNode, Upgrade};
+use super::{Backups, Certificate, DcsKind, Node, NodeDefaults, PostgresNode, RoleGroup, Upgrade};
 use crate::kinds::Port;
 
 /// The nodes of a lab.
@@ -29,6 +29,9 @@ pub struct Topology {
     pub upgrade: Option<Upgrade>,
     /// The nodes by name, which is also the host name, in the order for reports.
     pub nodes: IndexMap<String, Node>,
+    /// How the roles of services are recognized, so that steps can name a role instead of a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<RoleGroup>,
 }
 
 impl Topology {
@@ -51,6 +54,11 @@ impl Topology {
             Node::Service(node) => Some((name.as_str(), &**node)),
             _ => None,
         })
+    }
+
+    /// The names of the lab's own clients.
+    pub fn client_names(&self) -> Vec<String> {
+        self.service_nodes().filter(|(_, node)| node.client).map(|(name, _)| name.to_owned()).collect()
     }
 
     /// Whether PostgreSQL has no agents. In a valid lab, either all of its nodes have one, or none.

@@ -29,6 +29,11 @@ pub trait Action: Send + Sync {
     /// What `labrun step` shows before it runs.
     fn preview(&self, fill: Fill<'_>) -> Preview;
 
+    /// The values that only the templates of the option with this key can use.
+    fn own_values(&self, _key: &str) -> Vec<(&'static str, Type)> {
+        Vec::new()
+    }
+
     /// The options that are conditions about the result, each with its path.
     fn conditions(&self) -> Vec<(Vec<&str>, &str)> {
         Vec::new()
@@ -178,6 +183,31 @@ impl Mistake {
     /// The error in an option that is a regular expression, or a template for one.
     pub fn in_pattern(keys: &[&str], pattern: &str) -> Option<Mistake> {
         Some(Mistake::bad_pattern(keys, &Regex::new(pattern).err().filter(|_| !expr::is_template(pattern))?))
+    }
+
+    /// The error in a regular expression that tells the outputs of a program apart.
+    pub(crate) fn in_output_pattern(keys: &[&str], pattern: &str) -> Option<Mistake> {
+        let regex = match crate::model::output_pattern(pattern) {
+            Ok(regex) => regex,
+            Err(error) => return Some(Mistake::bad_pattern(keys, &error)),
+        };
+        let message = localized!("этому выражению соответствует любой вывод", "this pattern matches every output");
+        let help =
+            localized!("укажите текст, который должен быть в выводе", "name a text that the output must contain");
+        (regex.is_match("") && regex.is_match("\0")).then(|| Mistake::new(Code::UnknownValue, keys, message, help))
+    }
+
+    /// The error if the words of a command do not begin with a program.
+    pub(crate) fn in_command(keys: &[&str], argv: &[String]) -> Option<Mistake> {
+        let program = argv.first().map_or("", String::as_str);
+        let message =
+            localized!("первое слово команды должно быть программой", "the first word of a command must be a program");
+        let help = localized!(
+            "запишите каждое слово отдельно, `[redis-server, --port, 6379]`, или используйте оболочку: `[sh, -c, …]`",
+            "write each word separately, `[redis-server, --port, 6379]`, or use a shell: `[sh, -c, …]`"
+        );
+        let is_wrong = program.is_empty() || program.contains(' ') && !expr::is_template(program);
+        is_wrong.then(|| Mistake::new(Code::UnknownValue, keys, message, help))
     }
 
     pub(crate) fn bad_pattern(keys: &[&str], error: &regex::Error) -> Mistake {

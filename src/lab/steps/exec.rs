@@ -8,6 +8,9 @@ use super::prelude::*;
 pub struct ExecStep {
     /// A role or a node.
     pub on: String,
+    /// The role or node that the program is meant for. `argv` can use its `to.name`, `to.address` and `to.ports`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
     /// The program and its arguments. Each is a template. No shell is used.
     pub argv: Vec<String>,
     /// Whether it runs only once, even if it fails. `within` is then only its time limit [default: false].
@@ -17,7 +20,11 @@ pub struct ExecStep {
 
 impl Action for ExecStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on"], templates: &["argv"], runs_once: self.once, is_long: true, ..default() }
+        Properties { targets: &["on", "to"], templates: &["argv"], runs_once: self.once, is_long: true, ..default() }
+    }
+
+    fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
+        Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::types::cluster::addressee())))
     }
 
     fn result_type() -> Type {
@@ -26,6 +33,7 @@ impl Action for ExecStep {
             field("stdout", Type::Text, "its output"),
             field("stderr", Type::Text, "its error output"),
             field("node", Type::Text, "the node where it ran"),
+            optional("to", Type::Text, "the node that `to` selected"),
             partial(),
         ])
     }

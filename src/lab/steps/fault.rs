@@ -172,8 +172,9 @@ impl Action for FaultStep {
 
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let (word, on) = (self.kind.word(), &self.on);
+        let node = topology.group_with(on).and_then(|group| group.of.first()).unwrap_or(on);
         let supports =
-            |kind: FaultKind| topology.nodes.get(on).is_none_or(|it| it.described().supports(topology, kind));
+            |kind: FaultKind| topology.nodes.get(node).is_none_or(|it| it.described().supports(topology, kind));
         if supports(self.kind) {
             return Vec::new();
         }

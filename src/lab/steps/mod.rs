@@ -15,6 +15,7 @@ mod haproxy;
 mod http;
 mod logs;
 mod operate;
+mod roles;
 mod sql;
 mod wait;
 mod workload;
@@ -24,7 +25,7 @@ use std::ops::{Deref, DerefMut};
 use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
 pub use self::{
     action::*, chaos::*, cluster::*, dcs::*, edit::*, exec::*, fault::*, haproxy::*, http::*, logs::*, operate::*,
-    sql::*, wait::*, workload::*,
+    roles::*, sql::*, wait::*, workload::*,
 };
 
 /// What the file of a step uses.
@@ -112,6 +113,8 @@ register! {
     Haproxy(HaproxyStep) = "haproxy",
     /// Read the state of the whole cluster from the DCS, the REST APIs and `pg_stat_replication`.
     Cluster(ClusterStep) = "cluster",
+    /// Ask the services for their roles.
+    Roles(RolesStep) = "roles",
     /// Run a program on a node.
     Exec(ExecStep) = "exec",
     /// Change a node's configuration file.

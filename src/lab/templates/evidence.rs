@@ -59,7 +59,7 @@ impl LabEvidence {
             Node::Haproxy(node) => Some(node.ports.keys().map(|port| format!("proxy:{port}"))),
             _ => None,
         });
-        let usual = ["proxy", "pooler", "direct", "http"]
+        let usual = ["proxy", "pooler", "direct", "http", "commands"]
             .into_iter()
             .chain(nodes.keys().map(String::as_str))
             .map(str::to_owned);

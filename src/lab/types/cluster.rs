@@ -67,6 +67,15 @@ pub fn nodes() -> Type {
     ]))
 }
 
+/// `to`: the node that a command is meant for.
+pub fn addressee() -> Type {
+    Type::record([
+        field("name", Type::Text, "its name"),
+        field("address", Type::Text, "the address at which other nodes reach it"),
+        field("ports", Type::map(Type::Number), "its ports by name"),
+    ])
+}
+
 /// `proxy`.
 pub fn proxy() -> Type {
     let ports = field("ports", Type::map(Type::record(pool())), "the same for each other entry point, by name");

@@ -35,6 +35,9 @@ pub(crate) fn by_path(start: Option<&WorkloadStart>, value: Type) -> Type {
     if start.is_some_and(|start| start.http.is_some()) {
         return Type::record([(Cow::Borrowed(WorkloadStart::HTTP_PATH), Field::of(value))]);
     }
+    if start.is_some_and(|start| start.commands.is_some()) {
+        return Type::record([(Cow::Borrowed(WorkloadStart::COMMANDS_PATH), Field::of(value))]);
+    }
     let Some(start) = start.filter(|start| !start.paths.is_empty()) else { return Type::map(value) };
     let (each, paths): (Vec<&String>, Vec<&String>) =
         start.paths.iter().partition(|path| ["each", WorkloadStart::ENTRIES].contains(&path.as_str()));

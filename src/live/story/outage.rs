@@ -125,7 +125,7 @@ impl Serving<'_> {
 fn measured(story: &Story, at: u64) -> Option<Vec<Interrupted>> {
     let run = story.run.as_ref()?;
     // The picture is about writes; the page lists the outages of HTTP requests below it.
-    let of_fault = run.outages.iter().filter(|outage| !outage.is_http()).filter(|outage| {
+    let of_fault = run.outages.iter().filter(|outage| outage.is_of_cluster()).filter(|outage| {
         outage.fault_at_ms.is_some_and(|fault| (run.started + fault).abs_diff(at) < SAME) && !outage.unhurt
     });
     let found = of_fault.map(|outage| {

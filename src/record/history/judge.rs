@@ -10,8 +10,10 @@ use super::overlap::overlaps;
 use super::read_only::read_only;
 use super::reads::reads;
 use super::register::linearizable;
+use super::resolution::{Resolution, resolution};
 use super::{Gap, Linearizable, Losses, Op, Outcome, Overlap, ReadOnly, Reads};
 use crate::Verdict;
+use labrun_lab::model::WorkloadStart;
 
 /// How long it may take to decide whether the registers are linearizable.
 const REGISTER_LIMIT: Duration = Duration::from_secs(30);
@@ -47,8 +49,44 @@ pub struct Judgement {
     pub linearizable: Option<Linearizable>,
     /// The results of each path.
     pub paths: BTreeMap<String, PathJudgement>,
-    /// Whether the operations were HTTP requests. Nothing is known about what they stored.
-    pub is_http: bool,
+    /// What the operations were.
+    pub kind: Kind,
+    /// How closely they followed each other, if they were commands.
+    pub resolution: Option<Resolution>,
+}
+
+/// What the clients of a workload do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// They send SQL to PostgreSQL.
+    Sql,
+    /// They send HTTP requests. Nothing is known about what these store.
+    Http,
+    /// They run the lab's commands.
+    Commands,
+}
+
+impl Kind {
+    /// The kind of the workload whose history begins with this table and these paths.
+    pub fn of(table: &str, paths: &[String]) -> Kind {
+        match table {
+            "" if paths == [WorkloadStart::COMMANDS_PATH] => Kind::Commands,
+            "" => Kind::Http,
+            _ => Kind::Sql,
+        }
+    }
+
+    /// Evaluates a history of this kind.
+    pub fn judge(self, evidence: &Evidence<'_>) -> Judgement {
+        match self {
+            Kind::Sql => judge(evidence),
+            Kind::Http => judge_requests(evidence),
+            // Without timelines, a role that returns to a node would look like a split brain.
+            Kind::Commands => {
+                Judgement { kind: self, overlaps: Vec::new(), resolution: resolution(evidence.ops), ..judge(evidence) }
+            }
+        }
+    }
 }
 
 /// The results of one path.
@@ -96,7 +134,7 @@ impl Judgement {
     /// `fail` if the history contains an error; `inconclusive` if it could not have shown one, because no write was
     /// acknowledged, the stored rows are unknown, or no read was answered.
     pub fn verdict(&self) -> Verdict {
-        if self.is_http {
+        if self.kind == Kind::Http {
             return match self.paths.values().any(|path| path.rejected.contains_key(WRONG_BODY)) {
                 true => Verdict::Fail,
                 false if self.acked() == 0 => Verdict::Inconclusive,
@@ -128,13 +166,29 @@ pub fn judge(evidence: &Evidence<'_>) -> Judgement {
     let losses = evidence.stored.map(|stored| losses(evidence.ops, stored));
     let linearizable = linearizable(evidence.ops, REGISTER_LIMIT);
     let reads = linearizable.is_some().then(|| reads(evidence.ops));
-    Judgement { losses, overlaps: overlaps(evidence.ops), reads, linearizable, paths, is_http: false }
+    Judgement {
+        losses,
+        overlaps: overlaps(evidence.ops),
+        reads,
+        linearizable,
+        paths,
+        kind: Kind::Sql,
+        resolution: None,
+    }
 }
 
 /// Evaluates a history of HTTP requests. Any number of servers may answer them at the same time.
-pub fn judge_requests(evidence: &Evidence<'_>) -> Judgement {
+fn judge_requests(evidence: &Evidence<'_>) -> Judgement {
     let paths = evidence.paths.iter().map(|name| (name.clone(), judge_path(name, evidence))).collect();
-    Judgement { losses: None, overlaps: Vec::new(), reads: None, linearizable: None, paths, is_http: true }
+    Judgement {
+        losses: None,
+        overlaps: Vec::new(),
+        reads: None,
+        linearizable: None,
+        paths,
+        kind: Kind::Http,
+        resolution: None,
+    }
 }
 
 fn judge_path(name: &str, evidence: &Evidence<'_>) -> PathJudgement {

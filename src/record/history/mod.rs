@@ -6,7 +6,7 @@
 //! clock.
 //!
 //! An HTTP request is recorded like a write. Its server is the text that `expect_body` matched, and in place of an
-//! SQLSTATE it has the status, `body` or `connect`.
+//! SQLSTATE it has the status, `body` or `connect`. A command has the text that the lab's `rejected` matched there.
 //!
 //! The checkers are independent functions: [`losses`] (lost, unexpected, recovered and duplicated writes), [`overlap`]
 //! (two nodes that acknowledge writes at the same time), [`gap`] (the longest time without an acknowledged write),
@@ -22,13 +22,14 @@ pub mod overlap;
 pub mod read_only;
 pub mod reads;
 pub mod register;
+pub mod resolution;
 pub mod stored;
 
 use serde::{Deserialize, Serialize};
 
 pub use back::Back;
 pub use gap::Gap;
-pub use judge::{Judgement, PathJudgement, judge, judge_requests};
+pub use judge::{Judgement, Kind, PathJudgement, judge};
 pub use losses::Losses;
 pub use overlap::Overlap;
 pub use read_only::ReadOnly;
@@ -155,7 +156,7 @@ pub enum Line {
     Begin {
         /// Its name.
         workload: String,
-        /// The table that it writes to; empty if it sends HTTP requests.
+        /// The table that it writes to; empty if it sends HTTP requests or runs commands.
         table: String,
         /// When, in µs since the start of the run.
         at_us: u64,

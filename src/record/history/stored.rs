@@ -10,7 +10,7 @@ use std::io::{self, BufRead};
 use serde::Deserialize;
 
 use super::judge::Evidence;
-use super::{Action, Judgement, Op, Outcome, Server, judge, judge_requests};
+use super::{Action, Judgement, Kind, Op, Outcome, Server};
 use labrun_lab::localized;
 
 /// The history of a workload.
@@ -18,7 +18,7 @@ use labrun_lab::localized;
 pub struct Recorded {
     /// The workload's name.
     pub workload: String,
-    /// The table that it wrote to; empty if it sent HTTP requests.
+    /// The table that it wrote to; empty if it sent HTTP requests or ran commands.
     pub table: String,
     /// Its paths.
     pub paths: Vec<String>,
@@ -215,8 +215,7 @@ impl Open {
 impl Recorded {
     /// Evaluates the history with the current checkers.
     pub fn judge(&self) -> Judgement {
-        let judge = if self.table.is_empty() { judge_requests } else { judge };
-        judge(&Evidence {
+        Kind::of(&self.table, &self.paths).judge(&Evidence {
             ops: &self.ops,
             stored: self.stored.as_deref(),
             paths: &self.paths,

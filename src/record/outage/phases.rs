@@ -10,7 +10,7 @@ use crate::run::Outage;
 pub struct Phase {
     /// `fault` (before the fault), `detected`, `lock_free`, `lock_taken`, `promoted`, `proxy_up`, `first_ack`; or
     /// `unacknowledged`, the last phase of a gap that did not end with an acknowledged write. For HTTP requests,
-    /// the last two are `first_success` and `no_success`.
+    /// the last two are `first_success` and `no_success`. Commands can have `role_taken`.
     pub name: String,
     /// Its start, in ms since the start of the run.
     pub from: u64,

@@ -50,6 +50,8 @@ fn whole(outage: &Outage, lang: Lang) -> String {
     let path = match (lang, outage.path.as_str()) {
         (_, "proxy") => through.to_owned(),
         (_, "pooler") => pooled.to_owned(),
+        (Lang::Ru, "commands") => "через команды клиента".to_owned(),
+        (Lang::En, "commands") => "by the client's commands".to_owned(),
         (Lang::Ru, "direct") => "напрямую".to_owned(),
         (Lang::En, "direct") => "directly".to_owned(),
         (Lang::Ru, other) if other.starts_with("entry:") => other.replacen("entry:", "через ", 1),
@@ -122,6 +124,8 @@ pub fn phase_word(mark: &str, lang: Lang) -> &str {
         (Lang::Ru, "lock_free") => "ключ лидера свободен",
         (Lang::Ru, "lock_taken") => "новый лидер получил ключ",
         (Lang::Ru, "promoted") => "новый лидер принимает записи",
+        (Lang::Ru, "role_taken") => "роль перешла к другому узлу",
+        (Lang::En, "role_taken") => "another node took the role",
         (Lang::Ru, "proxy_up") => "HAProxy видит нового лидера",
         (Lang::Ru, "first_ack") => "первая запись",
         (Lang::Ru, "unacknowledged") => "подтверждённых записей нет",

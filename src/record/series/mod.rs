@@ -160,8 +160,17 @@ fn figures(runs: &[Run]) -> Vec<Figure> {
 }
 
 /// The phases of an outage, in order.
-const ORDER: [&str; 8] =
-    ["fault", "detected", "lock_free", "lock_taken", "promoted", "proxy_up", "first_ack", "first_success"];
+const ORDER: [&str; 9] = [
+    "fault",
+    "detected",
+    "lock_free",
+    "lock_taken",
+    "promoted",
+    "role_taken",
+    "proxy_up",
+    "first_ack",
+    "first_success",
+];
 
 /// The position of a phase in this order; the whole outage comes last.
 pub fn place_of(phase: &str) -> usize {

@@ -36,6 +36,9 @@ struct Path {
 
 impl Writer<'_> {
     pub(super) fn start_clients(&mut self, start: &WorkloadStart, done: &Done<'_>) -> Option<()> {
+        if let Some(commands) = &start.commands {
+            return self.start_commands(start, commands, done);
+        }
         if let Some(http) = &start.http {
             let request = self.request(http, done)?;
             self.script.note(&localized!(

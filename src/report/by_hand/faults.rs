@@ -48,7 +48,8 @@ impl Writer<'_> {
         self.roles.may_have_changed();
         if fault.kind == FaultKind::Isolate {
             let all = self.run.nodes.iter().map(|node| node.name.clone());
-            fault.to = all.filter(|node| !fault.nodes.contains(node)).collect();
+            let clients = self.run.lab.topology.client_names();
+            fault.to = all.filter(|node| !fault.nodes.contains(node) && !clients.contains(node)).collect();
         }
         let (kind, nodes) = (fault.kind, fault.nodes.clone());
         let containers: Vec<String> = nodes.iter().map(|node| self.nodes.container(node)).collect();

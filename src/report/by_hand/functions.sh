@@ -273,3 +273,67 @@ count_writes() {
     FROM (SELECT id, id - lag(id) OVER (ORDER BY id) AS pause
       FROM unnest(ARRAY[$(grep . "/tmp/$0.ids" | paste -sd,)]::bigint[]) AS id) AS writes"' "$@"
 }
+
+#ru answer_of КОНТЕЙНЕР ПРОГРАММА…: её вывод; если она не выполнилась за 2 с, последняя строка — DOWN.
+#en answer_of CONTAINER PROGRAM…: its output; unless it succeeds within 2 s, the last line is DOWN.
+answer_of() { docker exec "$1" timeout 2 "${@:2}" 2>&1 || printf '\nDOWN'; }
+
+#ru role_in ОТВЕТ РОЛЬ ВЫРАЖЕНИЕ…: первая роль, выражению которой соответствует ответ.
+#en role_in ANSWER ROLE PATTERN…: the first role whose pattern matches the answer.
+role_in() {
+  local answer=${1//$'\r'/}; shift
+  [[ $answer != *$'\nDOWN' ]] || { echo down; return; }
+  while [ $# -gt 0 ] && ! grep -qzP -e "(?m)$2" <<<"$answer"; do shift 2; done
+  echo "${1:-unknown}"
+}
+
+#ru show_roles УЗЕЛ…
+#en show_roles NODE…
+show_roles() { local node; for node; do echo "$node: $(role_of "$node")"; done; }
+
+#ru takes_role РОЛЬ ПЕРЕМЕННАЯ…: есть ли роль у одного из этих узлов. Он меняется местами с узлом в первой переменной.
+#en takes_role ROLE VARIABLE…: whether one of these nodes has the role. It changes places with the node in the first variable.
+takes_role() {
+  local other node
+  for other in "${@:2}"; do
+    node=${!other}
+    [ "$(role_of "$node")" != "$1" ] || { printf -v "$other" %s "${!2}"; printf -v "$2" %s "$node"; return; }
+  done
+  return 1
+}
+
+#ru next_with_role РОЛЬ ПРЕЖНИЙ УЗЕЛ…: другой узел с этой ролью, а если такого нет, прежний.
+#en next_with_role ROLE CURRENT NODE…: another node with the role, or else the current one.
+next_with_role() {
+  local node
+  for node in "${@:3}"; do [ "$node" = "$2" ] || [ "$(role_of "$node")" != "$1" ] || { echo "$node"; return; }; done
+  echo "$2"
+}
+
+#ru start_writer ИМЯ: клиент пишет числа 1, 2, … и запоминает подтверждённые. Он медленнее клиента labrun.
+#en start_writer NAME: a client writes the ids 1, 2, … and notes the acknowledged ones. It is slower than labrun's.
+start_writer() {
+  : >"$1.acked"; : >"$1.failed"; touch "$1.on" "$1.runs"; "$1_find"
+  ( for ((id = 1; ; id++)); do
+      [ -e "$1.on" ] || break
+      if "$1_write"; then echo "$id $SECONDS" >>"$1.acked"; else echo "$id $OUT" >>"$1.failed"; "$1_find"; fi
+    done; rm -f "$1.runs" ) >/dev/null 2>&1 &
+}
+
+#ru wait_for_ids ИМЯ: ждёт ещё десять подтверждённых записей.
+#en wait_for_ids NAME: waits for ten more acknowledged writes.
+wait_for_ids() { local wanted=$(($(wc -l <"$1.acked") + 10)); until (($(wc -l <"$1.acked") >= wanted)); do sleep 1; done; }
+
+#ru wait_for_failure ИМЯ: ждёт неподтверждённую запись и показывает ответ на неё.
+#en wait_for_failure NAME: waits for a write that is not acknowledged, and shows its answer.
+wait_for_failure() { until [ -s "$1.failed" ]; do sleep 1; done; tail -n 3 "$1.failed"; }
+
+#ru stop_writer ИМЯ: подтверждённые записи, потерянные из них и самая долгая пауза в секундах.
+#en stop_writer NAME: the acknowledged writes, the lost ones, and the longest pause in seconds.
+stop_writer() {
+  rm "$1.on"; while [ -e "$1.runs" ]; do sleep 1; done
+  "$1_find" && "$1_list" >"$1.stored" && awk '
+    FILENAME == ARGV[1] { for (n = 1; n <= NF; n++) stored[$n + 0]; next }
+    { lost += !($1 in stored); if (acked++ && $2 - last > pause) pause = $2 - last; last = $2 }
+    END { printf "acknowledged|lost|longest_pause_s\n%d|%d|%d\n", acked, lost, pause }' "$1.stored" "$1.acked"
+}

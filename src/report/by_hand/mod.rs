@@ -10,6 +10,7 @@ mod faults;
 mod functions;
 mod nodes;
 mod preparation;
+mod roles;
 mod script;
 mod services;
 mod settings;
@@ -110,6 +111,8 @@ struct Writer<'r> {
     faults: Vec<faults::Active>,
     roles: waits::Roles,
     workloads: BTreeMap<String, clients::Workload>,
+    /// The running workloads of commands.
+    writers: BTreeSet<String>,
     edits: settings::Edits,
     // The rest belongs to the current check.
     script: Script,
@@ -127,6 +130,7 @@ impl<'r> Writer<'r> {
             faults: Vec::new(),
             roles: waits::Roles::default(),
             workloads: BTreeMap::new(),
+            writers: BTreeSet::new(),
             edits: settings::Edits::default(),
             script: Script::default(),
             values: Values::default(),
@@ -143,6 +147,9 @@ impl<'r> Writer<'r> {
                 "Прогон записан ранней версией labrun. Команды взяты из нынешней встроенной проверки с тем же именем.",
                 "An earlier version of labrun recorded this run. The commands are from today's included check of this name."
             ));
+        }
+        if !check.steps.is_empty() {
+            self.begin_roles();
         }
         for node in &self.run.nodes {
             let address = format!("\"$(address_of {})\"", self.nodes.container(&node.name));
@@ -195,12 +202,14 @@ impl<'r> Writer<'r> {
             self.script.run(format!("sleep {}", seconds.0.div_ceil(1000)));
             self.roles.may_have_changed();
         }
+        self.find_targets(done);
         match &done.step.action {
             StepAction::Sql(sql) => self.sql(sql, done),
             StepAction::Http(http) => self.http(http, done),
             StepAction::Dcs(_) => self.key(done),
             StepAction::Haproxy(_) => self.statistics(done),
             StepAction::Cluster(_) | StepAction::Wait(_) => self.cluster(done),
+            StepAction::Roles(_) => self.roles_step(done),
             StepAction::Exec(exec) => self.exec(exec, done),
             StepAction::Edit(edit) => self.edit(edit, done),
             StepAction::Logs(logs) => self.logs(logs, done),
@@ -208,7 +217,9 @@ impl<'r> Writer<'r> {
             StepAction::Operate(operate) => self.operate(operate, done),
             StepAction::Chaos(_) => self.chaos(done),
             StepAction::Workload(WorkloadStep::Start(start)) => self.start_clients(start, done),
-            StepAction::Workload(WorkloadStep::Stop(name)) => self.stop_clients(name, done),
+            StepAction::Workload(WorkloadStep::Stop(name)) => {
+                self.stop_commands(name).or_else(|| self.stop_clients(name, done))
+            }
             #[allow(unreachable_patterns, reason = "a new kind of step needs no commands")]
             other => {
                 let kind = other.kind();
@@ -237,7 +248,7 @@ impl<'r> Writer<'r> {
             let fixed: &[&str] = match &done.step.action {
                 // The project has the same dynamic configuration as the run.
                 StepAction::Http(http) if http.path == "/config" => &["node", "body", "json"],
-                _ => &["node", "member", "to", "role", "cluster", "proxy"],
+                _ => &["node", "member", "to", "role", "roles", "role_of", "cluster", "proxy"],
             };
             let is_fixed = expression.trim() != "cluster.timeline" && self.values.is_fixed(expression, &result, fixed);
             let origin = match word.filter(|_| is_variable_name(name)) {

@@ -25,7 +25,7 @@ pub struct Nodes<'r> {
     /// The nodes whose REST API uses TLS by now.
     pub encrypted: BTreeSet<String>,
     /// The variables that replace nodes whose role another node can have when the lab is repeated.
-    pub variables: BTreeMap<String, &'static str>,
+    pub variables: BTreeMap<String, String>,
 }
 
 impl<'r> Nodes<'r> {

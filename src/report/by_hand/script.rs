@@ -100,7 +100,7 @@ impl Script {
             match line {
                 Line::Title(title) if std::mem::take(&mut has_lines) => kept.extend([title, String::new()]),
                 Line::Title(_) => {}
-                Line::Assignment(variable, _) if !kept.iter().any(|later| uses(later, &variable)) => {}
+                Line::Assignment(variable, _) if !is_needed(&variable, &kept) => {}
                 Line::Assignment(_, text) | Line::Other(text) => {
                     kept.push(text);
                     has_lines = true;
@@ -111,6 +111,13 @@ impl Script {
         kept.reverse();
         kept
     }
+}
+
+/// Whether a command uses the variable before it is set again. `later` has the last command first.
+fn is_needed(variable: &str, later: &[String]) -> bool {
+    let mut commands = later.iter().rev();
+    let next = commands.find(|command| uses(command, variable) || command.starts_with(&format!("{variable}=")));
+    next.is_some_and(|command| uses(command, variable))
 }
 
 fn uses(command: &str, variable: &str) -> bool {

@@ -6,7 +6,7 @@ use labrun_record::Source;
 use serde_json::Value;
 
 use super::expressions::Expressions;
-use super::script::{until, with_placeholders, word, words};
+use super::script::{until, with_placeholders, word};
 use super::{Done, Writer, texts};
 use crate::commands::{delete_verb, etcdctl, zookeeper_shell};
 
@@ -15,7 +15,8 @@ const LOG_LINES: usize = 50;
 
 impl Writer<'_> {
     pub(super) fn exec(&mut self, exec: &ExecStep, done: &Done<'_>) -> Option<()> {
-        let argv: Option<Vec<String>> = exec.argv.iter().map(|template| self.text(template)).collect();
+        let to = done.fact.value["to"].as_str().map(|node| (node, self.nodes.host(node)));
+        let argv = self.words_for(&exec.argv, to.as_ref().map(|(node, host)| (*node, host.as_str())))?;
         let node = done.fact.node.as_deref()?;
         let mut tests = self.tests(done);
         let command = if exec.on == "leader"
@@ -26,11 +27,11 @@ impl Writer<'_> {
         {
             let [find, container, is_last] = self.current_leader(node)?;
             tests.push(is_last);
-            format!("{find};\n  run_on {container} {}", words(argv?))
+            format!("{find};\n  run_on {container} {argv}")
         } else {
             let container = self.on_role(&exec.on, done, |writer| Some(writer.nodes.container(node)))?;
             let function = if self.nodes.is_service(node) || self.run.is_plain() { "run_in" } else { "run_on" };
-            format!("{function} {container} {}", words(argv?))
+            format!("{function} {container} {argv}")
         };
         self.note_on_secrets(&command);
         let may_fail = done.conditions().iter().any(|condition| {

@@ -21,7 +21,7 @@ pub enum Origin {
 }
 
 /// The values of a check so far.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Values {
     /// Those of the run, with the paths and addresses of the containers.
     recorded: Map<String, Value>,

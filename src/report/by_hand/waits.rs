@@ -20,6 +20,10 @@ pub struct Roles {
     leaders: BTreeMap<String, String>,
     /// The node that the last switchover named, until it is the leader.
     pub candidate: Option<String>,
+    /// Whether the commands have defined the roles of services.
+    pub are_defined: bool,
+    /// The last service with each role that only one should have.
+    pub holders: BTreeMap<String, String>,
     /// The commands that need no repetition, because nothing has changed since.
     written: BTreeSet<String>,
 }
@@ -73,6 +77,7 @@ impl Writer<'_> {
             self.wait_for_servers(&done.fact.value["proxy"], self.nodes.proxy()?, done)?;
         }
         self.wait_for_writes(done);
+        self.wait_for_commands(done);
         if !done.mentions("workload.") {
             self.show_members(leader.into_iter().chain(named(&|_| true)));
         }
@@ -189,7 +194,7 @@ impl Writer<'_> {
         if on != "sync_standby" || members.len() < 3 || self.run.is_plain() {
             return make(self);
         }
-        self.nodes.variables.insert(node.to_owned(), "sync_standby");
+        self.nodes.variables.insert(node.to_owned(), "sync_standby".to_owned());
         let (url, made) = (self.nodes.url(node, self.sync_path(node)), make(self));
         self.nodes.variables.remove(node);
         self.script.run(format!("for sync_standby in {}; do responds {} && break; done", words(members), url?));
@@ -200,7 +205,7 @@ impl Writer<'_> {
     /// word for its container, and the test that ends the repetition.
     pub(super) fn current_leader(&mut self, last: &str) -> Option<[String; 3]> {
         let members = words(self.nodes.members(self.nodes.scope(last)));
-        self.nodes.variables.insert(last.to_owned(), "current_leader");
+        self.nodes.variables.insert(last.to_owned(), "current_leader".to_owned());
         let (url, container) = (self.nodes.url(last, "/primary"), self.nodes.container(last));
         self.nodes.variables.remove(last);
         let find = format!("for current_leader in {members}; do responds {} && break; done", url?);
@@ -212,7 +217,7 @@ impl Writer<'_> {
         let servers = words(self.nodes.dcs().map(|server| &server.name));
         let port = self.nodes.dcs().next().map_or(0, |server| server.service.ports().0);
         self.script.run(format!("for dcs_leader in {servers}; do leads_dcs \"$dcs_leader\" {port} && break; done"));
-        self.nodes.variables.insert(in_run.to_owned(), "dcs_leader");
+        self.nodes.variables.insert(in_run.to_owned(), "dcs_leader".to_owned());
     }
 
     /// The word for the variable with the leader's timeline.

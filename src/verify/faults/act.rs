@@ -180,7 +180,9 @@ async fn release(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(
 
 /// Applies the network rules for these faults and verifies them.
 async fn set_network_rules<'a>(specs: impl Iterator<Item = &'a FaultSpec>, world: &dyn World) -> Result<(), Failed> {
-    let all = labrun_deploy::network_ends(world.deployment());
+    let mut all = labrun_deploy::network_ends(world.deployment());
+    // Like labrun itself, the lab's client still observes an isolated node.
+    all.retain(|node| !world.deployment().plan.clients.contains(node));
     let wanted: Vec<NetworkRule> = world.set_network_rules(&rules(specs, &all)).await?;
     let in_force = seen(|| async {
         match world.network_rules().await {

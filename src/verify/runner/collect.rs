@@ -40,6 +40,9 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
         let step = ClusterStep { of: Some(cluster.to_owned()) };
         questions.push((format!("{CLUSTER}-{cluster}"), StepAction::Cluster(step)));
     }
+    if run.world.deployment().plan.roles.is_some() {
+        questions.push(("roles".to_owned(), StepAction::Roles(Default::default())));
+    }
     for key in KEYS.into_iter().filter(|_| run.world.deployment().dcs_nodes().next().is_some()) {
         questions
             .push((format!("dcs-{key}"), StepAction::Dcs(DcsStep { get: key.to_owned(), delete: false, of: None })));

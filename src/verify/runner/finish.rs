@@ -10,13 +10,13 @@ use crate::world::{World, entries};
 use labrun_lab::pooler::{self, CONSOLE};
 use labrun_lab::{Lab, expr};
 use labrun_observe::dcs::server;
-use labrun_record::history::{Gap, Op};
+use labrun_record::history::{Gap, Kind, Op};
 use labrun_record::outage;
 use labrun_record::outage::advice::causes;
 use labrun_record::outage::cause::Evidence;
 use labrun_record::outage::election;
 use labrun_record::outage::marks::Observed;
-use labrun_record::run::Outage;
+use labrun_record::run::{Outage, RoleChange};
 use labrun_record::texts::each;
 use labrun_record::{Fact, Run, Source, Verdict};
 use labrun_topology::{Service, Timing};
@@ -58,18 +58,18 @@ pub(crate) fn written_secrets(lab: &Lab) -> Vec<String> {
 fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
     let Some(fact) = &judged.fact else { return Vec::new() };
     let paths = judged.judgement.paths.iter().filter(|(name, path)| match name.as_str() {
-        _ if judged.judgement.is_http => true,
+        _ if judged.judgement.kind != Kind::Sql => true,
         "proxy" | "direct" => true,
         name if name.starts_with(entries::PATH) || pooler::is_path(name) => true,
         // Other entry points can be for reading only.
         name => name.starts_with("proxy:") && path.acked > 0,
     });
     let of_path = paths.filter_map(|(name, path)| {
-        let is_http = judged.judgement.is_http;
+        let is_sql = judged.judgement.kind == Kind::Sql;
         let clusters: BTreeSet<_> = path
             .acked_by
             .keys()
-            .filter(|_| !is_http)
+            .filter(|_| is_sql)
             .map(|node| active_run.world.deployment().cluster_of(node))
             .collect();
         let has_cause = judged.fault_us.is_some() || clusters.len() > 1;
@@ -87,22 +87,37 @@ fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
             lost: path.lost,
             ..Outage::default()
         };
-        if is_http {
-            return Some(of_requests(active_run, outage, judged.fault_us));
+        if !is_sql {
+            return Some(of_services(active_run, outage, judged.fault_us));
         }
         Some(explained(active_run, outage, (gap, &path.during_gap), judged.fault_us))
     });
     of_path.collect()
 }
 
-/// An outage of HTTP requests. The events of the cluster are left out, because they need not be its cause.
-fn of_requests(active_run: &ActiveRun<'_>, mut outage: Outage, fault_us: Option<u64>) -> Outage {
+/// An outage of HTTP requests or commands. The events of the cluster are left out, because they need not be its cause.
+fn of_services(active_run: &ActiveRun<'_>, mut outage: Outage, fault_us: Option<u64>) -> Outage {
     let Some(fault_us) = fault_us else { return outage };
-    outage.fault = active_run.faults.at(fault_us).map(|disruption| disruption.word.to_owned()).unwrap_or_default();
+    let disruption = active_run.faults.at(fault_us);
+    outage.fault = disruption.as_ref().map(|disruption| disruption.word.to_owned()).unwrap_or_default();
+    if let Some(change) =
+        disruption.filter(|_| !outage.is_http()).and_then(|it| successor(active_run, &it.node, &outage))
+    {
+        outage.marks.push(("role_taken".to_owned(), change.at_ms));
+        outage.seen_by.insert("role_taken".to_owned(), change.node);
+    }
     outage.phases = outage::phases(&outage);
     let (_, rejected, unknown) = outage.counts;
     outage.unhurt = outage.closed && outage.gap_ms < NOTICED_US / 1000 && rejected + unknown == 0;
     outage
+}
+
+/// When, after the fault and within the gap, another service of the group of `hit` got the role that only one should have.
+fn successor(active_run: &ActiveRun<'_>, hit: &str, outage: &Outage) -> Option<RoleChange> {
+    let group = active_run.world.deployment().role_groups().find(|group| group.has(hit))?;
+    let during = outage.fault_at_ms?.max(outage.gap.0)..=outage.gap.1;
+    let mut changes = active_run.recorder.roles().into_iter().filter(|change| during.contains(&change.at_ms));
+    changes.find(|change| change.node != hit && group.has(&change.node) && group.is_single(&change.role))
 }
 
 /// Adds the events and phases of the outage, or why there was no election. `writes` are those during the gap.

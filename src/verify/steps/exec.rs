@@ -26,8 +26,9 @@ pub(super) async fn run(
     env: &StepEnv<'_>,
     limit: &Limit,
 ) -> Attempt {
-    let context = env.context();
+    let mut context = env.context();
     let selector = expr::render(&step.on, &context)?;
+    let to = limit.unless_stopped(target::address(step.to.as_deref(), &mut context, env.world)).await??;
     let argv = step.argv.iter().map(|word| expr::render(word, &context)).collect::<Result<Vec<_>, _>>()?;
     let target = limit.unless_stopped(target::resolve(&selector, env.world)).await??;
     let mut waited = limit.time;
@@ -77,7 +78,7 @@ pub(super) async fn run(
         unmet,
         observation: Observation {
             output: bounded(&output.join("\n"), MAX_OUTPUT) + &omitted(&ran),
-            value: value(&target.node, ran),
+            value: with_addressee(value(&target.node, ran), to),
             node: Some(target.node),
             role: target.role,
             source: Source::Exec { argv },
@@ -86,7 +87,7 @@ pub(super) async fn run(
 }
 
 /// How the program failed, with its last message.
-fn failure(ran: &ExecOutput) -> Option<Text> {
+pub(crate) fn failure(ran: &ExecOutput) -> Option<Text> {
     let last = ran.stderr.trim_end().lines().last().map(|line| format!(": {}", line.trim())).unwrap_or_default();
     match ran.code {
         Some(0) => None,
@@ -103,6 +104,13 @@ fn value(node: &str, ran: ExecOutput) -> Value {
     cut.fold(value, |value, ((name, kept), left_out)| {
         truncated::note(value, name, Missing::Text, kept as u64, kept as u64 + left_out)
     })
+}
+
+fn with_addressee(mut value: Value, to: Option<String>) -> Value {
+    if let Some(to) = to {
+        value["to"] = to.into();
+    }
+    value
 }
 
 /// A note about bytes that were not stored.

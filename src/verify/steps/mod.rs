@@ -4,12 +4,13 @@ mod cluster;
 mod dcs;
 mod edit;
 pub(crate) mod evidence;
-mod exec;
+pub(crate) mod exec;
 mod haproxy;
 pub(crate) mod http;
 pub mod limit;
 mod logs;
 mod operate;
+mod roles;
 pub mod running;
 pub mod sessions;
 pub(crate) mod sql;
@@ -146,6 +147,7 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         StepAction::Dcs(dcs) => limit.unless_stopped(dcs::run(dcs, env)).await?,
         StepAction::Haproxy(haproxy) => limit.unless_stopped(haproxy::run(haproxy, env)).await?,
         StepAction::Cluster(step) => limit.unless_stopped(cluster::run(step, env)).await?,
+        StepAction::Roles(_) => limit.unless_stopped(roles::run(step, env)).await?,
         StepAction::Edit(edit) => limit.unless_stopped(edit::run(edit, env)).await?,
         StepAction::Logs(logs) => limit.unless_stopped(logs::run(logs, env)).await?,
         StepAction::Fault(fault) => limit.unless_stopped(env.faults.inject(fault, env)).await?,

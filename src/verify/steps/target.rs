@@ -1,5 +1,7 @@
 //! Resolves the target of a step. Roles are resolved when the step runs.
 
+use serde_json::Value;
+
 use super::Trouble;
 use crate::world::World;
 use labrun_lab::clusters::{self, STANDBY_LEADER};
@@ -59,6 +61,13 @@ fn with_role(role: &str, view: &ClusterView) -> Result<Target, Trouble> {
 /// The current node of `selector`, which is a role (`leader`, `leader@CLUSTER`) or the name of a node.
 pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Trouble> {
     let deployment = world.deployment();
+    let services = world.service_roles();
+    if services.defines(selector) {
+        return Ok(Target {
+            role: Some(selector.to_owned()),
+            ..Target::without_role(services.holder(selector).await?)
+        });
+    }
     if let (role, Some(cluster)) = clusters::split(selector)
         && clusters::ROLES.contains(&role)
     {
@@ -96,7 +105,7 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
             let cluster = deployment.cluster_of(selector);
             Ok(Target::in_cluster(selector.to_owned(), &world.cluster_of(cluster).await))
         }
-        Some(_) => Ok(Target::without_role(selector.to_owned())),
+        Some(_) => Ok(Target { role: services.role_of(selector).await, ..Target::without_role(selector.to_owned()) }),
         None => {
             let known: Vec<&str> = deployment.nodes.iter().map(|node| node.name.as_str()).collect();
             if !deployment.has_postgres() {
@@ -118,6 +127,14 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
             )))
         }
     }
+}
+
+/// Resolves the template of a command's `to`, if it has one, and adds that node to the values for its words.
+pub async fn address(to: Option<&str>, context: &mut Value, world: &dyn World) -> Result<Option<String>, Trouble> {
+    let Some(to) = to else { return Ok(None) };
+    let node = resolve(&labrun_lab::expr::render(to, context)?, world).await?.node;
+    context["to"] = world.deployment().addressee(&node);
+    Ok(Some(node))
 }
 
 /// The target of an SQL statement, which can be an entry point of HAProxy (`proxy:read`), and the name that

@@ -20,6 +20,7 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 use super::recorder::Recorder;
+use super::roles::ServiceRoles;
 use super::{Cancel, Canceller, cancellation};
 use labrun_deploy::Deployment;
 use labrun_observe::DcsView;
@@ -34,6 +35,8 @@ const CALM: Duration = Duration::from_millis(500);
 const GENTLE: Duration = Duration::from_millis(100);
 /// The same for samples that need a new connection each, often with TLS.
 const GENTLE_REQUEST: Duration = Duration::from_millis(250);
+/// The shortest time between two samples that each start a program.
+pub(crate) const COMMAND: Duration = Duration::from_millis(200);
 
 /// The samples of a run, shared by its samplers.
 #[derive(Clone)]
@@ -178,6 +181,8 @@ pub struct Watcher {
     pub samples: Samples,
     /// Their sampling rate.
     pub pace: Pace,
+    /// The services whose roles they sample.
+    pub roles: ServiceRoles,
     stop: Canceller,
     tasks: Vec<JoinHandle<()>>,
 }
@@ -197,8 +202,18 @@ impl Watcher {
         let members = deployment.postgres_nodes().filter_map(roles::member_of).collect();
         let samples = Samples::new(Arc::clone(recorder), members, roles::Clusters::of(deployment));
         let (stop, cancel) = cancellation();
-        let tasks = samplers::spawn(deployment, &samples, &pace, &cancel);
-        Watcher { samples, pace, stop, tasks }
+        let mut tasks = samplers::spawn(deployment, &samples, &pace, &cancel);
+        let roles = ServiceRoles::new(deployment, Some(recorder));
+        tasks.extend(roles.members().iter().map(|member| {
+            let (member, pace, stop) = (Arc::clone(member), pace.clone(), cancel.clone());
+            tokio::spawn(async move {
+                while !stop.is_cancelled() {
+                    member.ask().await;
+                    pace.rest_for(COMMAND, &stop).await;
+                }
+            })
+        }));
+        Watcher { samples, pace, roles, stop, tasks }
     }
 
     /// Stops monitoring.

@@ -6,6 +6,7 @@
 //! acknowledge a write that is not replicated.
 
 mod client;
+mod commands;
 mod identity;
 pub mod journal;
 mod link;
@@ -41,7 +42,7 @@ use labrun_lab::expr;
 use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
-use labrun_record::history::{Action, Judgement, Line, Outcome, judge, judge_requests};
+use labrun_record::history::{Action, Judgement, Kind, Line, Outcome};
 use labrun_record::texts::{both, displayed};
 
 pub use self::shown::{print, value_of as value};
@@ -74,8 +75,9 @@ struct Running {
 struct Workload {
     /// The check that started it.
     check: String,
-    /// Empty if it sends HTTP requests.
+    /// Empty unless it sends SQL.
     table: String,
+    commands: Option<commands::Commands>,
     paths: Vec<String>,
     record: Arc<Record>,
     began_us: u64,
@@ -112,6 +114,9 @@ impl Workloads {
     pub async fn start(&self, start: &WorkloadStart, env: &StepEnv<'_>) -> Attempt {
         if self.running().contains(&start.name) {
             return Err(Trouble::NoValue(format!("workload `{}` is already running", start.name)));
+        }
+        if let Some(commands) = &start.commands {
+            return Box::pin(self.start_commands(start, commands, env)).await;
         }
         if let Some(request) = &start.http {
             return self.start_requests(start, request, env).await;
@@ -237,6 +242,7 @@ impl Workloads {
             record,
             began_us,
             running,
+            commands: None,
             ended_us: None,
             cut_short: false,
             stored: None,
@@ -254,7 +260,7 @@ impl Workloads {
     /// clients' history is still evaluated, because after a split brain there is often no leader to read from.
     pub async fn stop(&self, name: &str, env: &StepEnv<'_>) -> Attempt {
         self.halt(name).await?;
-        if self.lock().get(name).is_some_and(|workload| workload.table.is_empty()) {
+        if self.lock().get(name).is_some_and(|workload| Kind::of(&workload.table, &workload.paths) == Kind::Http) {
             return self.judge(name, None);
         }
         match self.read_back(name, env.world).await {
@@ -314,6 +320,21 @@ impl Workloads {
     }
 
     async fn read_back(&self, name: &str, world: &dyn World) -> Result<Vec<u64>, Trouble> {
+        let commands = self.lock().get(name).and_then(|workload| workload.commands.clone());
+        let (node, ids) = match commands {
+            Some(commands) => commands.list(world).await.map(|(to, ids)| (to.unwrap_or_default(), ids))?,
+            None => self.read_table(name, world).await?,
+        };
+        let at_us = self.recorder.now_us();
+        if self.is_news(name, &ids) {
+            let line = Line::Stored { workload: name.to_owned(), node, ids: ids.clone(), at_us };
+            self.log.write(line).map_err(Trouble::Infra)?;
+            self.log.settle().await.map_err(Trouble::Infra)?;
+        }
+        Ok(ids)
+    }
+
+    async fn read_table(&self, name: &str, world: &dyn World) -> Result<(String, Vec<u64>), Trouble> {
         let table = self.lock().get(name).map(|workload| workload.table.clone()).unwrap_or_default();
         let leader = target::resolve(&self.written_cluster(name, world), world).await?;
         let read =
@@ -332,13 +353,7 @@ impl Workloads {
                 format!("{table} contains rows that no workload wrote"),
             ))
         })?;
-        let at_us = self.recorder.now_us();
-        if self.is_news(name, &ids) {
-            let line = Line::Stored { workload: name.to_owned(), node: leader.node, ids: ids.clone(), at_us };
-            self.log.write(line).map_err(Trouble::Infra)?;
-            self.log.settle().await.map_err(Trouble::Infra)?;
-        }
-        Ok(ids)
+        Ok((leader.node, ids))
     }
 
     /// The leader of the cluster that acknowledged the last write: clients can move to a cluster that was promoted.
@@ -374,8 +389,8 @@ impl Workloads {
         let (ops, fault) = (record.ops(), record.fault());
         let fault_us = fault.as_ref().map(|fault| fault.0);
         let span_us = (workload.began_us, workload.ended_us.unwrap_or(workload.began_us));
-        let judge = if workload.table.is_empty() { judge_requests } else { judge };
-        let judgement = judge(&Evidence { ops: &ops, stored, paths: &workload.paths, span_us, fault_us });
+        let kind = Kind::of(&workload.table, &workload.paths);
+        let judgement = kind.judge(&Evidence { ops: &ops, stored, paths: &workload.paths, span_us, fault_us });
         let about = shown::About {
             table: &workload.table,
             stored,

@@ -6,11 +6,12 @@ use serde_json::{Map, Value, json};
 
 use super::paths::WorkloadPath;
 use super::{Judged, requests};
-use labrun_lab::model::{Text, WorkloadStart};
+use labrun_lab::model::{Text, WorkloadCommands, WorkloadStart};
 use labrun_observe::table;
 use labrun_record::history::register::{Unknown, Violation};
+use labrun_record::history::resolution::Resolution;
 use labrun_record::history::stored::Recorded;
-use labrun_record::history::{Judgement, Linearizable, Losses, Op, Overlap, PathJudgement, Reads};
+use labrun_record::history::{Judgement, Kind, Linearizable, Losses, Op, Overlap, PathJudgement, Reads};
 use labrun_record::texts::both;
 
 /// The maximum number of ids in a list.
@@ -54,7 +55,7 @@ pub(super) fn started(
 
 /// The result of stopping a workload.
 pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
-    if judgement.is_http {
+    if judgement.kind == Kind::Http {
         return requests::value(judgement, about);
     }
     let paths: Map<String, Value> =
@@ -64,7 +65,7 @@ pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
     let reads = judgement.reads.as_ref();
     let read_list = |ids: fn(&Reads) -> &Vec<u64>| reads.map(|reads| first_ids(ids(reads)));
     let linearizable = judgement.linearizable.as_ref();
-    json!({
+    let mut value = json!({
         "table": about.table,
         "paths": paths,
         "acked": judgement.acked(),
@@ -89,7 +90,13 @@ pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
         "linearizable_why": linearizable.and_then(why),
         "per_second": about.per_second,
         "stalled_ms": about.stalled_ms,
-    })
+    });
+    if let (Kind::Commands, Value::Object(fields)) = (judgement.kind, &mut value) {
+        fields.retain(|name, _| WorkloadCommands::RESULTS.contains(&name.as_str()));
+        fields.insert("resolution_ms".to_owned(), json!(judgement.resolution.map(|it| it.usual_ms)));
+        fields.insert("worst_resolution_ms".to_owned(), json!(judgement.resolution.map(|it| it.worst_ms)));
+    }
+    value
 }
 
 /// The same for a history that was read from a file, which does not contain delays.
@@ -194,7 +201,7 @@ pub(super) fn split_brain(judged: &Judged) -> Option<Text> {
 
 /// The evaluated history for the terminal.
 pub fn print(judgement: &Judgement, stored: Option<&[u64]>) -> String {
-    if judgement.is_http {
+    if judgement.kind == Kind::Http {
         return requests::print(judgement);
     }
     let header = ["path", "acked", "rejected", "unknown", "longest gap, ms", "from, ms", "to, ms"];
@@ -243,6 +250,9 @@ pub fn print(judgement: &Judgement, stored: Option<&[u64]>) -> String {
     }
     if let (Some(reads), Some(linearizable)) = (&judgement.reads, &judgement.linearizable) {
         text.push_str(&print_reads(reads, linearizable));
+    }
+    if let Some(Resolution { usual_ms, worst_ms }) = judgement.resolution {
+        text.push_str(&format!("resolution: {usual_ms} ms between two writes (median), at most {worst_ms} ms\n"));
     }
     text.trim_end().to_owned()
 }

@@ -10,6 +10,7 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::{Dial, Session, World, entries};
+use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
     Backend, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup,
@@ -35,6 +36,7 @@ pub struct Live<'a> {
     dial: Arc<Sessions>,
     disk: Option<&'a disk::Watch<'a>>,
     nodes: tokio::sync::Mutex<Watch<'a>>,
+    roles: ServiceRoles,
 }
 
 impl<'a> Live<'a> {
@@ -43,12 +45,18 @@ impl<'a> Live<'a> {
         let deployment = backend.deployment();
         let dial = Arc::new(Sessions::new(deployment));
         let observers = deployment.clusters().into_iter().zip(deployment.observers()).collect();
-        Live { deployment, backend, observers, dial, disk: None, nodes: Watch::new(backend).into() }
+        let roles = ServiceRoles::new(deployment, None);
+        Live { deployment, backend, observers, roles, dial, disk: None, nodes: Watch::new(backend).into() }
     }
 
     /// The same, with its disks monitored.
     pub fn watched(self, disk: &'a disk::Watch<'a>) -> Live<'a> {
         Live { disk: Some(disk), ..self }
+    }
+
+    /// The same, with the roles that a watcher samples.
+    pub fn sharing(self, roles: &ServiceRoles) -> Live<'a> {
+        Live { roles: roles.clone(), ..self }
     }
 
     /// The observer of the cluster with this scope, or of the first one.
@@ -85,6 +93,10 @@ impl World for Live<'_> {
             Some(observer) => observer.look().await,
             None => ClusterView::default(),
         }
+    }
+
+    fn service_roles(&self) -> ServiceRoles {
+        self.roles.clone()
     }
 
     async fn statistics(&self, node: &str) -> Result<ProxyView, ObserveError> {

@@ -79,6 +79,11 @@ pub trait World: Send + Sync {
     async fn cluster(&self) -> ClusterView;
     /// The current state of the cluster with this scope.
     async fn cluster_of(&self, scope: &str) -> ClusterView;
+    /// The services whose roles the lab defines.
+    fn service_roles(&self) -> crate::roles::ServiceRoles {
+        Default::default()
+    }
+
     /// The statistics of an haproxy node.
     async fn statistics(&self, node: &str) -> Result<ProxyView, ObserveError>;
     /// Sends a GET request to a node's second port: the REST API of a PostgreSQL node, or the statistics page of an HAProxy

@@ -74,6 +74,24 @@ impl Containers {
         self.engine.get_or_try_init(|| Engine::connect(&self.address)).await
     }
 
+    /// The variables for clients such as `psql` on a PostgreSQL node.
+    fn environment(&self, node: &str) -> Result<Vec<String>, DeployError> {
+        let mut env = Vec::new();
+        // A node without an agent has its own variables for this.
+        if let Service::Postgres { sql_port, .. } = self.deployment.known(node)?.service
+            && !self.deployment.is_plain()
+        {
+            let credentials = self.deployment.credentials();
+            env = vec![
+                format!("PGHOST={node}"),
+                format!("PGPORT={sql_port}"),
+                format!("PGUSER={}", credentials.superuser),
+                format!("PGPASSWORD={}", credentials.superuser_password),
+            ];
+        }
+        Ok(env)
+    }
+
     async fn container(&self, node: &str) -> Result<Container<'_>, DeployError> {
         container(self.engine().await?, self.deployment.known(node)?)
     }
@@ -167,24 +185,15 @@ impl Backend for Containers {
         Ok(process_of(&state, restarts))
     }
 
-    /// Runs a program. On PostgreSQL nodes, the environment is set up for clients such as `psql`.
     async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
-        let mut env = Vec::new();
-        // A node without an agent has its own variables for this.
-        if let Service::Postgres { sql_port, .. } = self.deployment.known(node)?.service
-            && !self.deployment.is_plain()
-        {
-            let credentials = self.deployment.credentials();
-            env = vec![
-                format!("PGHOST={node}"),
-                format!("PGPORT={sql_port}"),
-                format!("PGUSER={}", credentials.superuser),
-                format!("PGPASSWORD={}", credentials.superuser_password),
-            ];
-        }
+        let mut env = self.environment(node)?;
         env.push(format!("{}={mark}", super::program::MARK));
         let ran = self.container(node).await?.exec(argv, &env, Duration::MAX).await?;
         Ok(ExecOutput { code: ran.code, stdout: ran.stdout, stderr: ran.stderr, left_out: ran.left_out })
+    }
+
+    async fn shell(&self, node: &str) -> Result<labrun_engine::Pipes, DeployError> {
+        Ok(self.engine().await?.spawn(name(self.deployment.known(node)?)?, "sh", self.environment(node)?).await?)
     }
 
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {

@@ -5,11 +5,13 @@ use std::process::Stdio;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
 use super::{dir_of, network, place_of, service, supervisor, user};
 use crate::backends::program::{MARK, NOT_FOUND};
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
+use labrun_engine::Pipes;
 use labrun_lab::localized;
 use labrun_operation::output::LimitedOutput;
 use labrun_supervise::PASSED_ON;
@@ -39,6 +41,46 @@ pub async fn exec(
     let (program, args) = argv
         .split_first()
         .ok_or_else(|| DeployError::process(what(), localized!("программа не указана", "no program was specified")))?;
+    let (mut command, is_direct) = on_node(deployment, node, program)?;
+    command.args(args).env(MARK, mark);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    let mut child = match command.spawn() {
+        Err(error) if is_direct && matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
+            let stderr = format!("{program}: {error}\n");
+            return Ok(ExecOutput { code: Some(NOT_FOUND), stderr, ..ExecOutput::default() });
+        }
+        spawned => spawned.map_err(|error| DeployError::process(what(), error))?,
+    };
+    let mut group = Group(child.id().map(|pid| Pid::from_raw(pid as i32)));
+    let (stdout, stderr) = tokio::join!(LimitedOutput::of(child.stdout.take()), LimitedOutput::of(child.stderr.take()));
+    let status = child.wait().await.map_err(|error| DeployError::process(what(), error))?;
+    // A program that has ended may have started a server.
+    group.0.take();
+    let ((stdout, out), (stderr, err)) = (stdout.end(), stderr.end());
+    Ok(ExecOutput { code: status.code(), stdout, stderr, left_out: (out, err) })
+}
+
+/// Starts `sh` on `node`.
+pub fn shell(deployment: &Deployment, node: &DeployedNode) -> Result<Pipes, DeployError> {
+    piped(&mut on_node(deployment, node, "sh")?.0)
+        .map_err(|error| DeployError::process(localized!("запустить sh на {}", "run sh on {}", node.name), error))
+}
+
+/// Starts a program that lives as long as its pipes.
+pub fn piped(command: &mut Command) -> std::io::Result<Pipes> {
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true).spawn()?;
+    let input = Box::pin(child.stdin.take().ok_or(ErrorKind::BrokenPipe)?);
+    let output = futures_util::stream::unfold(child, |mut child| async {
+        let mut piece = Vec::with_capacity(8192);
+        child.stdout.as_mut()?.read_buf(&mut piece).await.ok().filter(|read| *read > 0)?;
+        Some((piece, child))
+    });
+    Ok(Pipes { input, output: Box::pin(output) })
+}
+
+/// The command for a program on the node, and whether it starts the program directly.
+fn on_node(deployment: &Deployment, node: &DeployedNode, program: &str) -> Result<(Command, bool), DeployError> {
     let placement = place_of(deployment)?;
     let user = user::known(placement.user.as_deref())?;
     let place = place(deployment, node)?;
@@ -60,32 +102,11 @@ pub async fn exec(
         }
         None => (Command::new(program), user),
     };
-    command
-        .args(args)
-        .current_dir(dir_of(node)?)
-        .env_clear()
-        .envs(environment(deployment, node)?)
-        .envs(own)
-        .env(MARK, mark)
-        .process_group(0);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    command.current_dir(dir_of(node)?).env_clear().envs(environment(deployment, node)?).envs(own).process_group(0);
     if let Some(user) = &user {
         command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
     }
-    let mut child = match command.spawn() {
-        Err(error) if is_direct && matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
-            let stderr = format!("{program}: {error}\n");
-            return Ok(ExecOutput { code: Some(NOT_FOUND), stderr, ..ExecOutput::default() });
-        }
-        spawned => spawned.map_err(|error| DeployError::process(what(), error))?,
-    };
-    let mut group = Group(child.id().map(|pid| Pid::from_raw(pid as i32)));
-    let (stdout, stderr) = tokio::join!(LimitedOutput::of(child.stdout.take()), LimitedOutput::of(child.stderr.take()));
-    let status = child.wait().await.map_err(|error| DeployError::process(what(), error))?;
-    // A program that has ended may have started a server.
-    group.0.take();
-    let ((stdout, out), (stderr, err)) = (stdout.end(), stderr.end());
-    Ok(ExecOutput { code: status.code(), stdout, stderr, left_out: (out, err) })
+    Ok((command, is_direct))
 }
 
 /// The arguments of `labrun-agent enter` for the node's network. A limited disk is also there while the node is stopped.

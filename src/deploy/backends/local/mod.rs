@@ -9,7 +9,7 @@ pub mod access;
 pub mod addresses;
 mod config;
 mod destroy;
-mod exec;
+pub(super) mod exec;
 mod logs;
 pub mod network;
 pub mod node;
@@ -90,6 +90,12 @@ impl Backend for Local {
 
     async fn exec_marked(&self, node: &str, argv: &[String], mark: &str) -> Result<ExecOutput, DeployError> {
         exec::exec(&self.deployment, self.deployment.known(node)?, argv, mark).await
+    }
+
+    async fn shell(&self, node: &str) -> Result<labrun_engine::Pipes, DeployError> {
+        // Commands that only look at a deployment ask for roles, too.
+        crate::consent::check_deployment(&self.deployment)?;
+        exec::shell(&self.deployment, self.deployment.known(node)?)
     }
 
     async fn read_config(&self, node: &str, file: &str) -> Result<String, DeployError> {

@@ -70,6 +70,8 @@ fn values_templates_and_checks_of_a_student_have_no_effect() {
     let course = Course::of_lab(Path::new(LAB)).unwrap();
     let student = edited("lab.yaml", "greeting: hello", "greeting: $(mine)");
     edit(&student.path().join("lab.yaml"), "http: 8080", "http: 9090");
+    let roles = "  roles: [{of: [web], argv: [touch, mine], matches: {up: a}}]\n  nodes:\n";
+    edit(&student.path().join("lab.yaml"), "  nodes:\n", roles);
     edit(&student.path().join("templates/config/Dockerfile.service.j2"), "", "mine");
     edit(&student.path().join("checks/served.yaml"), "steps:", "mine:");
     edit(&student.path().join("files/write"), "\n", "\r\n");

@@ -83,16 +83,9 @@ impl Validator<'_, '_> {
     }
 
     fn command(&mut self, path: &[&str], words: &[Scalar], values: &Values) {
-        let program = words.first().map(ToString::to_string).unwrap_or_default();
-        if program.is_empty() || program.contains(' ') && !crate::expr::is_template(&program) {
-            let message = localized!(
-                "первое слово команды должно быть программой",
-                "the first word of a command must be a program"
-            );
-            self.error(path, Code::UnknownValue, message).with_help(localized!(
-                "запишите каждое слово отдельно, `[redis-server, --port, 6379]`, или используйте оболочку: `[sh, -c, …]`",
-                "write each word separately, `[redis-server, --port, 6379]`, or use a shell: `[sh, -c, …]`"
-            ));
+        let argv: Vec<String> = words.iter().map(ToString::to_string).collect();
+        if let Some(mistake) = crate::steps::Mistake::in_command(path, &argv) {
+            self.meaning.mistake(&["topology", "nodes", self.name], mistake);
         }
         self.words(path, words, values);
     }

@@ -1,10 +1,12 @@
 //! The step `workload`.
 
+mod commands;
 mod requests;
 
 use std::collections::HashSet;
 use std::time::Duration;
 
+pub use self::commands::WorkloadCommands;
 use super::HttpStep;
 use super::http::WORKLOAD_TEMPLATES;
 use super::prelude::*;
@@ -33,10 +35,13 @@ pub struct WorkloadStart {
     /// The request that the clients send instead of SQL, with the options of an `http` step. The path is called `http`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<Box<HttpStep>>,
+    /// The commands that the clients run instead of SQL, for any database. The path is called `commands`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commands: Option<Box<WorkloadCommands>>,
     /// The table to write to. It is created if it does not exist.
     #[serde(default = "table")]
     pub table: String,
-    /// The time between the starts of two operations of a client [default: 20ms].
+    /// The time between the starts of two operations of a client [default: 20ms; 40ms for `commands`].
     #[serde(default)]
     pub every: Option<Span>,
     /// The time limit for an operation. After that, its outcome is indeterminate [default: 2s].
@@ -80,10 +85,12 @@ impl WorkloadStart {
 
     /// The name of the only path of a workload that sends HTTP requests.
     pub const HTTP_PATH: &str = "http";
+    /// The same for a workload that runs commands.
+    pub const COMMANDS_PATH: &str = "commands";
 
     /// The time between the starts of two operations of a client.
     pub fn interval(&self) -> Duration {
-        self.every.map_or(Duration::from_millis(20), |span| span.0)
+        self.every.map_or(Duration::from_millis(if self.commands.is_some() { 40 } else { 20 }), |span| span.0)
     }
 
     /// Whether it has the path `entries`.
@@ -108,6 +115,9 @@ fn table() -> String {
 impl Action for WorkloadStep {
     fn properties(&self) -> Properties {
         let WorkloadStep::Start(start) = self else { return Properties::default() };
+        if start.commands.is_some() {
+            return WorkloadCommands::properties();
+        }
         if start.http.is_some() {
             return Properties {
                 targets: &["start/http/on"],
@@ -127,6 +137,11 @@ impl Action for WorkloadStep {
         }
     }
 
+    fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
+        let WorkloadStep::Start(WorkloadStart { commands: Some(commands), .. }) = self else { return Vec::new() };
+        commands.own_values(key)
+    }
+
     fn result_type() -> Type {
         Type::record([
             field("name", Type::Text, "its name"),
@@ -137,6 +152,9 @@ impl Action for WorkloadStep {
 
     fn preview(&self, fill: Fill<'_>) -> Preview {
         match self {
+            WorkloadStep::Start(start @ WorkloadStart { commands: Some(commands), .. }) => {
+                commands.preview(start, fill)
+            }
             WorkloadStep::Start(start) => match &start.http {
                 Some(request) => requests::preview(start, request, fill),
                 None => start.preview(fill),
@@ -156,9 +174,11 @@ impl Action for WorkloadStep {
     fn result(&self, started: &[&WorkloadStart]) -> Type {
         match self {
             WorkloadStep::Start(start) if start.http.is_some() => requests::started(),
+            WorkloadStep::Start(start) if start.commands.is_some() => commands::started(),
             WorkloadStep::Start(_) => Self::result_type(),
             WorkloadStep::Stop(name) => match started.iter().find(|start| start.name == *name) {
                 Some(start) if start.http.is_some() => requests::stopped(),
+                Some(start) if start.commands.is_some() => commands::stopped(Some(start)),
                 Some(start) => judged(Some(start)),
                 None => requests::stopped_or(&judged(None)),
             },
@@ -173,6 +193,11 @@ impl Action for WorkloadStep {
                 "`workload: {stop: …}` for HTTP requests",
                 "WorkloadStart/properties/http",
                 requests::stopped(),
+            ),
+            ResultSection::new(
+                "`workload: {stop: …}` for commands",
+                "WorkloadStart/properties/commands",
+                commands::stopped(None),
             ),
         ]
     }
@@ -190,6 +215,9 @@ impl Action for WorkloadStep {
 
     fn mistakes(&self) -> Vec<Mistake> {
         let WorkloadStep::Start(start) = self else { return Vec::new() };
+        if let Some(commands) = &start.commands {
+            return commands.mistakes(start);
+        }
         if let Some(request) = &start.http {
             return requests::mistakes(start, request);
         }
@@ -269,6 +297,9 @@ impl Action for WorkloadStep {
     /// Checks the entry points of HAProxy, and the names of PgBouncer nodes.
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let WorkloadStep::Start(start) = self else { return Vec::new() };
+        if let Some(commands) = &start.commands {
+            return Vec::from_iter(commands.mistake_in(topology));
+        }
         if let Some(request) = &start.http {
             return requests::in_request(request.mistakes_in(topology));
         }
@@ -363,7 +394,11 @@ fn path() -> Type {
         field("acked", Type::Number, "acknowledged writes"),
         field("acked_by", Type::map(Type::Number), "their number by node"),
         field("rejected", Type::Number, "rejected writes"),
-        field("rejected_by", Type::map(Type::Number), "their number by SQLSTATE"),
+        field(
+            "rejected_by",
+            Type::map(Type::Number),
+            "their number by SQLSTATE, or by the text that `rejected` matched",
+        ),
         field("indeterminate", Type::Number, "writes with an unknown outcome"),
         field("acked_before_fault", Type::Number, "acknowledged writes that were sent before the first fault"),
         field("acked_after_fault", Type::Number, "acknowledged writes that were sent after it"),

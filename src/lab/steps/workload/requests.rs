@@ -24,6 +24,11 @@ pub(super) fn preview(start: &WorkloadStart, request: &HttpStep, fill: Fill<'_>)
 }
 
 pub(super) fn mistakes(start: &WorkloadStart, request: &HttpStep) -> Vec<Mistake> {
+    in_request(request.mistakes()).into_iter().chain(without_sql(start, "http")).collect()
+}
+
+/// The mistakes in the common options of a workload that has the key `kind` instead of SQL.
+pub(super) fn without_sql(start: &WorkloadStart, kind: &str) -> Vec<Mistake> {
     let of_sql = [
         ("table", start.table != table()),
         ("paths", !start.paths.is_empty()),
@@ -32,10 +37,10 @@ pub(super) fn mistakes(start: &WorkloadStart, request: &HttpStep) -> Vec<Mistake
         ("readers", start.readers > 0),
         ("keys", start.keys.is_some()),
     ];
-    let mut found = in_request(request.mistakes());
+    let mut found = Vec::new();
     for (key, _) in of_sql.into_iter().filter(|(_, is_set)| *is_set) {
         let message =
-            localized!("`http` и `{key}` нельзя указать вместе", "`http` and `{key}` cannot be used together");
+            localized!("`{kind}` и `{key}` нельзя указать вместе", "`{kind}` and `{key}` cannot be used together");
         let help = localized!(
             "`{key}` относится к SQL; запустите для SQL вторую нагрузку",
             "`{key}` is for SQL; start a second workload for that"
@@ -103,11 +108,13 @@ pub(super) fn stopped() -> Type {
     ])
 }
 
-/// The result of a workload that another check has started, which can be of either kind.
+/// The result of a workload that another check has started, which can be of any kind.
 pub(super) fn stopped_or(of_sql: &Type) -> Type {
     let mut all: IndexMap<Cow<'static, str>, Field> =
         of_sql.fields().map(|fields| (**fields).clone()).unwrap_or_default();
-    for (name, field) in stopped().fields().into_iter().flat_map(|fields| fields.iter()) {
+    for (name, field) in
+        [stopped(), super::commands::stopped(None)].iter().filter_map(Type::fields).flat_map(|fields| fields.iter())
+    {
         all.entry(name.clone()).or_insert_with(|| Field { presence: Presence::Optional, ..field.clone() });
     }
     Type::record(all)

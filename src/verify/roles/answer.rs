@@ -1,0 +1,132 @@
+//! What the answers of services say about their roles.
+
+use regex::Regex;
+
+use crate::steps::Trouble;
+use labrun_deploy::Reply;
+use labrun_lab::locale::in_each;
+use labrun_lab::localized;
+use labrun_lab::model::RoleGroup;
+
+/// What was observed of a service.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Answer {
+    /// It has this role, as the text shows.
+    Role(String, String),
+    /// It does not run, or the command failed with this message.
+    Down(String),
+    /// Its output matches no pattern.
+    Unmatched(String),
+    /// Why it could not be asked. This says nothing about the service.
+    Unasked(String),
+}
+
+impl Answer {
+    pub(super) fn of(reply: Reply, patterns: &[(String, Regex)]) -> Answer {
+        match reply {
+            Reply::Exited { code: 0, output } => {
+                let found =
+                    patterns.iter().find_map(|(role, it)| Some((role.clone(), it.find(&output)?.as_str().to_owned())));
+                found.map_or(Answer::Unmatched(output), |(role, text)| Answer::Role(role, text))
+            }
+            Reply::Exited { code, output } if output.is_empty() => {
+                Answer::Down(localized!("код завершения {code}", "exit code {code}"))
+            }
+            Reply::Exited { output, .. } => Answer::Down(output),
+            Reply::TimedOut => Answer::Down(localized!("ответа в срок не было", "no answer within the time limit")),
+            Reply::Lost => {
+                Answer::Unasked(localized!("результат команды не получен", "the command's result was not received"))
+            }
+        }
+    }
+
+    /// The role, `down` or `unknown`.
+    pub fn role(&self) -> &str {
+        match self {
+            Answer::Role(role, _) => role,
+            Answer::Down(_) => RoleGroup::DOWN,
+            Answer::Unmatched(_) | Answer::Unasked(_) => RoleGroup::UNKNOWN,
+        }
+    }
+
+    /// The start of the text behind it, in one line. No word is cut, so that a secret in it is still found.
+    pub fn evidence(&self) -> String {
+        let (Answer::Role(_, text) | Answer::Down(text) | Answer::Unmatched(text) | Answer::Unasked(text)) = self;
+        let words = text.lines().take(3).flat_map(|line| line.split(char::is_control));
+        words.collect::<Vec<_>>().join(" ")
+    }
+
+    /// Why the role of `node` is unknown, if it is.
+    pub fn doubt(&self, node: &str) -> Option<String> {
+        let text = self.evidence();
+        match self {
+            Answer::Role(..) | Answer::Down(_) => None,
+            Answer::Unmatched(_) => Some(localized!(
+                "ответ {node} не соответствует ни одной роли: `{text}`",
+                "the answer of {node} matches no role: `{text}`"
+            )),
+            Answer::Unasked(_) => {
+                Some(localized!("роль {node} неизвестна: {text}", "the role of {node} is unknown: {text}"))
+            }
+        }
+    }
+}
+
+/// The node that a role selects among those of its group.
+pub(super) fn holder(role: &str, is_single: bool, answers: &[(&str, Answer)]) -> Result<String, Trouble> {
+    let holders: Vec<&str> =
+        answers.iter().filter(|(_, answer)| answer.role() == role).map(|(node, _)| *node).collect();
+    match holders[..] {
+        [first, ..] if !is_single || holders.len() == 1 => Ok(first.to_owned()),
+        [] => {
+            let all: Vec<String> = answers.iter().map(|(node, answer)| format!("{node}: {}", answer.role())).collect();
+            let all = all.join(", ");
+            let nobody = in_each(|| {
+                localized!("ни у одного узла нет роли {role} ({all})", "no node has the role {role} ({all})")
+            });
+            Err(answers
+                .iter()
+                .find_map(|(node, it)| it.doubt(node))
+                .map_or(Trouble::NotThere(nobody), Trouble::NoValue))
+        }
+        _ => Err(Trouble::NotThere(in_each(|| {
+            localized!(
+                "роль {role} у нескольких узлов: {}",
+                "several nodes have the role {role}: {}",
+                holders.join(", ")
+            )
+        }))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrun_lab::model::output_pattern;
+
+    use super::*;
+
+    fn answer(code: i32, output: &str) -> Answer {
+        let patterns =
+            [("master", "master$"), ("other", "^role:")].map(|(role, it)| (role.into(), output_pattern(it).unwrap()));
+        Answer::of(Reply::Exited { code, output: output.to_owned() }, &patterns)
+    }
+
+    #[test]
+    fn the_first_pattern_decides_and_an_error_message_is_no_role() {
+        assert_eq!(answer(0, "# Replication\r\nrole:master\r\nx").role(), "master");
+        assert_eq!(answer(0, "# Replication\r\nrole:slave").role(), "other");
+        assert_eq!(answer(1, "cannot connect to master").role(), "down");
+        assert_eq!(answer(0, "NOAUTH").role(), "unknown");
+        assert_eq!(Answer::of(Reply::Lost, &[]).role(), "unknown");
+    }
+
+    #[test]
+    fn a_role_is_missing_only_if_all_roles_are_known() {
+        let two = [("a", answer(0, "master")), ("b", answer(0, "master"))];
+        assert_eq!(holder("master", false, &two), Ok("a".to_owned()));
+        assert!(matches!(holder("master", true, &two), Err(Trouble::NotThere(_))));
+        assert!(matches!(holder("master", true, &[("a", answer(1, ""))]), Err(Trouble::NotThere(_))));
+        let unknown = holder("master", true, &[("a", answer(0, "NOAUTH"))]);
+        assert!(matches!(unknown, Err(Trouble::NoValue(why)) if why.contains("NOAUTH")));
+    }
+}

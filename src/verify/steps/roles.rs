@@ -1,0 +1,38 @@
+//! Asks the services for their roles.
+
+use serde_json::{Value, json};
+
+use super::evidence::mentions;
+use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
+use crate::Observation;
+use crate::roles::{self, Answer};
+use labrun_lab::locale::in_each;
+use labrun_lab::model::{RoleGroup, Step};
+use labrun_record::Source;
+
+pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
+    let services = env.world.service_roles();
+    let answers = services.look().await;
+    if answers.is_empty() {
+        return Err(Trouble::NoValue("the deployment has no roles of services; deploy the lab again".to_owned()));
+    }
+    let names = env.world.deployment().role_groups().flat_map(|group| group.matches.keys()).map(String::as_str);
+    let holders =
+        |role: &str| answers.iter().filter(|(_, it)| it.role() == role).map(|(node, _)| *node).collect::<Value>();
+    let value = json!({
+        "roles": names.chain([RoleGroup::DOWN, RoleGroup::UNKNOWN]).map(|role| (role, holders(role))).collect::<Value>(),
+        "role_of": answers.iter().map(|(node, answer)| (*node, answer.role())).collect::<Value>(),
+    });
+    // Such a node can have any role, so neither a pass nor a failure would be proved.
+    let in_doubt = answers.iter().find(|(_, answer)| match answer {
+        Answer::Unmatched(_) => !mentions(step, RoleGroup::UNKNOWN),
+        other => matches!(other, Answer::Unasked(_)),
+    });
+    let unmet = in_doubt.map(|(node, answer)| Unmet {
+        is_undefined: true,
+        ..in_each(|| answer.doubt(node).unwrap_or_default()).into()
+    });
+    let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
+    let observation = Observation { node: None, role: None, source, output: roles::print(&answers), value };
+    Ok(ActionResult { observation, unmet, caveat: None })
+}
