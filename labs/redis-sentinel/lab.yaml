@@ -66,8 +66,8 @@ parts:
       ru: Сделать один сервер мастером, а два других — его репликами, доступными только для чтения.
       en: Make one server the master, and the other two its read-only replicas.
     proves:
-      ru: Есть один мастер и две подключённые реплики. Запись с мастера доходит до реплики, а сама реплика запись отвергает.
-      en: There is one master with two connected replicas. A write on the master reaches a replica, which itself rejects writes.
+      ru: Есть один мастер и две подключённые реплики. Запись с мастера доходит до реплики, а сами реплики запись отвергают.
+      en: There is one master with two connected replicas. A write on the master reaches a replica, and both replicas reject writes.
     files: [redis-2/redis.conf]
     points: 2
     steps:
@@ -85,6 +85,7 @@ parts:
             now: roles.replica
             ru: к мастеру подключены две реплики
             en: two replicas are connected to the master
+        capture: {replicas: roles.replica}
       - title: {ru: Мастер принимает запись, en: The master accepts a write}
         exec: {on: client, to: master, argv: [redis-cli, -h, *host, -p, *port, SET, "labrun:run", "{{ run.id }}"]}
         within: 10s
@@ -95,7 +96,10 @@ parts:
         expect: [{holds: stdout | trim == run.id, ru: на реплике есть записанное значение, en: the replica has the written value}]
       - title: {ru: Реплика отвергает запись, en: The replica rejects a write}
         exec: {on: client, to: replica, argv: [redis-cli, -h, *host, -p, *port, SET, "labrun:run", other]}
-        expect: [{holds: "'READONLY' in stdout", now: stdout | trim, ru: реплика отвечает READONLY, en: the replica answers READONLY}]
+        expect: &read_only [{holds: "'READONLY' in stdout", now: stdout | trim, ru: реплика отвечает READONLY, en: the replica answers READONLY}]
+      - title: {ru: Вторая реплика тоже отвергает запись, en: The second replica also rejects a write}
+        exec: {on: client, to: "{{ replicas[1] }}", argv: [redis-cli, -h, *host, -p, *port, SET, "labrun:run", other]}
+        expect: *read_only
 
   - id: sentinels
     title: {ru: Наблюдение, en: Monitoring}
@@ -234,9 +238,11 @@ parts:
         roles: {}
         within: 75s
         expect: [{holds: "role_of[old] == 'replica'", ru: "{{ old }} — подключённая реплика", en: "{{ old }} is a connected replica"}]
+        capture: {last_role: "role_of[old]"}
     finally:
       - &clean
         title: {ru: Отменить оставшиеся сбои, en: Undo any remaining faults}
+        when: old is defined and last_role is not defined
         fault: {do: heal, on: all}
 
   - id: loss
@@ -322,7 +328,7 @@ parts:
     needs: [failover]
     points: 2
     figures:
-      - {title: {ru: "С min-replicas-to-write: перерыв в записи", en: "With min-replicas-to-write: writes unavailable"}, step: judge, ms: paths.commands.gap_ms}
+      - {title: {ru: "С min-replicas-to-write: самая долгая пауза", en: "With min-replicas-to-write: the longest pause"}, step: judge, ms: paths.commands.gap_ms}
       - {title: {ru: "С min-replicas-to-write: потеряно записей", en: "With min-replicas-to-write: writes lost"}, step: judge, count: lost_count, of: acked}
     steps:
       - *whole

@@ -21,13 +21,16 @@ pub fn stored(step: &Step) -> Option<Value> {
     for condition in step.require.iter_mut().chain(&mut step.expect).chain(&mut step.never) {
         *condition = condition.as_str().into();
     }
+    let kind = step.action.kind();
     let Ok(Value::Object(mut keys)) = serde_json::to_value(step) else { return None };
     let is_unused = |value: &Value| match value {
         Value::Array(items) => items.is_empty(),
         Value::Object(keys) => keys.is_empty(),
         other => other.is_null(),
     };
-    keys.retain(|key, value| !["id", "title", "hint", "credit"].contains(&key.as_str()) && !is_unused(value));
+    keys.retain(|key, value| {
+        key == kind || !["id", "title", "hint", "credit"].contains(&key.as_str()) && !is_unused(value)
+    });
     Some(Value::Object(keys))
 }
 

@@ -118,6 +118,7 @@ fn sentinel_replaces_a_master_that_is_killed_or_cut_off() {
     let (_sandbox, run) = passed("redis-sentinel");
     let value = |scope: &str| &run.facts.iter().rfind(|fact| fact.scope == scope).unwrap().value;
     assert_ne!(value("failover/failover/fault")["node"], value("loss/loss/fault")["node"]);
+    assert!(run.facts.iter().any(|fact| fact.output.contains("(workload.writer.commands.last_by: redis-")));
     let killed = run.outages.iter().find(|outage| outage.fault == "kill").unwrap();
     assert!(killed.closed && killed.mark("role_taken").is_some(), "{killed:?}");
     let refused = |scope| value(scope)["paths"]["commands"]["rejected_by"]["NOREPLICAS"].as_u64();

@@ -109,6 +109,13 @@ impl Expressions<'_> {
                 ["trim", rest @ ..] => (Some("sed 's/^ *//; s/ *$//'".to_owned()), rest),
                 ["lines", "last", rest @ ..] => (Some("tail -n 1".to_owned()), rest),
                 ["map('first')", rest @ ..] => (Some("cut -d '|' -f 1".to_owned()), rest),
+                [filter, "length", rest @ ..] => {
+                    let pattern = filter
+                        .strip_prefix("match_all('")?
+                        .strip_suffix("')")
+                        .filter(|it| !it.contains(['\'', '\\']))?;
+                    (Some(format!("grep -oP -e {} | grep -c ''", word(pattern))), rest)
+                }
                 [filter, end @ ("first" | "last"), rest @ ..] => {
                     let text = filter.strip_prefix("split('")?.strip_suffix("')")?;
                     let function = if *end == "first" { "text_before" } else { "text_after" };

@@ -88,7 +88,7 @@ fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
             ..Outage::default()
         };
         if !is_sql {
-            return Some(of_services(active_run, outage, judged.fault_us));
+            return Some(of_services(active_run, outage, &path.during_gap, judged.fault_us));
         }
         Some(explained(active_run, outage, (gap, &path.during_gap), judged.fault_us))
     });
@@ -96,7 +96,7 @@ fn outages(active_run: &ActiveRun<'_>, judged: &Judged) -> Vec<Outage> {
 }
 
 /// An outage of HTTP requests or commands. The events of the cluster are left out, because they need not be its cause.
-fn of_services(active_run: &ActiveRun<'_>, mut outage: Outage, fault_us: Option<u64>) -> Outage {
+fn of_services(active_run: &ActiveRun<'_>, mut outage: Outage, during: &[Op], fault_us: Option<u64>) -> Outage {
     let Some(fault_us) = fault_us else { return outage };
     let disruption = active_run.faults.at(fault_us);
     outage.fault = disruption.as_ref().map(|disruption| disruption.word.to_owned()).unwrap_or_default();
@@ -108,7 +108,10 @@ fn of_services(active_run: &ActiveRun<'_>, mut outage: Outage, fault_us: Option<
     }
     outage.phases = outage::phases(&outage);
     let (_, rejected, unknown) = outage.counts;
-    outage.unhurt = outage.closed && outage.gap_ms < NOTICED_US / 1000 && rejected + unknown == 0;
+    // Some requests can fail while others succeed. A gap between writes of which none failed is only a slow write.
+    let has_failures =
+        if outage.is_http() { rejected + unknown > 0 } else { during.iter().any(|op| op.acked_by().is_none()) };
+    outage.unhurt = outage.closed && outage.gap_ms < NOTICED_US / 1000 && !has_failures;
     outage
 }
 

@@ -1,11 +1,14 @@
 //! Asks the services for their roles.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
-use super::evidence::mentions;
+use super::evidence::{expressions, mentions};
 use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::roles::{self, Answer};
+use labrun_lab::expr;
 use labrun_lab::locale::in_each;
 use labrun_lab::model::{RoleGroup, Step};
 use labrun_record::Source;
@@ -33,6 +36,15 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
         ..in_each(|| answer.doubt(node).unwrap_or_default()).into()
     });
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
-    let observation = Observation { node: None, role: None, source, output: roles::print(&answers), value };
+    let observation =
+        Observation { node: None, role: None, source, output: roles::print(&answers) + &counts(step, env), value };
     Ok(ActionResult { observation, unmet, caveat: None })
+}
+
+/// A line for each count of a workload that the step reads.
+fn counts(step: &Step, env: &StepEnv<'_>) -> String {
+    let names = expressions(step).into_iter().filter_map(|it| expr::check_expression(it).ok()).flatten();
+    let (names, context) = (BTreeSet::from_iter(names.filter(|name| name.starts_with("workload."))), env.context());
+    let line = |name: &String| Some(format!("\n({name}: {})", expr::plain_text(&expr::value(name, &context).ok()?)));
+    names.iter().filter_map(line).collect()
 }
