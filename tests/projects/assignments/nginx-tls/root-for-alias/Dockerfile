@@ -1,0 +1,7 @@
+FROM debian:12-slim
+RUN apt-get update && apt-get install -y --no-install-recommends nginx openssl
+RUN rm /etc/nginx/sites-enabled/default && ln -sf /dev/stderr /var/log/nginx/error.log
+CMD ["nginx", "-g", "daemon off;"]
+RUN openssl req -x509 -nodes -days 365 -newkey rsa:2048 -keyout /etc/ssl/site.key -out /etc/ssl/site.crt -subj /CN=red.test -addext subjectAltName=DNS:red.test,DNS:blue.test
+COPY sites.conf /etc/nginx/sites-enabled/
+COPY www /var/www

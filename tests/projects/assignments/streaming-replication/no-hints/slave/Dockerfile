@@ -1,0 +1,3 @@
+FROM postgres:15
+COPY start.sh /
+ENTRYPOINT ["bash", "/start.sh"]
