@@ -43,6 +43,8 @@ pub struct Cluster {
     pub is_starting: bool,
     /// Whether a compose project has a store that is not among the nodes.
     pub has_hidden_store: bool,
+    /// The nodes that were found by what their containers do.
+    pub counterparts: crate::Counterparts,
 }
 
 /// A node of it.

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::cluster::{Cluster, Member, empty_topology};
 use super::containers::{Containers, Found};
 use super::files::Files;
-use super::{AttachError, files, proxy, services, store};
+use super::{AttachError, files, find, proxy, services, store};
 use labrun_compose::Submission;
 use labrun_compose::project::Service as Declared;
 use labrun_compose::store::Store;
@@ -33,49 +33,37 @@ pub async fn understand(
 ) -> Result<Cluster, AttachError> {
     let Files { mut submission, project, mut notes, running, is_etcd_in_nodes } =
         files::read(engine, containers, folder, lab).await?;
-    let wanted = |name: &str| lab.service_nodes().find(|(node, _)| *node == name).map(|(_, node)| node);
-    let has_cluster = lab.service_nodes().count() < lab.nodes.len();
+    let lacks_container = |name: &&str| containers.all.iter().all(|found| found.service != *name);
+    let mut named = lab.nodes_to_find().map(|(name, _)| name).filter(lacks_container);
+    if let Some(service) =
+        named.find(|name| submission.project.services.iter().any(|it| it.name == *name && it.replicas > 0))
+    {
+        return Err(AttachError::NoContainer { service: service.to_owned() });
+    }
+    let counterparts = find::in_containers(engine, containers, &submission.project, lab).await.found?;
+    let is_counterpart = |name: &str| counterparts.nodes.iter().any(|node| node.service == name);
+    let has_cluster = !lab.is_plain() && lab.service_nodes().count() < lab.nodes.len();
     // An HAProxy that is a service of the lab is not the cluster's.
-    submission.proxies.retain(|(_, runs)| runs.as_ref().is_none_or(|runs| wanted(&runs.name).is_none()));
+    submission.proxies.retain(|(_, runs)| runs.as_ref().is_none_or(|runs| !is_counterpart(&runs.name)));
     proxy::select(&mut submission, lab);
     let containers =
         &containers.seen_from(submission.proxies.first().and_then(|(_, runs)| Some(&*runs.as_ref()?.name)));
     let container = |name: &str| containers.all.iter().find(|found| found.service == name);
-    let started = |service: &&Declared| wanted(&service.name).is_some() && container(&service.name).is_some();
-    let with_profile = submission.project.inactive.iter().filter(started);
     let is_created = |service: &&Declared| service.replicas > 0 || container(&service.name).is_some();
-    let declared: Vec<&Declared> = submission.project.services.iter().filter(is_created).chain(with_profile).collect();
-    let names = || declared.iter().map(|service| service.name.as_str());
-    if let Some((service, _)) = lab.service_nodes().find(|(node, _)| names().all(|name| name != *node)) {
-        return Err(AttachError::NoService {
-            service: service.to_owned(),
-            names: names().collect::<Vec<_>>().join(", "),
-        });
-    }
-    let mut topology = if has_cluster { topology(&submission) } else { empty_topology() };
+    let topology = if has_cluster { topology(&submission) } else { empty_topology() };
     let mut nodes = Vec::new();
     let mut page = None;
-    for service in &declared {
+    let declared = submission.project.services.iter().filter(is_created);
+    for service in declared.filter(|service| has_cluster && !is_counterpart(&service.name)) {
+        let Some((meant, own_page)) = meant(&submission, &service.name) else { continue };
         let found =
-            || container(&service.name).ok_or_else(|| AttachError::NoContainer { service: service.name.clone() });
-        if let Some(node) = wanted(&service.name) {
-            let found = found()?;
-            let member = services::in_container(node, service, found, |port| found.endpoint(engine, port))?;
-            let needs = service.depends_on.iter().map(|need| need.service.clone());
-            let needs = needs.filter(|need| wanted(need).is_some() || topology.nodes.contains_key(need)).collect();
-            topology.nodes.insert(service.name.clone(), services::node(&member, needs));
-            nodes.push(member);
-        } else if let Some((meant, own_page)) = meant(&submission, &service.name).filter(|_| has_cluster) {
-            nodes.push(node(engine, found()?, meant)?);
-            page = page.or(own_page);
-        } else {
-            continue;
-        }
-        let found = found()?;
-        if !found.running {
-            notes.push(stopped(&service.name, &found.container));
-        }
+            container(&service.name).ok_or_else(|| AttachError::NoContainer { service: service.name.clone() })?;
+        nodes.push(node(engine, found, meant)?);
+        page = page.or(own_page);
     }
+    let is_node = |found: &&Found| is_counterpart(&found.service) || nodes.iter().any(|it| it.name == found.service);
+    let ended = containers.with_replicas().filter(is_node).filter(|found| !found.running);
+    notes.extend(ended.map(|found| stopped(&found.service, &found.container)));
     // A container with the image of a server can be one that the files do not reveal.
     let servers = nodes.iter().filter(|node| ["postgres", "haproxy"].contains(&node.service.kind()));
     let images: Vec<_> = servers.filter_map(|node| Some(&container(&node.name)?.image)).collect();
@@ -100,7 +88,9 @@ pub async fn understand(
         reach: Reach { uses_etcd_v2, ..Reach::default() },
         is_starting,
         has_hidden_store: false,
+        counterparts,
     };
+    services::add_all(&mut cluster, engine, containers, &submission.project, lab).await?;
     store::hide_if_unreadable(&mut cluster, &submission, is_etcd_in_nodes && has_cluster).await;
     Ok(cluster)
 }

@@ -16,12 +16,21 @@ const PROJECT: &str = "com.docker.compose.project";
 const SERVICE: &str = "com.docker.compose.service";
 const FOLDER: &str = "com.docker.compose.project.working_dir";
 const ONE_OFF: &str = "com.docker.compose.oneoff";
+const NUMBER: &str = "com.docker.compose.container-number";
+/// The label of a service that stands for a further container of the named one.
+pub const REPLICA_OF: &str = "org.labrun.replica-of";
 
 /// A container.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Found {
     /// The service that it runs.
     pub service: String,
+    /// The service in the files, if this is not its first container. `service` then ends with a number.
+    pub replica_of: Option<String>,
+    /// Its labels.
+    pub labels: HashMap<String, String>,
+    /// The TCP ports that its image or its service declares.
+    pub exposed: Vec<u16>,
     /// Its name.
     pub container: String,
     /// Its host name.
@@ -57,9 +66,16 @@ pub struct Containers {
     pub folder: Option<String>,
     /// The containers, sorted by service name.
     pub all: Vec<Found>,
+    /// The further containers of services that have several.
+    pub replicas: Vec<Found>,
 }
 
 impl Containers {
+    /// Each container.
+    pub fn with_replicas(&self) -> impl Iterator<Item = &Found> {
+        self.all.iter().chain(&self.replicas)
+    }
+
     /// With the addresses at which a service reaches the others. A check recognises a server by the address of a session,
     /// which must then be the same with and without the proxy.
     pub fn seen_from(&self, service: Option<&str>) -> Containers {
@@ -106,16 +122,20 @@ pub async fn project_in(engine: &Engine, dir: &Path) -> Result<String, AttachErr
 /// Reads the containers of a project. A project without containers is an error.
 pub async fn of_project(engine: &Engine, project: &str) -> Result<Containers, AttachError> {
     let mut found = Containers { project: project.to_owned(), ..Containers::default() };
-    for labels in labels_of(engine, &format!("{PROJECT}={project}")).await? {
+    let mut listed = labels_of(engine, &format!("{PROJECT}={project}")).await?;
+    listed.sort_by_key(|labels| labels.get(NUMBER).and_then(|number| number.parse::<u32>().ok()));
+    for labels in listed {
         let (Some(service), Some(id)) = (labels.get(SERVICE), labels.get("")) else { continue };
         if labels.get(ONE_OFF).is_some_and(|value| value.eq_ignore_ascii_case("true")) {
             continue;
         }
         found.folder = labels.get(FOLDER).cloned().or(found.folder);
-        // For a scaled service, the first container is the node.
-        if found.all.iter().all(|other| other.service != *service) {
-            found.all.push(meant(service, &engine.container(id).inspect().await?));
+        let mut one = meant(service, &engine.container(id).inspect().await?);
+        if found.all.iter().any(|other| other.service == *service) {
+            one.service = format!("{service}-{}", labels.get(NUMBER).unwrap_or(id));
+            one.replica_of = Some(service.clone());
         }
+        if one.replica_of.is_some() { &mut found.replicas } else { &mut found.all }.push(one);
     }
     if found.all.is_empty() {
         return Err(not_there(
@@ -163,8 +183,13 @@ fn meant(service: &str, found: &ContainerInspectResponse) -> Found {
     let mounts =
         found.mounts.iter().flatten().filter_map(|mount| Some((mount.source.clone()?, mount.destination.clone()?)));
     let variables = config.env.iter().flatten().filter_map(|pair| pair.split_once('='));
+    let labels = config.labels.unwrap_or_default();
+    let exposed = config.exposed_ports.iter().flatten().filter_map(|port| port.strip_suffix("/tcp")?.parse().ok());
     Found {
         service: service.to_owned(),
+        replica_of: labels.get(REPLICA_OF).cloned(),
+        labels,
+        exposed: exposed.collect(),
         container: found.name.clone().unwrap_or_default().trim_start_matches('/').to_owned(),
         hostname: config.hostname.unwrap_or_default(),
         image: config.image.unwrap_or_default(),

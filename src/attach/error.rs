@@ -78,6 +78,28 @@ pub enum AttachError {
         /// The names that the cluster has.
         names: String,
     },
+    /// The lab's nodes are not known in a project.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Mapping(#[from] crate::MappingProblem),
+    /// A plain PostgreSQL server rejects the logins in the variables of the containers.
+    #[error("{}", localized!("labrun не может работать с PostgreSQL в `{service}` как `{user}`: {}",
+        "labrun cannot use PostgreSQL in `{service}` as `{user}`: {}", why.get(labrun_lab::locale::lang())))]
+    #[diagnostic(code(LR0897), help("{}", localized!(
+        "укажите суперпользователя в POSTGRES_USER и POSTGRES_PASSWORD и разрешите ему в pg_hba.conf вход из сети проекта",
+        "name the superuser in POSTGRES_USER and POSTGRES_PASSWORD, and let pg_hba.conf admit it from the project's network")))]
+    NoLogin {
+        /// The project's service.
+        service: String,
+        /// The first user that was tried.
+        user: String,
+        /// The server's answer.
+        why: labrun_lab::model::Text,
+    },
+    /// The lab's client does not start.
+    #[error("{}", localized!("не удалось запустить клиент лабораторной: {}", "the lab's client could not be started: {}", .0))]
+    #[diagnostic(forward(0))]
+    NoClient(DeployError),
     /// A service lacks a port that it has in the lab.
     #[error("{}", localized!("у сервиса `{service}` нет адреса для порта `{port}`",
         "the service `{service}` has no address for its port `{port}`"))]

@@ -60,6 +60,10 @@ pub async fn read(
     for found in &containers.all {
         for path in configurations(found) {
             let Some(text) = found.file(engine, &path).await else { continue };
+            // Without a cluster, the files do not have to show which of them a server reads.
+            if lab.dcs().is_none() && files.iter().any(|file| file.text == text) {
+                continue;
+            }
             let original = text.strip_suffix(added_statistics::SECTIONS).map(str::to_owned);
             notes.extend(original.is_some().then(|| added_statistics::note(&found.service)));
             take(&mut files, &mut in_force, &found.service, &path, original.unwrap_or(text), &mut notes);
@@ -185,7 +189,9 @@ fn as_compose(all: &[Found]) -> String {
             found.environment.iter().filter(|(name, _)| TELLING.iter().any(|start| name.starts_with(start)));
         let environment: serde_json::Map<String, Value> = variables.map(|(k, v)| (k.clone(), json!(v))).collect();
         let ports: Vec<String> = found.published.iter().map(|(inner, host)| format!("{host}:{inner}")).collect();
+        let labels = found.labels.iter().filter(|(name, _)| name.starts_with(super::find::LABEL_PREFIX));
         json!({
+            "labels": std::collections::BTreeMap::from_iter(labels),
             "image": found.image, "container_name": found.container, "hostname": found.hostname,
             "command": found.command, "environment": environment, "ports": ports,
         })

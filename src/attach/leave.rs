@@ -53,6 +53,10 @@ impl Before {
                 ),
             });
         }
+        for client in &deployment.plan.clients {
+            // While it runs, `docker compose down` cannot remove the network. `labrun destroy` reports what is left.
+            let _ = backend.kill(client).await;
+        }
         notes.extend(tables(deployment).await);
         notes
     }

@@ -5,16 +5,19 @@
 //! `report`, `status`, `sql` and `heal` work later. `labrun destroy` removes only this folder.
 
 mod added_statistics;
+mod client;
 mod cluster;
 mod compose;
 mod containers;
 pub mod endpoints;
 mod error;
 mod files;
+mod find;
 mod leave;
 mod mapping;
 mod mismatch;
 mod part_files;
+mod plain;
 mod processes;
 mod proxy;
 mod service_files;
@@ -29,8 +32,10 @@ use jiff::Timestamp;
 
 pub use added_statistics::{ChangedFile, configurations_with_statistics};
 pub use compose::NOWHERE;
+pub use containers::REPLICA_OF;
 pub use endpoints::{EndpointsFile, is_endpoints_file, parse, reach_etcd, reach_rest};
 pub use error::AttachError;
+pub use find::{Counterpart, Counterparts, MappingProblem, Survey, check_labels, survey, with_ports, with_remedy};
 pub use leave::{Before, before, tidy};
 pub use mapping::{Interpreter, Mapping};
 pub use mismatch::{Mismatch, is_reference_lab};
@@ -40,6 +45,7 @@ use cluster::Cluster;
 use labrun_deploy::deployment::STATE_FORMAT;
 use labrun_deploy::{AttachedPlacement, BackendKind, Deployment, Lock, Options, Phase, Placement, state};
 use labrun_engine::{Address, Engine};
+use labrun_lab::kinds::Probe;
 use labrun_lab::model::{Text, Topology};
 use labrun_lab::{Loaded, with_topology};
 use labrun_operation::file_error::FileAct;
@@ -59,6 +65,8 @@ pub struct Attachment {
     pub mismatch: Option<Mismatch>,
     /// Pairs of nodes: the lab's and the cluster's.
     pub mapping: Mapping,
+    /// The nodes that were found by what their containers do.
+    pub counterparts: Counterparts,
     /// Translates the node names in another or edited lab.
     pub interpreter: Interpreter,
     /// Notes about the cluster.
@@ -90,21 +98,29 @@ pub async fn attach(
     name: &str,
     command: &str,
 ) -> Result<Attachment, AttachError> {
-    let cluster = find(source, &loaded.lab.file.topology).await?;
+    let mut cluster = find(source, &loaded.lab.file.topology).await?;
     // In a student's project, the same findings are mistakes, which the checks report.
     let mismatch = match source {
         Source::Endpoints(_) => mismatch::check(&cluster, Some(loaded)).await.err(),
         _ => None,
     };
     let interpreter = Interpreter::of(&cluster);
-    let (own, mapping) = interpreter.interpret(loaded)?;
+    let (own, mut mapping) = interpreter.interpret(loaded)?;
     let (dir, lock) = take_folder(output, name, command)?;
+    client::start_all(&mut cluster, loaded, &own, &dir).await?;
+    let counterparts = cluster.counterparts.clone();
+    mapping.retain(|(name, _)| !cluster.topology.service_nodes().any(|(own, node)| own == name && node.client));
+    for (name, shown) in &mut mapping {
+        if let Some(found) = counterparts.nodes.iter().find(|found| found.node == *name) {
+            *shown = with_ports(&found.service, &found.ports);
+        }
+    }
     let timing = timing::read(&own, &cluster).await;
     let (notes, is_starting) = (cluster.notes.clone(), cluster.is_starting);
 
     let deployment = deployment(name.to_owned(), dir, source, loaded, cluster, timing);
     state::write(&deployment)?;
-    Ok(Attachment { deployment, loaded: own, mismatch, mapping, interpreter, notes, is_starting, lock })
+    Ok(Attachment { deployment, loaded: own, mismatch, mapping, counterparts, interpreter, notes, is_starting, lock })
 }
 
 /// Attaches for a drill: the cluster's topology replaces the lab's, and no password is written to the disk. Relative paths in
@@ -137,6 +153,7 @@ pub async fn attach_endpoints(
         loaded: own,
         mismatch: None,
         mapping: Mapping::new(),
+        counterparts: Counterparts::default(),
         interpreter,
         notes,
         is_starting: false,
@@ -182,8 +199,16 @@ fn deployment(
     cluster: Cluster,
     timing: Timing,
 ) -> Deployment {
-    let planned =
-        |member: &cluster::Member| NodePlan { ready: services::probe(loaded, &member.name), ..member.planned() };
+    let planned = |member: &cluster::Member| {
+        let found = cluster.counterparts.nodes.iter().find(|found| found.node == member.name);
+        let server = cluster.topology.postgres_nodes().find(|(name, _)| found.is_some() && *name == member.name);
+        NodePlan {
+            ready: server.map(|_| Probe::Sql).or_else(|| services::probe(loaded, &member.name)),
+            cluster: server.map(|(_, server)| server.plain_cluster().to_owned()),
+            compose_service: found.map(|found| found.service.clone()),
+            ..member.planned()
+        }
+    };
     let plan = Plan {
         deployment: name.clone(),
         lab: loaded.lab.file.name.clone(),

@@ -31,7 +31,7 @@ impl Interpreter {
         Interpreter {
             nodes: cluster.nodes.iter().map(|node| (node.service.kind(), node.name.clone())).collect(),
             topology: cluster.topology.clone(),
-            files: FileRoles::of(&cluster.project),
+            files: FileRoles::of(&cluster.project).with_lab_names(&cluster.counterparts.nodes),
             has_hidden_store: (cluster.has_hidden_store || !matches!(cluster.control, NodeControl::Engine(_)))
                 && cluster.nodes.iter().all(|node| node.service.dcs().is_none()),
         }
@@ -162,6 +162,7 @@ mod tests {
             health_checks: Default::default(),
             is_starting: false,
             has_hidden_store: false,
+            counterparts: Default::default(),
             notes: Vec::new(),
             reach: Default::default(),
         }

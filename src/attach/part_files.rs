@@ -58,6 +58,18 @@ impl FileRoles {
         FileRoles { paths, compose: compose.cloned().collect(), used }
     }
 
+    /// Nodes that were found by what they do keep the lab's names, which another service of the project can have.
+    pub fn with_lab_names(mut self, nodes: &[crate::Counterpart]) -> FileRoles {
+        for used in &mut self.used {
+            match nodes.iter().find(|found| found.service == used.service) {
+                Some(found) => used.service.clone_from(&found.node),
+                None if nodes.iter().any(|found| found.node == used.service) => used.service.clear(),
+                None => {}
+            }
+        }
+        self
+    }
+
     /// The files for each part of the lab. `nodes` are the kinds and names of the project's nodes. No file is shown twice, and
     /// those of other services follow the compose file.
     pub fn of_parts(&self, loaded: &Loaded, nodes: &[(&str, String)]) -> Vec<Vec<String>> {

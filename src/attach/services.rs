@@ -1,20 +1,22 @@
-//! The services of a lab in an attached cluster. They can run anything, so they are found by their names.
+//! Describes a lab's services and plain PostgreSQL nodes as they are in an attached cluster.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU16;
 
 use indexmap::IndexMap;
 
-use super::AttachError;
-use super::cluster::Member;
+use super::cluster::{Cluster, Member};
 use super::compose::NOWHERE;
-use super::containers::Found;
+use super::containers::{Containers, Found};
+use super::{AttachError, Counterpart, find, plain};
 use labrun_compose::kind::last_part;
 use labrun_compose::project;
+use labrun_engine::Engine;
 use labrun_lab::Loaded;
+use labrun_lab::kinds::postgres::{PostgresNode, PostgresUser};
 use labrun_lab::kinds::service::{KIND, Scalar, ServiceNode};
 use labrun_lab::kinds::{Probe, Site};
-use labrun_lab::model::Node;
+use labrun_lab::model::{AgentKind, Node, Topology};
 use labrun_topology::{ContainerPlan, Service};
 
 /// A service with its ports: the number at the node, and the address as seen from this machine.
@@ -33,19 +35,62 @@ pub fn member(name: &str, program: String, ports: &IndexMap<String, (u16, Socket
     }
 }
 
-/// The lab's service `wanted` in a container. `endpoint` returns the address of a port of the container.
-pub fn in_container(
-    wanted: &ServiceNode,
+/// Adds the nodes that were found in a project, and the lab's clients, which have no containers yet.
+pub async fn add_all(
+    cluster: &mut Cluster,
+    engine: &Engine,
+    containers: &Containers,
+    project: &project::Project,
+    lab: &Topology,
+) -> Result<(), AttachError> {
+    let (all, mut servers) = (&cluster.counterparts.nodes, Vec::new());
+    let of_cluster = Vec::from_iter(cluster.topology.nodes.keys().cloned());
+    for wanted in all {
+        let found = containers.with_replicas().find(|found| found.service == wanted.service);
+        let Some((found, service)) = found.and_then(|it| Some((it, find::declared(project, it)?))) else { continue };
+        let mut member = in_container(wanted, service, found, |port| found.endpoint(engine, port))?;
+        let needs = service.depends_on.iter().filter_map(|need| {
+            let found = all.iter().find(|other| other.service == need.service).map(|other| &other.node);
+            found.or(of_cluster.iter().find(|name| **name == need.service)).cloned()
+        });
+        let described = match lab.nodes.get(&wanted.node) {
+            Some(Node::Postgres(server)) => {
+                member = plain::member(member);
+                servers.push((member.clone(), found));
+                let cluster = server.cluster.clone();
+                Node::Postgres(PostgresNode { needs: needs.collect(), cluster, ..Default::default() })
+            }
+            _ => node(&member, needs.collect()),
+        };
+        cluster.topology.nodes.insert(wanted.node.clone(), described);
+        cluster.nodes.push(member);
+    }
+    for (name, _) in lab.service_nodes().filter(|(_, node)| node.client) {
+        let node = ServiceNode { client: true, ..ServiceNode::default() };
+        cluster.topology.nodes.insert(name.to_owned(), Node::Service(Box::new(node)));
+        cluster.nodes.push(member(name, name.to_owned(), &IndexMap::new()));
+    }
+    if let Some((_, first)) = lab.postgres_nodes().next().filter(|_| lab.is_plain()) {
+        cluster.scope = first.plain_cluster().to_owned();
+        cluster.credentials = plain::login(engine, &servers, cluster.credentials.clone()).await?;
+        let defaults = &mut cluster.topology.defaults.postgres;
+        defaults.agent = AgentKind::None;
+        // The topology is stored with each run, so it does not get the password.
+        let username = cluster.credentials.superuser.clone();
+        defaults.superuser = Some(PostgresUser { username, password: String::new() });
+    }
+    Ok(())
+}
+
+/// The lab's node `wanted` in a container. `endpoint` returns the address of a port of the container.
+fn in_container(
+    wanted: &Counterpart,
     service: &project::Service,
     found: &Found,
     endpoint: impl Fn(u16) -> Option<SocketAddr>,
 ) -> Result<Member, AttachError> {
     let mut ports = IndexMap::new();
-    for (name, number) in &wanted.ports {
-        // A local process cannot open port 80, but an image usually does. The published port shows which one is meant.
-        let host = wanted.publish.get(name).map(ToString::to_string);
-        let published = service.ports.iter().find(|port| host.is_some() && port.host == host && !port.is_udp);
-        let port = published.and_then(|port| port.container.parse().ok()).unwrap_or(number.get());
+    for (name, &port) in &wanted.ports {
         // The checks that do not need a stopped service can still run.
         let address = endpoint(port).or((found.address.is_none() && !found.on_host).then_some(NOWHERE));
         let unreachable = || AttachError::NoWay { node: service.name.clone(), port, what: format!("`{name}`") };
@@ -53,7 +98,7 @@ pub fn in_container(
     }
     // The name of an image that the project builds says nothing about its program.
     let image = service.image.as_deref().filter(|_| service.build.is_none());
-    let mut member = member(&service.name, image.map_or_else(|| service.name.clone(), last_part), &ports);
+    let mut member = member(&wanted.node, image.map_or_else(|| service.name.clone(), last_part), &ports);
     if let Some(address) = found.address.filter(|_| ports.is_empty()) {
         member.main = (address, 0).into();
     }
@@ -108,22 +153,22 @@ mod tests {
 
     use labrun_compose::Submission;
     use labrun_lab::diagnostic::File;
-    use serde_json::json;
 
     use super::*;
 
     fn web(address: Option<Ipv4Addr>, is_reachable: bool) -> Result<Member, AttachError> {
         let compose = "services:\n  web: {image: 'library/caddy:2', ports: ['18080:80']}\n";
         let project = Submission::of(&[Arc::new(File::new("compose.yaml", compose))]).project;
-        let wanted = json!({"ports": {"http": 8080, "admin": 2019}, "publish": {"http": 18080}});
+        let ports = [("http".to_owned(), 80), ("admin".to_owned(), 2019)].into();
+        let wanted = Counterpart { node: "web".into(), service: "web".into(), ports, is_listening: true };
         let environment = [("ADMIN_PASSWORD".to_owned(), "the-students-own".to_owned())].into();
         let found = Found { address, environment, ..Found::default() };
         let endpoint = |port| address.filter(|_| is_reachable).map(|address| (address, port).into());
-        in_container(&serde_json::from_value(wanted).unwrap(), &project.services[0], &found, endpoint)
+        in_container(&wanted, &project.services[0], &found, endpoint)
     }
 
     #[test]
-    fn a_port_has_the_labs_number_unless_another_one_is_published_as_in_the_lab() {
+    fn a_node_has_the_ports_and_the_program_of_its_container() {
         let node = web(Some(Ipv4Addr::new(172, 18, 0, 2)), true).unwrap().deployed();
         assert_eq!(["http", "admin"].map(|port| node.port(port).unwrap().port()), [80, 2019]);
         assert_eq!(node.service.title(), "caddy");

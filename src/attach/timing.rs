@@ -18,7 +18,7 @@ pub type HealthChecks = BTreeMap<&'static str, String>;
 
 /// Reads the settings in effect.
 pub async fn read(loaded: &Loaded, cluster: &Cluster) -> Timing {
-    if cluster.nodes.iter().all(|node| node.service.kind() != "postgres") {
+    if cluster.nodes.iter().all(|node| node.service.kind() != "postgres" || node.service.is_plain()) {
         // There is no agent and no entry point whose settings could be unknown.
         return topology::timing(&loaded.lab.file);
     }

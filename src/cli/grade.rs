@@ -103,7 +103,10 @@ impl Args {
             jobs: self.jobs.map_or(Jobs::ByLoad, |jobs| Jobs::Fixed(jobs.into())),
             limit: Duration::from_secs(self.limit * 60),
             containers: self.backend.map(|backend| backend != BackendKind::Local),
-            expected: labrun_lab::load(&self.lab).map(|lab| Expected::of(&lab.lab.file.topology)).unwrap_or_default(),
+            expected: labrun_lab::for_projects(&self.lab)
+                .and_then(|lab| labrun_lab::load(&lab))
+                .map(|lab| Expected::of(&lab.lab.file.topology))
+                .unwrap_or_default(),
             lang: locale::lang(),
         };
         if !self.merge.is_empty() {

@@ -92,10 +92,10 @@ async fn attached(
     selection: &Selection,
     command: &str,
 ) -> Result<Held, CliError> {
-    let loaded = labrun_lab::load(lab)?;
+    let loaded = labrun_lab::load(&labrun_lab::for_projects(lab)?)?;
     let mut notes = undo_left(&selection.dir, command).await?;
     let found = labrun_attach::attach(source, &loaded, &globals.output, &selection.name, command).await?;
-    notes.extend(found.notes);
+    notes.extend(found.notes.into_iter().chain(found.counterparts.doubts));
     if let Source::Compose(dir) = source {
         notes.extend(crate::lint::errors(dir, &loaded.lab.file.topology));
     }

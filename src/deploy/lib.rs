@@ -16,7 +16,7 @@ pub mod testing;
 pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
-pub use backends::containers::process_of;
+pub use backends::containers::{client, process_of};
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::shell::{Reply, Shell};
@@ -33,7 +33,7 @@ pub use error::DeployError;
 pub use readiness::cluster::until_ready;
 pub use readiness::completeness::check_complete;
 pub use readiness::diagnosis::{Concern, Watch, proxy_mistake};
-pub use readiness::probe::{listening_addresses, unready_reason};
+pub use readiness::probe::{LISTENING_COMMAND, accepts_connections, listening_addresses, listening_in, unready_reason};
 pub use readiness::unready::Unready;
 pub use remove::{destroy, destroy_locked};
 pub use start::certificates::for_exported_services as exported_certificates;

@@ -58,6 +58,7 @@ pub fn deployment() -> Deployment {
 pub fn with_second_cluster() -> Deployment {
     let mut deployment = deployment();
     let plan = |node: &DeployedNode| NodePlan {
+        compose_service: None,
         name: node.name.clone(),
         address: [127, 64, 0, 10].into(),
         service: node.service.clone(),

@@ -84,6 +84,13 @@ impl Container<'_> {
         Ok((found.state.unwrap_or_default(), restarts))
     }
 
+    /// The command lines of its processes. The engine lists them, so the image needs no program for it.
+    pub async fn commands(&self) -> Result<Vec<String>, EngineError> {
+        let listed = self.engine.docker().top_processes(self.name, None).await;
+        let listed = listed.map_err(self.failed(localized!("получить список процессов", "list the processes of")))?;
+        Ok(listed.processes.into_iter().flatten().filter_map(|row| Some(row.last()?.trim().to_owned())).collect())
+    }
+
     /// Starts it; no error if it is already running.
     pub async fn start(&self) -> Result<(), EngineError> {
         self.engine

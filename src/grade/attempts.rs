@@ -78,6 +78,11 @@ impl Running<'_> {
             };
             let (observed, described) = self.observe(&ran, &Vec::from_iter(outcome.errors()), project, load);
             outcome.attempts.push(Attempt { logs: logs.exists().then_some(logs_name), ..described });
+            if let Ran::Unmapped { why, diagnosis } = ran {
+                outcome.diagnosis = diagnosis.map(|found| *found);
+                outcome.notes.push(why.clone());
+                return Some(outcome.open(why));
+            }
             seen.push(observed);
             last = Some(ran);
         }
@@ -95,6 +100,7 @@ impl Running<'_> {
             Ran::Run { run, .. } => (ending(run, self.course.work), run.verdict, first_reason(run)),
             Ran::Broken { diagnosis, .. } => (Ending::NothingWorks, Verdict::Fail, Some(diagnosis.brief())),
             Ran::Failed(why) | Ran::Unsuitable(why) => (Ending::Undecided, Verdict::InfraError, Some(why.clone())),
+            Ran::Unmapped { why, .. } => (Ending::Undecided, Verdict::Inconclusive, Some(why.clone())),
             Ran::Interrupted => (Ending::Undecided, Verdict::Inconclusive, None),
         };
         let predicts = |error: &&Mistake| match (run, ending) {
@@ -114,7 +120,11 @@ impl Running<'_> {
         let overloaded = both("компьютер был перегружен", "the machine was overloaded");
         let attempt = Attempt {
             run: run.map(|run| run.id.clone()),
-            verdict: if run.is_none() && !observed.counts() { Verdict::InfraError } else { verdict },
+            verdict: if matches!(ran, Ran::Broken { .. }) && !observed.counts() {
+                Verdict::InfraError
+            } else {
+                verdict
+            },
             points: observed.counts().then_some(points),
             reason: reason.map(|reason| if is_due_to_load { and(overloaded, "; ", &reason) } else { reason }),
             logs: None,
@@ -132,6 +142,7 @@ impl Running<'_> {
         let reason =
             reason.unwrap_or_else(|| both("результаты запусков различаются", "the runs have different results"));
         let points = Vec::from_iter(outcome.attempts.iter().filter_map(|attempt| attempt.points));
+        outcome.notes.extend(last.run().and_then(mapping_note));
         let (mut outcome, doubts) = match last {
             Ran::Run { run, notes, doubts, .. } if decision != Decision::Person => {
                 (self.with_run(outcome, &run, notes), doubts)
@@ -178,6 +189,16 @@ impl Running<'_> {
         }
         outcome
     }
+}
+
+/// Which services and ports the lab's names stand for in the results.
+fn mapping_note(run: &Run) -> Option<Text> {
+    let pairs = run.nodes.iter().filter_map(|node| {
+        let ports = node.service.named_ports().into_iter().map(|(name, number)| (name.to_owned(), number)).collect();
+        Some(format!("{} = {}", node.name, labrun_attach::with_ports(node.compose_service.as_ref()?, &ports)))
+    });
+    let list = Some(Vec::from_iter(pairs).join("; ")).filter(|list| !list.is_empty())?;
+    Some(both(format!("узлы лабораторной в проекте: {list}"), format!("the lab's nodes in the project: {list}")))
 }
 
 fn ending(run: &Run, work: Work) -> Ending {

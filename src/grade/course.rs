@@ -6,7 +6,7 @@ use labrun_compose::project::facts;
 use labrun_lab::answers;
 use labrun_lab::library::{LAB_FILE, in_folder};
 use labrun_lab::model::{Question, Topology};
-use labrun_lab::{LabError, Loaded, load, with_checks_of};
+use labrun_lab::{LabError, Loaded, for_projects, load, with_checks_of};
 use labrun_record::{Run, Verdict};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -50,8 +50,12 @@ pub struct Course {
 }
 
 impl Course {
-    /// Loads the lab, and the instructor's checks.
+    /// Loads the lab for compose projects, and the instructor's checks.
     pub fn load(lab: &str, checks: Option<&str>) -> Result<Course, LabError> {
+        Course::as_written(&for_projects(lab)?, checks.map(for_projects).transpose()?.as_deref())
+    }
+
+    fn as_written(lab: &str, checks: Option<&str>) -> Result<Course, LabError> {
         let visible = load(lab)?;
         let graded = match checks {
             Some(source) => with_checks_of(visible.clone(), source)?,
@@ -72,8 +76,8 @@ impl Course {
     pub fn of_lab(dir: &Path) -> Result<Course, LabError> {
         let (given, own) = (dir.join(GIVEN), dir.display().to_string());
         let course = match given.exists() {
-            true => Course::load(&given.display().to_string(), Some(&own))?,
-            false => Course::load(&own, None)?,
+            true => Course::as_written(&given.display().to_string(), Some(&own))?,
+            false => Course::as_written(&own, None)?,
         };
         Ok(Course { work: Work::Lab, correct: Some(load(&own)?.lab.file.topology), ..course })
     }

@@ -8,6 +8,7 @@ pub mod diagnostic;
 pub mod encoding;
 pub mod expr;
 pub mod fault_table;
+mod for_projects;
 pub mod health;
 pub mod in_place;
 pub mod indentation;
@@ -31,6 +32,7 @@ mod validate;
 pub mod yaml;
 
 pub use diagnostic::{Code, Diagnostic, LabError};
+pub use for_projects::for_projects;
 pub use init::{NewFile, REFERENCE, add_to_folder, init, into_new_folder, name_of, write_lab};
 pub use kinds::haproxy::entry_points;
 pub use kinds::pgbouncer::pooler;

@@ -69,7 +69,7 @@ pub fn find(source: &str) -> Result<Found, Diagnostic> {
     }
     match path.exists() {
         true => find_file(path),
-        false => find_builtin(source).ok_or_else(|| no_such_lab(source, source)),
+        false => find_builtin(source).filter(|_| !source.contains('/')).ok_or_else(|| no_such_lab(source, source)),
     }
 }
 
@@ -87,8 +87,9 @@ pub fn in_folder(folder: &Path) -> Library {
 }
 
 fn find_builtin(name: &str) -> Option<Found> {
-    let text = builtin(&format!("labs/{name}/{LAB_FILE}"))?;
-    let file = File::new(format!("{BUILTIN}{name}"), text);
+    let source = format!("{BUILTIN}{name}");
+    let (name, file) = name.strip_prefix("labs/").and_then(|path| path.split_once('/')).unwrap_or((name, LAB_FILE));
+    let file = File::new(source, builtin(&format!("labs/{name}/{file}"))?);
     Some(Found { file: Arc::new(file), library: Library { home: Home::Builtin(format!("labs/{name}/")) } })
 }
 

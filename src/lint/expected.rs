@@ -7,20 +7,24 @@ use labrun_lab::model::Topology;
 pub struct Expected {
     /// Whether it must be a cluster with Patroni.
     pub has_patroni: bool,
-    /// The services that it must have, by name.
+    /// The lab's names of its other nodes.
     pub services: Vec<String>,
+    /// The programs of these.
+    pub programs: Vec<String>,
 }
 
 impl Default for Expected {
     fn default() -> Expected {
-        Expected { has_patroni: true, services: Vec::new() }
+        Expected { has_patroni: true, services: Vec::new(), programs: Vec::new() }
     }
 }
 
 impl Expected {
     /// The expectations of the lab with this topology.
     pub fn of(topology: &Topology) -> Expected {
-        let services: Vec<_> = topology.service_nodes().map(|(name, _)| name.to_owned()).collect();
-        Expected { has_patroni: services.is_empty() || topology.postgres_nodes().next().is_some(), services }
+        let services: Vec<_> = topology.nodes_to_find().map(|(name, _)| name.to_owned()).collect();
+        let has_agents = topology.postgres_nodes().next().is_some() && !topology.is_plain();
+        let programs = services.iter().flat_map(|name| topology.program_names(name)).collect();
+        Expected { has_patroni: services.is_empty() || has_agents, services, programs }
     }
 }

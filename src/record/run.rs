@@ -116,6 +116,9 @@ pub struct NodeFacts {
     pub name: String,
     /// What runs on it.
     pub service: Service,
+    /// Its service in a compose project, if labrun has found it there by what the containers do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose_service: Option<String>,
     /// Its address.
     pub address: String,
     /// Published ports: (host port, node port).

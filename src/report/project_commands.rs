@@ -30,6 +30,11 @@ impl<'r> OwnProject<'r> {
     pub fn command(&self, fact: &Fact) -> Option<String> {
         let node = fact.node.as_deref();
         match &fact.source {
+            // The lab's client and the further containers of a service are not in the files.
+            Source::Exec { argv } if self.service(node?).is_none() => {
+                Some(format!("{}  # {}", Vec::from_iter(argv.iter().map(|word| quoted(word))).join(" "), node?))
+            }
+            Source::Logs { .. } | Source::Fault { .. } if self.service(node?).is_none() => None,
             // The result appears in the psql into which the statement was typed.
             Source::Sql { client: SqlClient { stage: SqlStage::Awaited | SqlStage::Abandoned, .. }, .. } => None,
             Source::Sql { statement, via, client } => self.psql(statement, via, client, fact),
@@ -64,7 +69,12 @@ impl<'r> OwnProject<'r> {
     }
 
     fn service(&self, node: &str) -> Option<&'r Service> {
-        self.project.services.iter().chain(&self.project.inactive).find(|service| service.name == node)
+        self.project.services.iter().chain(&self.project.inactive).find(|service| service.name == self.name(node))
+    }
+
+    /// The project's name for a node.
+    fn name<'a>(&'a self, node: &'a str) -> &'a str {
+        self.node(node).and_then(|node| node.compose_service.as_deref()).unwrap_or(node)
     }
 
     fn node(&self, name: &str) -> Option<&'r NodeFacts> {
@@ -79,7 +89,7 @@ impl<'r> OwnProject<'r> {
     fn docker(&self, verb: &str, node: &str) -> String {
         match self.container_name(node) {
             Some(name) => format!("docker {verb} {}", quoted(name)),
-            None => format!("{} {verb} {}", compose(self.project), quoted(node)),
+            None => format!("{} {verb} {}", compose(self.project), quoted(self.name(node))),
         }
     }
 
@@ -104,7 +114,7 @@ impl<'r> OwnProject<'r> {
         let user = login.user.clone().or(user).unwrap_or_else(|| credentials(&self.run.lab.topology).superuser);
         // psql needs a terminal to ask for the password. Compose provides one by default.
         let exec = if self.container_name(&client.name).is_some() { "exec -it" } else { "exec" };
-        let mut psql = format!("{} psql -h {}", self.docker(exec, &client.name), quoted(&server.name));
+        let mut psql = format!("{} psql -h {}", self.docker(exec, &client.name), quoted(self.name(&server.name)));
         if port != SQL_PORT {
             psql += &format!(" -p {port}");
         }
@@ -162,7 +172,10 @@ impl<'r> OwnProject<'r> {
             return ("curl".to_owned(), address);
         }
         let container = self.container_name(node).map_or_else(|| format!("$({})", self.docker("ps -q", node)), quoted);
-        (format!("docker run --rm --network container:{container} \\\n  curlimages/curl"), format!("{node}:{port}"))
+        (
+            format!("docker run --rm --network container:{container} \\\n  curlimages/curl"),
+            format!("{}:{port}", self.name(node)),
+        )
     }
 
     fn key(&self, node: &str, verb: &str, path: &str, tls: bool) -> Option<String> {

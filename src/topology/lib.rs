@@ -10,6 +10,7 @@ mod project;
 pub mod secrets;
 mod timing;
 
+pub use containers::plan as plan_container;
 pub use lab::MAX_NODES;
 pub use lab::kinds::postgres::{Credentials, volume_of};
 pub use lab::kinds::{AGENT_FILE, ConfigFile, Service, node_address};

@@ -127,6 +127,9 @@ pub struct NodePlan {
     pub address: Ipv4Addr,
     /// What runs on it.
     pub service: Service,
+    /// Its service in a compose project, if labrun has found it there by what the containers do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose_service: Option<String>,
     /// The entry points of an HAProxy node; the main one is the first. Empty if it has only the usual one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entry_points: Vec<EntryPoint>,
@@ -169,6 +172,7 @@ impl NodePlan {
             name,
             address,
             service,
+            compose_service: None,
             entry_points,
             publish,
             needs,

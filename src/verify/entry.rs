@@ -265,6 +265,7 @@ fn place_of(part: &str, loaded: &Loaded) -> Result<usize, VerifyError> {
 /// A run without results.
 pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timestamp) -> Run {
     let nodes = deployment.plan.nodes.iter().map(|plan| NodeFacts {
+        compose_service: plan.compose_service.clone(),
         name: plan.name.clone(),
         service: plan.service.clone(),
         address: plan.address.to_string(),

@@ -5,6 +5,8 @@
 //! engine, the latter are reported as ignored. `make attached` verifies all variants and prints a table of the
 //! messages.
 
+mod assignments;
+mod found;
 mod graded;
 mod live;
 mod messages;
@@ -23,7 +25,21 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 21] = [
+const LIVE: [Test; 26] = [
+    (
+        "found::checks_and_faults_need_no_programs_in_the_images",
+        found::checks_and_faults_need_no_programs_in_the_images,
+    ),
+    (
+        "found::an_ambiguous_node_gives_no_mark_until_a_label_decides",
+        found::an_ambiguous_node_gives_no_mark_until_a_label_decides,
+    ),
+    ("found::what_labrun_cannot_start_gives_no_mark", found::what_labrun_cannot_start_gives_no_mark),
+    (
+        "found::the_client_is_limited_closed_to_the_project_and_removed",
+        found::the_client_is_limited_closed_to_the_project_and_removed,
+    ),
+    ("found::a_server_that_rejects_labrun_gives_no_mark", found::a_server_that_rejects_labrun_gives_no_mark),
     (
         "live::a_typo_is_the_projects_mistake_and_its_copy_can_be_kept",
         services::a_typo_is_the_projects_mistake_and_its_copy_can_be_kept,
@@ -80,6 +96,7 @@ const LIVE: [Test; 21] = [
 pub fn trials() -> Vec<Trial> {
     let mut trials = crate::trials("attached", None, TOLD);
     trials.extend(crate::trials("attached", project::missing(), LIVE));
+    trials.extend(assignments::trials());
     // It prints a table and checks nothing, so it runs only on request.
     trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));
     trials

@@ -51,7 +51,7 @@ const WEB: &str = "frontend site\n  bind *:8080\n  log stdout format raw local0\
 const PROXY: &str = "listen site\n  bind *:8000\n  server web web:8080\nfrontend health\n  bind *:8001\n  \
                      http-request return status 204\n";
 
-fn write(dir: &Path, files: &[(&str, &str)]) {
+pub fn write(dir: &Path, files: &[(&str, &str)]) {
     for (path, text) in files {
         fs::create_dir_all(dir.join(path).parent().unwrap()).unwrap();
         fs::write(dir.join(path), text).unwrap();
@@ -89,14 +89,14 @@ pub fn a_project_without_patroni_is_attached_graded_and_imported() {
     let graded = project.labrun(&[&["grade", "submissions"], &options[..]].concat());
     let table = fs::read_to_string(root.join("marks/marks.csv")).unwrap();
     assert!(
-        table.contains("site-a,1,1,graded,no") && table.contains("site-c,0,1,graded,no"),
+        table.contains("site-a,1,1,graded,no") && table.contains("site-c,1,1,graded,no"),
         "{table}{}",
         graded.all()
     );
     // On an overloaded machine, a failure gives no mark instead of 0.
     assert!(!table.contains("site-b,1"), "{table}");
     let feedback = fs::read_to_string(root.join("marks/site-c/feedback.html")).unwrap();
-    assert!(feedback.contains("has no service") && !feedback.contains("Patroni"), "{feedback}");
+    assert!(feedback.contains("lb = balancer (http 8000, health 8001)") && !feedback.contains("Patroni"), "{feedback}");
     assert_eq!(docker(&["ps", "--all", "--quiet", "--filter", "name=-site-[abc]"]), Vec::<String>::new());
 
     project.labrun(&["import", "project", "--to", "imported"]).ends(0);

@@ -96,6 +96,7 @@ pub fn cluster(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology
         health_checks: Default::default(),
         is_starting: false,
         has_hidden_store: false,
+        counterparts: Default::default(),
         notes: Vec::new(),
         reach,
     })

@@ -69,7 +69,7 @@ pub fn conclusion(outcome: &Outcome, summary: Option<String>, lang: Lang) -> Str
     let mut lines: String = outcome.details.iter().map(line).collect();
     let has_summary = summary.is_some();
     lines.extend(summary.or_else(|| outcome.diagnosis.as_ref().map(|found| found.text(lang) + "\n")));
-    lines.extend(outcome.notes.iter().map(line));
+    lines.extend(outcome.notes.iter().filter(|note| !outcome.attention.contains(note)).map(line));
     // For the instructor's tables, a doubt ends with the failure.
     let reasons = outcome.attempts.iter().filter_map(|attempt| attempt.points.and(attempt.reason.clone()));
     let reasons = reasons.chain(outcome.checks.iter().filter_map(|check| check.reason.clone())).filter(|_| has_summary);

@@ -65,6 +65,7 @@ fn service(
         environment: node.get("environment").map(with_known).unwrap_or_default(),
         from_shell: from_shell.filter(|name| !known.contains_key(*name)).map(str::to_owned).collect(),
         variables: node.get("environment").map(|set| variables(file, set)).unwrap_or_default(),
+        labels: node.get("labels").map(|set| labels(file, set)).unwrap_or_default(),
         env_files: node.get("env_file").map(paths).unwrap_or_default(),
         depends_on: node.get("depends_on").map(|needs| depends_on(file, needs)).unwrap_or_default(),
         networks: node.get("networks").map(names).unwrap_or_default(),
@@ -260,6 +261,13 @@ fn variables(file: &Arc<File>, node: &Node) -> IndexMap<String, FilePosition> {
     });
     let mapped = node.entries().iter().map(|entry| (entry.key.clone(), FilePosition::of(file, &entry.key_span)));
     listed.chain(mapped).collect()
+}
+
+/// Labels have the forms of variables.
+fn labels(file: &Arc<File>, node: &Node) -> IndexMap<String, super::Label> {
+    let values = environment(node);
+    let label = |name: &String, at| super::Label { value: values.get(name).cloned().unwrap_or_default(), at };
+    variables(file, node).into_iter().map(|(name, at)| (name.clone(), label(&name, at))).collect()
 }
 
 /// Reads one path, or a list of paths or of mappings with `path`.

@@ -132,6 +132,7 @@ impl Service {
                 self.variables.shift_remove(name);
                 self.from_shell.shift_remove(name);
             }
+            ["labels"] => self.labels.clear(),
             ["env_file"] => self.env_files.clear(),
             ["depends_on"] => self.depends_on.clear(),
             ["depends_on", name] => self.depends_on.retain(|need| need.service != name),
@@ -214,6 +215,7 @@ impl Service {
         self.from_shell.extend(over.from_shell);
         self.environment.extend(over.environment);
         self.variables.extend(over.variables);
+        self.labels.extend(over.labels);
         self.env_files.extend(over.env_files);
         let needed: HashSet<_> = over.depends_on.iter().map(|need| &need.service).collect();
         self.depends_on.retain(|need| !needed.contains(&need.service));

@@ -23,7 +23,7 @@ pub use compose::within_project;
 pub use dockerfile::{Copy, Dockerfile, Stage, Step};
 pub use dockerfile::{matches, read as read_dockerfile};
 pub use patroni::Patroni;
-pub use service::{Need, Port, PortDirective, Service, Volume};
+pub use service::{Label, Need, Port, PortDirective, Service, Volume};
 pub use sources::OVERRIDE_NAMES;
 pub use variables::{assignments, environment, expand, is_name, is_open, words};
 

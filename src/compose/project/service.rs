@@ -60,6 +60,9 @@ pub struct Service {
     /// The files in `env_file`, relative to the project. Later ones take precedence.
     #[serde(skip)]
     pub env_files: Vec<String>,
+    /// Its `labels`.
+    #[serde(skip)]
+    pub labels: IndexMap<String, Label>,
     /// Its dependencies.
     pub depends_on: Vec<Need>,
     /// Its networks, if specified.
@@ -115,6 +118,15 @@ pub struct Service {
     /// How it is merged with the service that it overrides or extends.
     #[serde(skip)]
     pub written: Written,
+}
+
+/// The value of a label.
+#[derive(Debug, Clone)]
+pub struct Label {
+    /// Its text.
+    pub value: String,
+    /// Its location.
+    pub at: FilePosition,
 }
 
 /// The service that another one extends.

@@ -98,6 +98,7 @@ mod tests {
             cluster: None,
             disk_mib: None,
             starts_empty: false,
+            compose_service: None,
         });
         let reads = ["proxy", "proxy:sql", "proxy:read", "proxy:all"].map(|on| deployment.reads_only(on));
         assert_eq!(reads, [None, None, Some("/replica".to_owned()), Some("/read-only".to_owned())]);

@@ -50,11 +50,22 @@ pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Optio
 
 /// The addresses on which the programs in a node's container listen; `None` if they cannot be read.
 pub async fn listening_addresses(backend: &dyn Backend, node: &str) -> Option<Vec<SocketAddr>> {
+    listening_in(&backend.exec(node, &LISTENING_COMMAND.map(str::to_owned), COMMAND_LIMIT).await.ok()?.stdout)
+}
+
+/// The command that prints the sockets of a container.
+pub const LISTENING_COMMAND: [&str; 3] = ["cat", "/proc/net/tcp", "/proc/net/tcp6"];
+
+/// The listening addresses in its output.
+pub fn listening_in(tables: &str) -> Option<Vec<SocketAddr>> {
     const DOCKER_RESOLVER: std::net::Ipv4Addr = std::net::Ipv4Addr::new(127, 0, 0, 11);
-    let command = ["cat", "/proc/net/tcp", "/proc/net/tcp6"].map(str::to_owned);
-    let tables = backend.exec(node, &command, COMMAND_LIMIT).await.ok()?.stdout;
-    let addresses = labrun_supervise::ports::listening_addresses(&tables).filter(|it| it.ip() != DOCKER_RESOLVER);
+    let addresses = labrun_supervise::ports::listening_addresses(tables).filter(|it| it.ip() != DOCKER_RESOLVER);
     tables.contains("local_address").then(|| addresses.collect())
+}
+
+/// Whether a program listens at this address.
+pub async fn accepts_connections(address: SocketAddr) -> bool {
+    refusal("", address).await.is_none()
 }
 
 /// Like [`unready_reason`], for the probes that only need the node's addresses.

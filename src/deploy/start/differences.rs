@@ -150,6 +150,7 @@ mod tests {
             cluster: None,
             disk_mib: None,
             starts_empty: false,
+            compose_service: None,
         };
         Plan {
             deployment: "d".into(),

@@ -46,27 +46,27 @@ pub fn choose(folders: &[(PathBuf, u64)], expected: &Expected) -> Option<Chosen>
     latest(folders, projects, fits)
 }
 
-fn has_service(project: &Submission, expected: &Expected) -> bool {
-    project.project.services.iter().any(|service| expected.services.contains(&service.name))
+/// Whether a service has the name of one of the lab's, or its files name one of the lab's programs.
+fn has_service(read: &Submission, expected: &Expected) -> bool {
+    read.project.services.iter().any(|service| {
+        let built = service.built_from(&read.project.dockerfiles);
+        let words = || service.command.iter().chain(&service.image).chain(built.and_then(|file| file.base.as_ref()));
+        // The image of `redis-server` is `redis`.
+        let mut programs = expected.programs.iter().filter_map(|name| name.split('-').next());
+        expected.services.contains(&service.name)
+            || programs
+                .any(|name| words().any(|it| it.contains(name)) || built.is_some_and(|it| it.stage.mentions(name)))
+    })
 }
 
-/// Why a project is probably no attempt at the lab, if so.
+/// Why a project is probably no attempt at the lab, if so. Without Patroni, only its running containers show that.
 pub fn other_lab(dir: &Path, expected: &Expected) -> Option<Text> {
-    if expected.has_patroni {
-        return (!mentions_patroni(dir)).then(|| {
-            both(
-                "в работе есть проект, но в нём нет Patroni; возможно, это другая лабораторная",
-                "the submission contains a project, but none with Patroni; it may be another lab",
-            )
-        });
-    }
-    // A compose file that cannot be read is reported as a mistake.
-    labrun_compose::read(dir).ok().filter(|read| read.compose.is_some() && !has_service(read, expected))?;
-    let names = expected.services.join(", ");
-    Some(both(
-        format!("в работе есть проект, но в нём нет ни одного из сервисов {names}; возможно, это другая лабораторная"),
-        format!("the submission contains a project, but with none of the services {names}; it may be another lab"),
-    ))
+    (expected.has_patroni && !mentions_patroni(dir)).then(|| {
+        both(
+            "в работе есть проект, но в нём нет Patroni; возможно, это другая лабораторная",
+            "the submission contains a project, but none with Patroni; it may be another lab",
+        )
+    })
 }
 
 /// Whether a project has a node with Patroni, or at least its files name it, so that it is an attempt at the lab.
@@ -175,16 +175,15 @@ mod tests {
     }
 
     #[test]
-    fn a_lab_of_services_gets_the_project_with_their_names() {
+    fn a_lab_of_services_gets_the_project_with_their_programs() {
         let dir = tempfile::tempdir().unwrap();
         write(dir.path(), "cluster/compose.yaml", CLUSTER, 0);
         write(dir.path(), "site/compose.yaml", "services: {web: {image: nginx}}\n", 10);
-        let expected = Expected { has_patroni: false, services: vec!["web".to_owned(), "lb".to_owned()] };
+        let expected =
+            Expected { has_patroni: false, services: vec!["lb".to_owned()], programs: vec!["nginx".to_owned()] };
         let chosen = choose(&[(dir.path().to_owned(), 0)], &expected).unwrap();
         assert_eq!((chosen.dir.as_path(), chosen.older.len()), (dir.path().join("site").as_path(), 0));
         assert!(other_lab(&chosen.dir, &expected).is_none() && other_lab(&chosen.dir, &Expected::default()).is_some());
-        let why = other_lab(&dir.path().join("cluster"), &expected).unwrap();
-        assert!(why.get(labrun_lab::model::Lang::En).contains("none of the services web, lb"));
     }
 
     #[test]

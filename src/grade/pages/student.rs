@@ -72,7 +72,8 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
         "warnings": warnings.iter().map(|mistake| self::mistake(mistake, lang, true)).collect::<Vec<_>>(),
         "checks": checks.collect::<Vec<_>>(),
         "answers": answers.collect::<Vec<_>>(),
-        "notes": outcome.notes.iter().chain(outcome.details.iter().filter(|_| is_teacher)).map(text).collect::<Vec<_>>(),
+        "notes": outcome.notes.iter().filter(|note| !is_teacher || !outcome.attention.contains(note))
+            .chain(outcome.details.iter().filter(|_| is_teacher)).map(text).collect::<Vec<_>>(),
         "late": outcome.late,
         "submitted": outcome.submitted,
         "attention": if is_teacher { outcome.attention.iter().map(text).collect::<Vec<_>>() } else { Vec::new() },

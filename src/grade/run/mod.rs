@@ -96,6 +96,13 @@ pub enum Ran {
         /// Why the project itself may behave differently.
         doubts: Vec<Text>,
     },
+    /// labrun has not found the lab's nodes in the project, or cannot log in to them. The author can change that.
+    Unmapped {
+        /// The reason, with its remedy.
+        why: Text,
+        /// The error of a service, if one has failed.
+        diagnosis: Option<Box<Diagnosis>>,
+    },
     /// The project cannot be run here, which is not its mistake.
     Unsuitable(Text),
     /// This machine failed, or the time was over.

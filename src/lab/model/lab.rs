@@ -32,6 +32,10 @@ pub struct LabFile {
     /// Codes of warnings about this lab that are intended and not shown, such as `LR0131` for a read-only entry point.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept_warnings: Vec<String>,
+    /// Another lab file in the same folder, with which compose projects are checked. It is for a lab whose steps would do the
+    /// student's work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub for_projects: Option<String>,
     /// Values for expressions, which use them as `vars.NAME`.
     #[serde(default)]
     pub vars: IndexMap<String, Value>,

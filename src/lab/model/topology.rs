@@ -61,6 +61,23 @@ impl Topology {
         self.service_nodes().filter(|(_, node)| node.client).map(|(name, _)| name.to_owned()).collect()
     }
 
+    /// The nodes that are found in a project by what its containers do: services except clients, and plain PostgreSQL.
+    pub fn nodes_to_find(&self) -> impl Iterator<Item = (&str, &Node)> {
+        self.nodes.iter().map(|(name, node)| (name.as_str(), node)).filter(|(_, node)| match node {
+            Node::Service(service) => !service.client,
+            Node::Postgres(server) => server.is_plain(self),
+            _ => false,
+        })
+    }
+
+    /// The names that a node's program can have in a project.
+    pub fn program_names(&self, name: &str) -> Vec<String> {
+        match self.nodes.get(name) {
+            Some(Node::Service(service)) => service.program_names(),
+            other => Vec::from_iter(other.map(|node| node.kind().name.to_owned())),
+        }
+    }
+
     /// Whether PostgreSQL has no agents. In a valid lab, either all of its nodes have one, or none.
     pub fn is_plain(&self) -> bool {
         self.postgres_nodes().any(|(_, node)| node.is_plain(self))

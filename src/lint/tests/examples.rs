@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use super::cases::{Edit, written};
 use crate::*;
 
-/// The findings for a lab that needs the service `proxy`, on a computer where port 22 is in use.
+/// The findings for a lab that needs four services, on a computer where port 22 is in use.
 fn findings(edits: &[Edit]) -> Vec<Finding> {
     let submission = labrun_compose::read(written("etcd", edits).path()).unwrap();
-    let lab = Expected { services: vec!["proxy".to_owned()], ..Expected::default() };
+    let lab = Expected { services: ["a", "b", "c", "proxy"].map(str::to_owned).to_vec(), ..Expected::default() };
     apply_rules(&Context::new(&submission, Some(&lab), &|_| HashMap::from([(22, "sshd".to_owned())]))).findings
 }
 

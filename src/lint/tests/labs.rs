@@ -53,13 +53,15 @@ fn messages(expected: &Expected, files: &[(&str, &str)]) -> Vec<String> {
 
 #[test]
 fn a_lab_of_services_needs_its_services_and_no_cluster() {
-    let expected = Expected { has_patroni: false, services: vec!["web".to_owned(), "lb".to_owned()] };
+    let expected =
+        Expected { has_patroni: false, services: vec!["web".to_owned(), "lb".to_owned()], programs: Vec::new() };
     let compose = "services:\n  web: {image: 'caddy:2'}\n  lb:\n    image: haproxy:2.4\n    depends_on: [web]\n    \
                        volumes: ['./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg']\n";
     let config = "defaults\n  mode http\nlisten site\n  bind *:8080\n  server web web:80 check\n";
     let with = |compose: &str| messages(&expected, &[("compose.yaml", compose), ("haproxy.cfg", config)]);
     assert_eq!(with(compose), Vec::<String>::new());
-    assert_eq!(with(&compose.replace("  lb:", "  balancer:")), ["compose.yaml has no service `lb`"]);
+    assert_eq!(with(&compose.replace("  lb:", "  balancer:")), [""; 0]);
+    assert_eq!(with("services: {web: {image: x}}"), ["compose.yaml starts fewer containers than the lab has nodes"]);
     assert!(with(&compose.replace("[web]", "[wep]"))[0].contains("wep"));
     let same_port = compose.replace("2'}", "2', ports: ['80:80']}") + "    ports: ['80:8080']\n";
     assert_eq!(with(&same_port), ["port 80 of the host is published by both `web` and `lb`"]);

@@ -27,6 +27,7 @@ pub fn of_services(now: u64) -> Story {
 fn lab(deployment: &Deployment) -> Run {
     let loaded = labrun_lab::load("builtin:ha-postgres").unwrap();
     let nodes = deployment.nodes.iter().map(|node| NodeFacts {
+        compose_service: None,
         name: node.name.clone(),
         service: node.service.clone(),
         address: node.main.ip().to_string(),

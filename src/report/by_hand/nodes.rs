@@ -33,6 +33,10 @@ impl<'r> Nodes<'r> {
     pub fn of(run: &'r Run, project: &'r Project) -> Option<Self> {
         let mut configs = BTreeMap::new();
         for node in &run.nodes {
+            // The steps have the lab's names.
+            if node.compose_service.as_ref().is_some_and(|service| *service != node.name) {
+                return None;
+            }
             configs.extend(config(run, project, project.service(&node.name)?).map(|found| (node.name.as_str(), found)));
         }
         let encrypted = configs.iter().filter(|(_, (_, settings))| settings["restapi"]["certfile"].is_string());

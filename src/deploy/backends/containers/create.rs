@@ -158,7 +158,7 @@ pub async fn container(
 }
 
 /// Removes a container, but not its named volumes.
-async fn remove(engine: &Engine, name: &str) -> Result<(), EngineError> {
+pub async fn remove(engine: &Engine, name: &str) -> Result<(), EngineError> {
     let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
     engine
         .docker()

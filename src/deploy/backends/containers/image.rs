@@ -49,7 +49,7 @@ pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineEr
 }
 
 /// Pulls an image, unless it already exists.
-async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Result<(), DeployError> {
+pub async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Result<(), DeployError> {
     if id(engine, image).await?.is_some() {
         return Ok(());
     }

@@ -2,6 +2,7 @@
 
 mod addresses;
 pub mod build;
+pub mod client;
 mod context;
 mod create;
 mod error;

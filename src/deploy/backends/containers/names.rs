@@ -12,7 +12,7 @@ use crate::{Deployment, DockerPlacement};
 pub const OWNER: &str = "org.labrun.deployment";
 /// The label with the digest of the sources.
 pub const RECIPE: &str = "org.labrun.recipe";
-const PROJECT: &str = "com.docker.compose.project";
+pub(super) const PROJECT: &str = "com.docker.compose.project";
 
 /// The labels of an object.
 pub type Labels = HashMap<String, String>;

@@ -202,6 +202,7 @@ mod tests {
             cluster: None,
             disk_mib: None,
             starts_empty: false,
+            compose_service: None,
         };
         let all: Vec<String> =
             forwarded(&plan, [127, 40, 1], 21_000).all().map(|address| address.to_string()).collect();

@@ -314,6 +314,7 @@ mod tests {
             cluster: None,
             disk_mib: None,
             starts_empty: false,
+            compose_service: None,
         };
         deployment.plan.nodes = vec![plan("a", 10), plan("b", 11)];
         let rule = |from: &str, to: &str, fault| NetworkRule { from: from.into(), to: to.into(), fault };

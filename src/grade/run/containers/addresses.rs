@@ -14,7 +14,7 @@ use super::upload::PROJECT;
 const ATTEMPTS: usize = 10;
 
 /// Changes an isolated compose file, and creates those of its networks that have no subnet.
-pub async fn fix(engine: &Engine, project: &str, compose: &mut Value) -> Result<(), EngineError> {
+pub async fn fix(engine: &Engine, project: &str, compose: &mut Value, clients: usize) -> Result<(), EngineError> {
     for (network, settings) in compose["networks"].as_object().cloned().unwrap_or_default() {
         let mut services = compose["services"].as_object().into_iter().flat_map(|services| services.values());
         if services.all(|service| service["networks"].get(&network).is_none()) {
@@ -28,7 +28,7 @@ pub async fn fix(engine: &Engine, project: &str, compose: &mut Value) -> Result<
                 create(engine, project, &name).await?
             }
         };
-        assign(compose, &network, &subnet);
+        assign(compose, &network, &subnet, clients);
     }
     Ok(())
 }
@@ -61,14 +61,14 @@ async fn create(engine: &Engine, project: &str, name: &str) -> Result<String, En
     attempt().await.map_err(engine.failed(localized!("создать сеть {name}", "create the network {name}")))
 }
 
-/// The first address is the gateway's, and the second stays free for labrun's own container.
-fn assign(compose: &mut Value, network: &str, subnet: &str) -> Option<()> {
+/// The first address is the gateway's, and the next ones stay free for labrun's own container and the lab's clients.
+fn assign(compose: &mut Value, network: &str, subnet: &str, clients: usize) -> Option<()> {
     let (start, bits) = subnet.split_once('/')?;
     let hosts = u32::MAX.checked_shr(bits.parse().ok()?)?;
     let start = u32::from(start.parse::<Ipv4Addr>().ok()?) & !hosts;
     let written = compose.to_string();
     let all = (3..hosts).map(|host| Ipv4Addr::from(start + host));
-    let mut free = all.filter(|address| !written.contains(&format!("\"{address}\"")));
+    let mut free = all.filter(|address| !written.contains(&format!("\"{address}\""))).skip(clients);
     for service in compose["services"].as_object_mut()?.values_mut() {
         let settings = service.get_mut("networks").and_then(|networks| networks.get_mut(network));
         if let Some(settings) = settings.filter(|settings| settings["ipv4_address"].is_null()) {
@@ -88,7 +88,7 @@ mod tests {
             "a": {"networks": {"n": {}}}, "b": {"networks": {"n": {"ipv4_address": "10.1.0.3"}}},
             "c": {"networks": {"n": {}}}, "d": {"network_mode": "service:a"},
         }});
-        assign(&mut compose, "n", "10.1.0.0/24");
+        assign(&mut compose, "n", "10.1.0.0/24", 0);
         let addresses = ["a", "b", "c", "d"].map(|name| &compose["services"][name]["networks"]["n"]["ipv4_address"]);
         assert_eq!(json!(addresses), json!(["10.1.0.4", "10.1.0.3", "10.1.0.5", null]));
     }

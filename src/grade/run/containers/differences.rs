@@ -3,9 +3,11 @@
 use std::path::Path;
 
 use bollard::models::ChangeType;
+use labrun_attach::Counterparts;
+use labrun_compose::project::Project;
 use labrun_diagnosis::Diagnosis;
 use labrun_engine::Engine;
-use labrun_lab::model::{Lang, Text};
+use labrun_lab::model::{Lang, Text, Topology};
 use labrun_record::texts::both;
 use serde_json::{Map, Value};
 
@@ -25,9 +27,24 @@ pub struct Differences {
     /// The files that were copied instead of mounted. One that labrun has changed has no source.
     pub files: Vec<Copied>,
     pub lacks_buildkit: bool,
+    /// The services whose servers change their mounted files, and also work if they cannot replace them.
+    pub rewriting: Vec<String>,
 }
 
 impl Differences {
+    /// Takes the lab's word for which servers rewrite their files. A script that replaces a mounted file would still fail.
+    pub fn allow_rewriting(&mut self, found: &Counterparts, project: &Project, lab: &Topology) {
+        let rewrites = lab.service_nodes().filter(|(_, node)| node.in_project.iter().any(|it| it.rewrites_config));
+        let found = rewrites.filter_map(|(name, _)| found.nodes.iter().find(|it| it.node == name));
+        for service in found.filter_map(|it| project.service(&it.service)) {
+            let replaces =
+                service.startup.commands.iter().any(|it| ["sed", "mv", "rm", "perl"].contains(&it.program()));
+            if !replaces {
+                self.rewriting.push(service.name.clone());
+            }
+        }
+    }
+
     /// Why this failure can be the copy's.
     pub fn of_failure(&self, diagnosis: Option<&Diagnosis>) -> Option<Text> {
         let of_node = diagnosis.and_then(|found| {
@@ -72,7 +89,8 @@ impl Differences {
     async fn forbidden_write(&self, engine: &Engine, id: &str, name: &str) -> Option<String> {
         let (container, service) = (engine.container(id), &self.services[name]);
         let files = Vec::from_iter(self.files.iter().filter(|file| file.service == name));
-        for file in &files {
+        let may_rewrite = |file: &Copied| self.rewriting.contains(&file.service) && is_writable(service, &file.target);
+        for file in files.iter().filter(|file| !may_rewrite(file)) {
             if let Ok(before) = std::fs::read_to_string(&file.source)
                 && container.file(&file.target).await.is_some_and(|now| now != before)
             {
@@ -95,6 +113,13 @@ impl Differences {
     }
 }
 
+fn is_writable(service: &Value, target: &str) -> bool {
+    let mut mounts = service["volumes"].as_array().into_iter().flatten();
+    mounts.any(|mount| {
+        super::isolate::parts(mount).is_some_and(|it| it.1 == target) && !super::isolate::is_read_only(mount)
+    })
+}
+
 fn untested(service: &Value) -> Option<&'static str> {
     let needs_collector = !matches!(service["logging"]["driver"].as_str(), None | Some("json-file" | "local" | "none"));
     UNTESTED.into_iter().find(|key| service.get(key).is_some()).or(needs_collector.then_some("logging"))
@@ -112,6 +137,29 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_a_server_may_rewrite_its_file_and_only_a_writable_one() {
+        let text =
+            "services:\n  a: {image: x, command: serve}\n  b: {image: x, command: sh -c 'sed -i s/a/b/ f; serve'}\n";
+        let file = std::sync::Arc::new(labrun_lab::diagnostic::File::new("compose.yaml", text));
+        let node = json!({"kind": "service", "in_project": {"rewrites_config": true}});
+        let lab = serde_json::from_value(json!({"nodes": {"a": node, "b": node}})).unwrap();
+        let found = |name: &str| labrun_attach::Counterpart {
+            node: name.into(),
+            service: name.into(),
+            ports: [].into(),
+            is_listening: true,
+        };
+        let (found, mut differences) =
+            (Counterparts { nodes: vec![found("a"), found("b")], doubts: vec![] }, Differences::default());
+        differences.allow_rewriting(&found, &labrun_compose::Submission::of(&[file]).project, &lab);
+        assert_eq!(differences.rewriting, ["a"]);
+        assert_eq!(
+            ["/a", "/b"].map(|path| is_writable(&json!({"volumes": ["/p:/a", "/p:/b:ro"]}), path)),
+            [true, false]
+        );
+    }
 
     #[test]
     fn only_a_failure_that_the_isolation_can_cause_is_in_doubt() {

@@ -32,6 +32,8 @@ pub enum Failure {
     Project(Box<Diagnosis>),
     /// This machine or its network.
     Machine(Text),
+    /// It may run, but the lab's nodes are not known in it.
+    Unmapped(Text),
 }
 
 impl From<Diagnosis> for Failure {

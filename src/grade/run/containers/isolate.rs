@@ -243,8 +243,7 @@ fn mounts(
             mounts.push(json!(target));
             continue;
         };
-        let options = mount.as_str().and_then(|text| text.splitn(3, ':').nth(2)).unwrap_or_default();
-        let is_read_only = mount["read_only"] == true || options.split(',').any(|option| option == "ro");
+        let is_read_only = is_read_only(mount);
         if !source.starts_with('/') {
             volumes.insert(source.clone(), json!({}));
             mounts.push(json!(format!("{source}:{target}{}", if is_read_only { ":ro" } else { "" })));
@@ -276,6 +275,11 @@ fn mounts(
         }
     }
     json!(mounts)
+}
+
+pub fn is_read_only(mount: &Value) -> bool {
+    let options = mount.as_str().and_then(|text| text.splitn(3, ':').nth(2)).unwrap_or_default();
+    mount["read_only"] == true || options.split(',').any(|option| option == "ro")
 }
 
 /// The source and target of a volume in the short or the long syntax.

@@ -1,11 +1,11 @@
 //! The limits of each container. A lower limit of the project stays, because it can be why the project does not work.
 
+use labrun_deploy::client::{self, LOG_SIZE};
 use serde_json::{Map, Value, json};
 
-const MEMORY: f64 = (1 << 30) as f64;
-const PROCESSORS: f64 = 1.0;
-const PROCESSES: f64 = 512.0;
-const LOG_SIZE: &str = "20m";
+const MEMORY: f64 = client::MEMORY as f64;
+const PROCESSORS: f64 = client::PROCESSORS as f64;
+const PROCESSES: f64 = client::PROCESSES as f64;
 
 /// The settings for the copy of a service.
 pub fn of(service: &Value) -> Map<String, Value> {

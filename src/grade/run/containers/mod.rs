@@ -13,9 +13,11 @@ mod first_copies;
 mod inputs;
 mod isolate;
 mod limits;
+mod nodes;
 mod process;
 mod program;
 mod reach;
+mod replicas;
 mod services;
 mod upload;
 mod zookeeper;
@@ -26,7 +28,8 @@ use std::time::{Duration, Instant};
 
 use bollard::query_parameters::{ListImagesOptionsBuilder, PruneImagesOptionsBuilder};
 use labrun_attach::{
-    AttachError, Attachment, NOWHERE, Source, attach, configurations_with_statistics, is_reference_lab,
+    AttachError, Attachment, Counterparts, NOWHERE, Source, attach, check_labels, configurations_with_statistics,
+    is_reference_lab, with_remedy,
 };
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
@@ -170,17 +173,22 @@ impl Containers {
         if let Some(why) = isolate::scaling_problem(&project) {
             return Ran::Unsuitable(why);
         }
+        let lab = &course.visible().lab.file.topology;
+        if let Err(problem) = check_labels(&project, lab) {
+            return Ran::Unmapped { why: with_remedy(&problem), diagnosis: None };
+        }
         // The copy of an earlier attempt can have been kept.
         if let Err(why) = self.remove(subject.name).await {
             return Ran::Failed(why);
         }
-        let mut services = Services::new(&self.engine, subject.name, &project, &course.visible().lab.file.topology);
+        let mut services = Services::new(&self.engine, subject.name, &project);
         let mut differences = Differences::default();
         let started = async {
             self.start(subject, course, &project, &mut services, &mut differences).await?;
+            self.find_nodes(subject, &project, lab, &mut services).await?;
             let mut attached = self.attach(subject, course, &mut services).await?;
             tokio::select! {
-                notes = until_services_answer(&attached.deployment) => attached.notes.extend(notes),
+                notes = until_services_answer(&attached.deployment, &attached.counterparts) => attached.notes.extend(notes),
                 failure = self.until_hopeless(subject, &mut services) => return Err(failure),
             }
             self.look(subject, &mut services).await.map(|()| attached)
@@ -195,7 +203,14 @@ impl Containers {
                 subject.sources.complete(&mut diagnosis);
                 // Compose names the files of the copy.
                 diagnosis.mask(&|text| *text = text.replace(&format!("{}/", subject.project.display()), ""));
-                return Ran::Broken { doubts: Vec::from_iter(differences.of_failure(Some(&diagnosis))), diagnosis };
+                let of_isolation = lab.nodes_to_find().next().and_then(|_| services.isolation_doubt());
+                let doubts = Vec::from_iter(differences.of_failure(Some(&diagnosis)).or(of_isolation));
+                return Ran::Broken { doubts, diagnosis };
+            }
+            Some(Err(Failure::Unmapped(why))) => {
+                let mut diagnosis = services.any_failure().map(Box::new);
+                diagnosis.iter_mut().for_each(|found| subject.sources.complete(found));
+                return Ran::Unmapped { why, diagnosis };
             }
             Some(Err(Failure::Machine(why))) => return Ran::Failed(why),
             None => {
@@ -203,11 +218,15 @@ impl Containers {
                 return Ran::Interrupted;
             }
         };
-        let mut loaded = match course.with_hidden_checks(attached.loaded) {
+        // A project has no certificates from the lab's authority, but steps that `when` leaves out can name it.
+        let mut known = attached.loaded;
+        let certificates = std::mem::replace(&mut known.lab.file.topology.certificates, lab.certificates.clone());
+        let mut loaded = match course.with_hidden_checks(known) {
             Ok(loaded) => loaded,
             // For example a check for a node that the project does not have.
             Err(error) => return Ran::Unsuitable(displayed(error)),
         };
+        loaded.lab.file.topology.certificates = certificates;
         course.complete(&mut loaded, subject.project);
         if is_reference_lab(course.visible()) {
             synchronous_mode::adapt_checks(&mut loaded, &attached.deployment).await;
@@ -224,11 +243,18 @@ impl Containers {
             _ = Box::pin(self.until_hopeless(subject, &mut services)), if attached.deployment.has_postgres() => checks.await,
         };
         if let Ran::Run { run, doubts, .. } = &mut ran {
+            let found = &attached.counterparts;
+            let diagnosis = run.diagnosis().map(|diagnosis| nodes::with_service(diagnosis, found));
+            if run.verdict != Verdict::Pass && !found.nodes.is_empty() {
+                services.look().await;
+                doubts.extend(nodes::doubts(run, diagnosis.as_ref(), found, &services));
+            }
+            differences.allow_rewriting(found, &project, lab);
             let has_points = run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0);
             if run.verdict != Verdict::Pass
                 && (!has_points || run.diagnosis().is_some_and(|found| found.node.is_some()))
             {
-                doubts.extend(differences.of_failure(run.diagnosis()));
+                doubts.extend(differences.of_failure(diagnosis.as_ref()));
             }
             if has_points {
                 doubts.extend(differences.of_success(&self.engine, subject.name).await);
@@ -261,7 +287,9 @@ impl Containers {
 
     /// Stores the log of each container. The result does not depend on them, so errors are ignored.
     pub async fn save_logs(&self, subject: &Subject<'_>) {
-        for (id, service) in upload::containers(&self.engine, subject.name).await.unwrap_or_default() {
+        let containers = upload::containers(&self.engine, subject.name).await.unwrap_or_default();
+        // The lab's client is no service.
+        for (id, service) in containers.into_iter().filter(|(_, service)| !service.is_empty()) {
             let Some(mut file) = subject.sources.log_file(subject.logs, &service) else { continue };
             let _ = self.engine.container(&id).logs(0, None, &mut |piece| file.write(piece)).await;
         }
@@ -305,6 +333,10 @@ impl Containers {
                     return Ok(attached);
                 }
                 Err(error @ AttachError::Files(_)) if services.has_lost_a_node() => return Err(failure(error)),
+                Err(error @ AttachError::NoClient(_)) => return Err(Failure::Machine(with_remedy(&error))),
+                Err(error @ (AttachError::Mapping(_) | AttachError::NoLogin { .. })) if is_final => {
+                    return Err(Failure::Unmapped(with_remedy(&error)));
+                }
                 // A script may not have started its server yet.
                 Err(AttachError::Lacks { .. } | AttachError::Files(_)) if !is_late => {}
                 // The checks that do not need a proxy can still give points.
@@ -334,8 +366,12 @@ impl Containers {
         if let Some(finding) = finding {
             return Err(Diagnosis::new(Text::Same(finding.message), Origin::Unknown).into());
         }
-        let Isolated { mut compose, builds, files, original } =
-            isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
+        let mut isolated = isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
+        let lab = &course.visible().lab.file.topology;
+        if !labrun_lint::Expected::of(lab).has_patroni {
+            replicas::add(&mut isolated);
+        }
+        let Isolated { mut compose, builds, files, original } = isolated;
         (differences.services, differences.files) = (original, files.clone());
         upload::allow_scripts(subject.project);
         let show = |line: &str| self.progress.output(line);
@@ -349,7 +385,7 @@ impl Containers {
             self.first_builds.run(&one.dockerfile_text(), build).await?;
         }
         self.progress.stage(Stage::Start);
-        let fixed = addresses::fix(&self.engine, subject.name, &mut compose).await;
+        let fixed = addresses::fix(&self.engine, subject.name, &mut compose, lab.client_names().len()).await;
         fixed.map_err(|error| Failure::Machine(displayed(error)))?;
         let file = subject.runs.join(COMPOSE_FILE);
         let written = std::fs::create_dir_all(subject.runs).and_then(|()| std::fs::write(&file, compose.to_string()));
@@ -436,12 +472,21 @@ fn has_settings(attached: &Attachment) -> bool {
 }
 
 /// Checks expect started services, as after `labrun deploy`. Returns notes about those that do not answer in time.
-async fn until_services_answer(deployment: &Deployment) -> Vec<Text> {
+async fn until_services_answer(deployment: &Deployment, found: &Counterparts) -> Vec<Text> {
     let (backend, deadline) = (deployment.backend(), Instant::now() + CREATION_LIMIT);
     let mut notes = Vec::new();
-    for node in deployment.nodes.iter().filter(|node| matches!(node.service, Service::Generic { .. })) {
+    for node in deployment
+        .nodes
+        .iter()
+        .filter(|node| matches!(node.service, Service::Generic { .. }) || node.service.is_plain())
+    {
+        // The search for the nodes has already waited for their ports.
+        let is_overdue = found.nodes.iter().any(|it| it.node == node.name && !it.is_listening);
         while let Some(why) = unready_reason(&*backend, node).await {
-            if Instant::now() > deadline || matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped)) {
+            if is_overdue
+                || Instant::now() > deadline
+                || matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped))
+            {
                 let name = &node.name;
                 notes.push(both(
                     format!("сервис {name} не был готов к началу проверок: {why}"),
@@ -466,7 +511,7 @@ fn listening_note(name: &str, addresses: &[std::net::SocketAddr]) -> Text {
 }
 
 fn has_addresses(attached: &Attachment) -> bool {
-    attached.deployment.nodes.iter().all(|node| node.main != NOWHERE)
+    attached.deployment.nodes.iter().all(|node| node.main != NOWHERE || node.service.named_ports().is_empty())
 }
 
 fn out_of_reach() -> Text {

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use labrun_attach::Counterparts;
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_deploy::process_of;
 use labrun_diagnosis::{Diagnosis, Node, Observations, Origin, Process, diagnose};
 use labrun_engine::Engine;
-use labrun_lab::model::{Text, Topology};
+use labrun_lab::model::Text;
+use labrun_record::texts::{and, both};
 
 use super::upload::containers;
 
@@ -34,11 +36,10 @@ pub struct Services<'a> {
 }
 
 impl<'a> Services<'a> {
-    pub fn new(engine: &'a Engine, name: &'a str, project: &Project, lab: &Topology) -> Services<'a> {
+    pub fn new(engine: &'a Engine, name: &'a str, project: &Project) -> Services<'a> {
         let has_cluster = project.services.iter().any(|service| service.kind == Kind::Patroni);
         let roles = project.services.iter().map(|service| match service.kind {
             Kind::Patroni => Role::Node,
-            _ if !has_cluster && lab.nodes.contains_key(&service.name) => Role::Node,
             Kind::Etcd | Kind::Zookeeper | Kind::Consul if has_cluster => Role::Store,
             Kind::Haproxy => Role::Proxy,
             _ => Role::Other,
@@ -47,6 +48,39 @@ impl<'a> Services<'a> {
         let mut nodes = Vec::from_iter(roles.keys().map(|name| Node { name: name.clone(), ..Node::default() }));
         nodes.sort_by_key(|node| roles[&node.name]);
         Services { engine, project: name, roles, nodes, containers: BTreeMap::new(), announced: BTreeSet::new() }
+    }
+
+    /// Takes these as the nodes of a lab without a cluster. The end of one that is in doubt proves nothing.
+    pub fn set_nodes(&mut self, found: &Counterparts) {
+        if self.with_role(Role::Node).count() == 0 && found.doubts.is_empty() {
+            self.roles.extend(found.nodes.iter().map(|node| (node.service.clone(), Role::Node)));
+        }
+    }
+
+    /// The failure of any service that has ended with an error, or repeats one.
+    pub fn any_failure(&self) -> Option<Diagnosis> {
+        self.failures().min_by_key(|found| found.origin)
+    }
+
+    /// Why the nodes can lack something that another service would have provided outside the isolated network.
+    pub fn isolation_doubt(&self) -> Option<Text> {
+        let mut ended = self.with_role(Role::Other).filter(|node| matches!(node.process, Process::Exited(1..)));
+        let is_of_network = |found: &Diagnosis| found.origin == Origin::Network;
+        let found = ended.find_map(|node| Observations::default().of_node(node).filter(is_of_network))?;
+        let doubt = both("у копии проекта нет выхода в сеть", "the project's copy has no external network");
+        Some(and(doubt, "; ", &found.brief()))
+    }
+
+    /// Whether the process of this service has ended at least once.
+    pub fn has_ended(&self, service: &str) -> bool {
+        self.nodes.iter().any(|node| node.name == service && node.process.has_ended())
+    }
+
+    fn failures(&self) -> impl Iterator<Item = Diagnosis> {
+        self.nodes.iter().filter(|node| node.process != Process::Exited(0)).filter_map(|node| {
+            let found = Observations::default().of_node(node)?;
+            (node.process.has_ended() || found.error().is_some_and(|error| error.times > 1)).then_some(found)
+        })
     }
 
     /// Reads the state of each container, and the new part of its log.

@@ -54,9 +54,10 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
 
 /// The lab with all checks and the student's topology, and what its run cannot show.
 fn prepare(subject: &Subject<'_>, course: &Course) -> Result<(Loaded, Vec<Text>), Box<Ran>> {
+    let lab = &course.visible().lab.file.topology;
     let (mut own, notes) = match course.work {
         // Its services have images and commands of their own, and those of the lab would prove nothing about them.
-        Work::Project if course.visible().lab.file.topology.service_nodes().next().is_some() => {
+        Work::Project if lab.is_plain() || lab.service_nodes().next().is_some() => {
             return Err(Box::new(Ran::Unsuitable(both(
                 "сервисы проекта labrun запускает только в контейнерах: проверьте работы с --backend docker",
                 "labrun runs the services of a project only in containers; grade with --backend docker",

@@ -20,7 +20,7 @@ pub enum AgentKind {
 }
 
 /// A PostgreSQL node.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PostgresNode {
     /// Nodes that must be running before this one starts.

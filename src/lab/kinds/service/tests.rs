@@ -34,6 +34,22 @@ fn planned(settings: &str, files: &[(&str, &str)]) -> (LocalNode, Container) {
 }
 
 #[test]
+fn a_client_needs_no_command_and_has_no_ports_and_a_process_is_a_pattern() {
+    let errors = |keys: &str| {
+        let text = format!(
+            "lab: labrun/v1\nname: a\ntitle: A\ntopology: {{nodes: {{a: {{kind: service, {keys}}}}}}}\n\
+             parts: [{{id: a, title: A, steps: [{{exec: {{on: a, argv: [id]}}, expect: [code == 0]}}]}}]\n"
+        );
+        let found = crate::load_text("a", &text).err().into_iter().flat_map(|error| error.diagnostics);
+        Vec::from_iter(found.filter(|it| !it.warning).map(|it| it.message))
+    };
+    assert_eq!(errors("client: true, program: {}"), [""; 0]);
+    assert_eq!(errors("program: {}"), ["the first word of a command must be a program"]);
+    assert_eq!(errors("client: true, image: a, ports: {a: 1}"), ["a client cannot have `ports`"]);
+    assert_eq!(errors("image: a, in_project: {process: '['}"), ["`process` is not a regular expression"]);
+}
+
+#[test]
 fn templates_get_the_addresses_and_folders_of_their_backend() {
     let text = "{{ node.listen }} {{ nodes.cache.address }}:{{ nodes.cache.ports.redis }} {{ node.volumes.site }}\n";
     let settings =

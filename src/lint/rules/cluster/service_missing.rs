@@ -10,25 +10,28 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::ServiceMissing,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "The checks of a lab find its services by their names, so the compose file must use the same ones.",
-        ru: "Проверки лабораторной находят сервисы по именам, поэтому в файле compose имена должны быть теми же.",
+        en: "Each node of a lab needs its own container, which must start without a profile. Its name does not matter.",
+        ru: "Каждому узлу лабораторной нужен свой контейнер, который запускается без профиля. Его имя не важно.",
     },
-    example: Example { file: "compose.yaml", wrong: "  balancer:", right: "  proxy:", setup: &[] },
+    example: Example { file: "compose.yaml", wrong: "  proxy:\n    scale: 0", right: "  proxy:", setup: &[] },
     check,
 };
 
 fn check(context: &Context) -> Vec<Problem> {
     let Some((lab, compose)) = context.lab.zip(context.compose.as_ref()) else { return Vec::new() };
-    let missing =
-        lab.services.iter().filter(|name| context.project.services.iter().all(|service| service.name != **name));
-    missing
-        .map(|name| {
-            let help = text!(
-                "проверки лабораторной находят сервисы по именам: {}",
-                "the lab's checks find its services by their names: {}",
-                listed(lab.services.iter().map(String::as_str))
-            );
-            Problem::new(text!("в {} нет сервиса `{name}`", "{} has no service `{name}`", compose.name)).advice(help)
-        })
-        .collect()
+    let count = context.project.services.iter().map(|service| service.replicas).fold(0, usize::saturating_add);
+    if count >= lab.services.len() {
+        return Vec::new();
+    }
+    let message = text!(
+        "{} запускает меньше контейнеров, чем узлов в лабораторной",
+        "{} starts fewer containers than the lab has nodes",
+        compose.name
+    );
+    let help = text!(
+        "нужно по контейнеру на каждый из узлов {}; имена могут быть другими",
+        "each of the nodes {} needs a container, which can have another name",
+        listed(lab.services.iter().map(String::as_str))
+    );
+    vec![Problem::new(message).advice(help)]
 }

@@ -1,0 +1,153 @@
+//! Observes what the containers of a project run and where they listen. Their images need no programs for this.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::labels::Labels;
+use super::ports;
+use super::wanted::Wanted;
+use crate::containers::{Containers, Found};
+use labrun_compose::Kind;
+use labrun_compose::project::{Project, Service};
+use labrun_deploy::{LISTENING_COMMAND, accepts_connections, listening_in};
+use labrun_engine::Engine;
+use labrun_lab::localized;
+use labrun_lab::model::Topology;
+
+const LIMIT: Duration = Duration::from_secs(10);
+/// The most ports that are tried in a container whose sockets cannot be listed.
+const MOST_TRIED: usize = 64;
+
+/// A container that can be a node.
+#[derive(Debug, Clone, Default)]
+pub struct Candidate {
+    pub service: String,
+    pub labels: Labels,
+    pub state: State,
+    /// The command lines of its processes, or what it was to run. They can contain passwords.
+    pub commands: Vec<String>,
+    pub listening: Vec<SocketAddr>,
+    /// Whether `listening` has only those of the tried ports that answered.
+    pub is_probed: bool,
+    /// (host's, container's), as in the compose file.
+    pub published: Vec<(u16, u16)>,
+    pub has_dependencies: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum State {
+    #[default]
+    Running,
+    Restarting,
+    Failed,
+    /// It has ended without an error, like a job that creates certificates.
+    Finished,
+}
+
+impl Candidate {
+    /// Whether it runs, or will again.
+    pub fn is_running(&self) -> bool {
+        matches!(self.state, State::Running | State::Restarting)
+    }
+
+    /// The ports that other containers can reach.
+    pub fn ports(&self) -> BTreeSet<u16> {
+        self.listening.iter().filter(|address| !address.ip().is_loopback()).map(SocketAddr::port).collect()
+    }
+
+    /// PostgreSQL has this process as long as it is in recovery.
+    pub fn is_standby(&self) -> bool {
+        self.commands.iter().any(|command| command.starts_with("postgres:") && command.contains(": startup"))
+    }
+
+    /// Its name and its state, in the current language.
+    pub fn described(&self) -> String {
+        let (name, ports) = (&self.service, Vec::from_iter(self.ports().iter().map(u16::to_string)).join(", "));
+        match self.state {
+            State::Failed | State::Finished => localized!("`{name}` не работает", "`{name}` is not running"),
+            State::Restarting => localized!("`{name}` перезапускается", "`{name}` is restarting"),
+            _ if ports.is_empty() => {
+                localized!("у `{name}` не найдено открытых портов", "no open port of `{name}` was found")
+            }
+            _ => localized!("`{name}` слушает {ports}", "`{name}` listens on {ports}"),
+        }
+    }
+}
+
+/// The service of a container in the project's files.
+pub fn declared<'p>(project: &'p Project, found: &Found) -> Option<&'p Service> {
+    let name = found.replica_of.as_ref().unwrap_or(&found.service);
+    project.services.iter().chain(&project.inactive).find(|service| service.name == *name)
+}
+
+/// The candidates in the order of the compose file.
+pub async fn observe_all(
+    engine: &Engine,
+    containers: &Containers,
+    project: &Project,
+    lab: &Topology,
+    wanted: &[Wanted],
+) -> Vec<Candidate> {
+    let has = |kind: &str| lab.nodes.values().any(|node| node.kind().name == kind);
+    let is_of_cluster = |service: &Service| match service.kind {
+        _ if wanted.iter().any(|node| node.name == service.name) || Labels::of(service).node.is_some() => false,
+        Kind::Patroni => true,
+        Kind::Etcd | Kind::Zookeeper => lab.dcs().is_some(),
+        Kind::Haproxy => has("haproxy"),
+        _ => false,
+    };
+    let all = containers.with_replicas().filter_map(|found| Some((found, declared(project, found)?)));
+    let mut all = Vec::from_iter(all.filter(|(_, service)| !is_of_cluster(service)));
+    all.sort_by_key(|(found, service)| (service.at.line, found.service.clone()));
+    join_all(Vec::from_iter(all.into_iter().map(|(found, service)| observe(engine, found, service, wanted)))).await
+}
+
+async fn observe(engine: &Engine, found: &Found, service: &Service, wanted: &[Wanted]) -> Candidate {
+    let tcp = service.ports.iter().filter(|port| !port.is_udp);
+    let published = tcp.filter_map(|port| Some((port.host.as_ref()?.parse().ok()?, port.container.parse().ok()?)));
+    let mut candidate = Candidate {
+        service: found.service.clone(),
+        labels: Labels::of(service),
+        published: published.collect(),
+        has_dependencies: !service.depends_on.is_empty(),
+        ..Candidate::default()
+    };
+    candidate.labels.node.take_if(|_| found.replica_of.is_some());
+    let container = engine.container(&found.container);
+    let state = container.state().await.map(|(state, _)| state).unwrap_or_default();
+    candidate.state = match (state.restarting, state.running, state.exit_code) {
+        (Some(true), ..) => State::Restarting,
+        (_, Some(true), _) => State::Running,
+        (_, _, Some(0)) => State::Finished,
+        _ => State::Failed,
+    };
+    if candidate.state != State::Running {
+        // An entry point usually runs its arguments.
+        let own = (0..found.command.len().min(2)).map(|first| found.command[first..].join(" "));
+        candidate.commands = own.chain(service.startup.commands.iter().map(|it| it.words.join(" "))).collect();
+        return candidate;
+    }
+    let tables = container.exec(&LISTENING_COMMAND.map(str::to_owned), &[], LIMIT).await;
+    match tables.ok().and_then(|ran| listening_in(&ran.stdout)) {
+        Some(addresses) => candidate.listening = addresses,
+        None => {
+            let mut ports = BTreeSet::from_iter(wanted.iter().flat_map(|node| &node.ports).flat_map(ports::numbers));
+            ports.extend(candidate.labels.ports.values().filter_map(|label| label.value.parse::<u16>().ok()));
+            ports.extend(candidate.published.iter().map(|(_, own)| own).chain(&found.exposed).take(MOST_TRIED));
+            (candidate.listening, candidate.is_probed) = (answering(engine, found, ports).await, true);
+        }
+    }
+    // After the ports: the process of a port is then certainly in the list.
+    candidate.commands = container.commands().await.unwrap_or_default();
+    candidate
+}
+
+async fn answering(engine: &Engine, found: &Found, ports: BTreeSet<u16>) -> Vec<SocketAddr> {
+    let tried = ports.into_iter().map(|port| async move {
+        accepts_connections(found.endpoint(engine, port)?).await.then(|| SocketAddr::from(([0; 4], port)))
+    });
+    join_all(tried).await.into_iter().flatten().collect()
+}

@@ -1,0 +1,97 @@
+//! Finds a lab's services and plain PostgreSQL nodes among the containers of a project, whose author chooses the names and
+//! the ports. The nodes keep the lab's names, which its steps use.
+
+mod assign;
+mod candidate;
+mod labels;
+mod ports;
+mod problem;
+#[cfg(test)]
+mod tests;
+mod wanted;
+
+use indexmap::IndexMap;
+
+use crate::AttachError;
+use crate::containers::{self, Containers};
+use labrun_compose::project::Project;
+use labrun_engine::Engine;
+use labrun_lab::model::{Text, Topology};
+
+pub use candidate::declared;
+pub use labels::{PREFIX as LABEL_PREFIX, check_labels};
+pub use problem::{MappingProblem, with_remedy};
+
+/// A node of the lab in a project.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Counterpart {
+    /// Its name in the lab.
+    pub node: String,
+    /// The project's service.
+    pub service: String,
+    /// The container's ports, by the lab's names.
+    pub ports: IndexMap<String, u16>,
+    /// Whether the container listens on all of them.
+    pub is_listening: bool,
+}
+
+/// A service as results show it: `proxy (http 80, https 443)`.
+pub fn with_ports(service: &str, ports: &IndexMap<String, u16>) -> String {
+    match Vec::from_iter(ports.iter().map(|(name, number)| format!("{name} {number}"))).join(", ") {
+        ports if ports.is_empty() => service.to_owned(),
+        ports => format!("{service} ({ports})"),
+    }
+}
+
+/// The lab's nodes in a project.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Counterparts {
+    /// In the lab's order.
+    pub nodes: Vec<Counterpart>,
+    /// The choices that only a pass confirms. A failure can be their result.
+    pub doubts: Vec<Text>,
+}
+
+/// What one look at a project's containers shows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Survey {
+    /// The nodes, or why they are not known.
+    pub found: Result<Counterparts, MappingProblem>,
+    /// Whether a container that is still starting can change this.
+    pub can_change: bool,
+}
+
+/// Looks at the running compose project `name`, whose files are `project`.
+pub async fn survey(engine: &Engine, name: &str, project: &Project, lab: &Topology) -> Result<Survey, AttachError> {
+    Ok(in_containers(engine, &containers::of_project(engine, name).await?, project, lab).await)
+}
+
+pub(crate) async fn in_containers(engine: &Engine, all: &Containers, project: &Project, lab: &Topology) -> Survey {
+    let wanted = wanted::of_lab(lab);
+    if wanted.is_empty() {
+        return Survey { found: Ok(Counterparts::default()), can_change: false };
+    }
+    if let Err(problem) = check_labels(project, lab) {
+        return Survey { found: Err(problem), can_change: false };
+    }
+    conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await)
+}
+
+fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate]) -> Survey {
+    let found = assign::assign(wanted, candidates);
+    let can_change = candidates.iter().filter(|it| it.is_running()).any(|candidate| match &found {
+        Ok(found) => match found.nodes.iter().find(|node| node.service == candidate.service) {
+            Some(node) => !node.is_listening,
+            None => {
+                let has_other_names = found.nodes.iter().any(|node| node.node != node.service);
+                has_other_names && candidate.ports().is_empty() && !candidate.published.is_empty()
+            }
+        },
+        Err(MappingProblem::Ambiguous { .. } | MappingProblem::Missing { .. }) => candidate.ports().is_empty(),
+        // A server can open its ports one after another.
+        Err(MappingProblem::AmbiguousPort { service, .. } | MappingProblem::Label { service, .. }) => {
+            *service == candidate.service
+        }
+    });
+    Survey { found, can_change }
+}

@@ -1,0 +1,134 @@
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::candidate::{Candidate, State};
+use super::labels::Labels;
+use super::*;
+use labrun_compose::Submission;
+use labrun_lab::diagnostic::File;
+use labrun_lab::model::Lang;
+
+const NGINX: &str = "nginx: master process";
+
+fn lab(nodes: Value) -> Topology {
+    serde_json::from_value(json!({"defaults": {"postgres": {"agent": "none"}}, "nodes": nodes})).unwrap()
+}
+
+fn service(program: &str, ports: Value) -> Value {
+    json!({"kind": "service", "program": {"command": [program]}, "ports": ports})
+}
+
+fn site() -> Topology {
+    lab(json!({"web": service("nginx", json!({"http": 8080, "https": 8443}))}))
+}
+
+fn runs(service: &str, command: &str, ports: &[u16]) -> Candidate {
+    let listening = ports.iter().map(|port| ([0; 4], *port).into()).collect();
+    Candidate { service: service.to_owned(), commands: vec![command.to_owned()], listening, ..Candidate::default() }
+}
+
+fn project(labels: &str) -> Project {
+    let text = format!("services:\n  a:\n    image: x\n    labels: {labels}\n");
+    Submission::of(&[Arc::new(File::new("compose.yaml", text))]).project
+}
+
+/// The services with their ports in the lab's order, with `?` for a doubt and `…` if it can change.
+fn found(lab: &Topology, candidates: &[Candidate]) -> String {
+    let survey = conclude(&wanted::of_lab(lab), candidates);
+    let found = match survey.found {
+        Ok(found) => found,
+        Err(problem) => return with_remedy(&problem).get(Lang::En).to_owned(),
+    };
+    let nodes = found.nodes.iter().map(|node| format!("{}{:?}", node.service, Vec::from_iter(node.ports.values())));
+    Vec::from_iter(nodes).join(" ") + &"?".repeat(found.doubts.len()) + if survey.can_change { "…" } else { "" }
+}
+
+#[test]
+fn ports_are_found_by_their_numbers_by_publishing_or_as_the_last_one() {
+    for (open, published, expected) in [
+        (&[80, 443][..], &[][..], "a[80, 443]"),
+        (&[81, 82], &[(8443, 81), (80, 82)], "a[82, 81]"),
+        (&[80, 443, 8080], &[(80, 80)], "a[80, 443]"),
+        (&[80, 443, 8080], &[], "a[8080, 443]?"),
+        (&[80, 4430], &[], "a[80, 4430]"),
+        (&[443], &[(80, 80)], "a[80, 443]…"),
+        (&[], &[], "a[8080, 8443]?…"),
+    ] {
+        assert_eq!(found(&site(), &[Candidate { published: published.to_vec(), ..runs("a", NGINX, open) }]), expected);
+    }
+    assert!(found(&site(), &[runs("a", NGINX, &[81, 82])]).contains("`labels: {labrun.port.http: NUMBER}`"));
+}
+
+#[test]
+fn the_labs_published_port_decides_but_can_be_meant_for_something_else() {
+    let mut web = service("nginx", json!({"http": 8080}));
+    web["publish"] = json!({"http": 18080});
+    let with = |published| found(&lab(json!({"web": web})), &[Candidate { published, ..runs("a", NGINX, &[80, 81]) }]);
+    assert_eq!([with(vec![(18080, 81)]), with(vec![(18080, 81), (80, 80)])], ["a[81]", "a[81]?"]);
+}
+
+#[test]
+fn the_server_is_told_from_its_backends_and_jobs() {
+    let job = Candidate { state: State::Finished, ..runs("job", "nginx -t", &[]) };
+    let (backend, front) = (runs("web", NGINX, &[80]), runs("front", NGINX, &[80, 443]));
+    assert_eq!(found(&site(), &[job.clone(), backend.clone(), front.clone()]), "front[80, 443]");
+    assert_eq!(found(&site(), &[front, runs("web", NGINX, &[80, 443])]), "web[80, 443]");
+    let failed = Candidate { state: State::Failed, ..runs("front", "/usr/sbin/nginx -g", &[]) };
+    assert_eq!(found(&site(), &[job.clone(), failed.clone()]), "front[8080, 8443]");
+    assert_eq!(found(&site(), &[backend, failed]), "web[80, 8443]?…");
+    assert_eq!(found(&site(), &[runs("a", "caddy run", &[80, 443])]), "a[80, 443]?");
+    assert!(found(&site(), &[job]).contains("`web` was not found in the project (`job` is not running)"));
+}
+
+#[test]
+fn labels_decide_what_is_ambiguous() {
+    let mut both = [runs("a", NGINX, &[81, 82]), runs("b", NGINX, &[81, 82])];
+    assert!(found(&site(), &both).ends_with("`labels: {labrun.node: web}` in the compose file (LR0895)"));
+    both[1].labels = Labels::of(&project("[labrun.node=web, labrun.port.http=82]").services[0]);
+    assert_eq!(found(&site(), &both), "b[82, 81]");
+    both[1].labels = Labels::of(&project("{labrun.node: web, labrun.port.http: 83}").services[0]);
+    assert!(
+        found(&site(), &both).starts_with("compose.yaml:4: the label names the port 83, but `b` listens on 81, 82")
+    );
+}
+
+#[test]
+fn a_wrong_label_is_reported_with_its_line() {
+    for (labels, expected) in [
+        ("{labrun.node: wep}", "4: the label `labrun.node` names `wep`, but it can only name `web`"),
+        ("{labrun.nodes: web}", "4: there is no label `labrun.nodes`"),
+        ("{labrun.port.tls: 1}", "4: the lab has no port `tls`"),
+        ("['labrun.port.http=80:80']", "4: `80:80` is not the number of a port"),
+        ("[labrun.node=web]\n  b: {image: x, labels: [labrun.node=web]}", "5: the service `a` already has"),
+    ] {
+        let message = check_labels(&project(labels), &site()).unwrap_err().to_string();
+        assert!(message.starts_with(&format!("compose.yaml:{expected}")), "{message}");
+    }
+    assert_eq!(check_labels(&project("{traefik.enable: true}"), &site()), Ok(()));
+}
+
+#[test]
+fn nodes_with_one_program_are_told_apart_and_a_guessed_order_is_in_doubt() {
+    let [mut data, mut watcher] = [6379, 26379].map(|port| service("redis-server", json!({"redis": port})));
+    let all = |port| {
+        let replica = Candidate { has_dependencies: true, ..runs("r", "redis-server *:6379", &[6379]) };
+        vec![runs("s", "redis-server *:1 [sentinel]", &[port]), replica, runs("m", "redis-server *:6379", &[6379])]
+    };
+    let usual = lab(json!({"a": data, "b": data, "c": watcher}));
+    assert_eq!(found(&usual, &all(26379)), "m[6379] r[6379] s[26379]?");
+    assert!(found(&usual, &all(6379)).contains("LR0895"));
+    data["in_project"] = json!({"process": r":\d+$", "interchangeable": true});
+    watcher["in_project"] = json!({"process": "sentinel"});
+    assert_eq!(found(&lab(json!({"a": data, "b": data, "c": watcher})), &all(6379)), "m[6379] r[6379] s[6379]");
+    assert_eq!(found(&lab(json!({"a": data, "c": watcher})), &all(6379)), "r[6379] s[6379]?");
+}
+
+#[test]
+fn postgres_nodes_are_paired_by_their_roles() {
+    let lab = lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres", "standby_of": "a"}}));
+    let standby = runs("s", "postgres: startup recovering 01", &[5432]);
+    let all = [standby, runs("pooler", "pgbouncer", &[5432]), runs("p", "postgres -p 5433", &[5433])];
+    assert_eq!(found(&lab, &all), "p[5433] s[5432]");
+    assert!(found(&lab, &all[1..]).contains("`b` was not found"));
+}
