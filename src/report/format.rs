@@ -28,6 +28,23 @@ pub fn millis(ms: u64, lang: Lang) -> String {
     }
 }
 
+/// The same for a time that a program has measured, which can be a part of a millisecond.
+pub fn fractional_millis(ms: f64, lang: Lang) -> String {
+    match ms < 100.0 {
+        true => format!("{}{NBSP}{}", decimal(ms, lang), if lang == Lang::Ru { "мс" } else { "ms" }),
+        false => millis(ms.round() as u64, lang),
+    }
+}
+
+/// A number with its sign, and with up to three decimals.
+pub fn decimal(value: f64, lang: Lang) -> String {
+    let digits = format!("{:.3}", value.abs());
+    let (whole, fraction) = digits.trim_end_matches('0').split_once('.').unwrap_or_default();
+    let whole = whole.parse().map_or_else(|_| whole.to_owned(), |whole| number(whole, lang));
+    let text = format!("{}{whole}{}{fraction}", if value < 0.0 { "−" } else { "" }, decimal_mark(lang));
+    text.trim_end_matches(decimal_mark(lang)).to_owned()
+}
+
 /// A time within a run: always in seconds, such as `12.3 s`, so that times line up.
 pub fn moment(at_ms: u64, lang: Lang) -> String {
     let unit = match lang {

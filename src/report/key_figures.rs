@@ -61,11 +61,18 @@ impl CheckFigures<'_> {
         let mut context: Map<String, Value> = self.check.captures.clone().into_iter().collect();
         context.extend(fact.value.as_object().cloned().unwrap_or_default());
         context.insert("params".to_owned(), json!(self.check.params));
-        let number = |expression: &Option<String>| expr::value(expression.as_ref()?, &context).ok()?.as_u64();
+        // The group of a pattern is a text, and so is a cell with a fraction.
+        let number = |expression: &Option<String>| {
+            let value = expr::value(expression.as_ref()?, &context).ok()?;
+            value.as_f64().or_else(|| value.as_str()?.trim().parse().ok()).filter(|number| number.is_finite())
+        };
+        let shown = |expression| number(expression).map(|number| format::decimal(number, self.lang));
         let value = match (&figure.ms, &figure.of) {
-            (Some(_), _) => number(&figure.ms).map(|ms| format::millis(ms, self.lang)),
-            (None, None) => number(&figure.count).map(|count| format::number(count, self.lang)),
-            (None, Some(_)) => number(&figure.count).zip(number(&figure.of)).map(|(count, of)| self.share(count, of)),
+            (Some(_), _) => number(&figure.ms).map(|ms| format::fractional_millis(ms, self.lang)),
+            (None, None) => shown(&figure.count),
+            (None, Some(_)) => shown(&figure.count)
+                .zip(shown(&figure.of))
+                .map(|(count, of)| format!("{count} {} {of}", self.label("of"))),
         };
         let value = value.unwrap_or_else(|| self.label("not_measured").to_owned());
         Some(self.row(figure.title.get(self.lang).trim().to_owned(), value, fact))

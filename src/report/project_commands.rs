@@ -148,7 +148,12 @@ impl<'r> OwnProject<'r> {
 
     /// Replaces the address of a container in a command of curl.
     fn request(&self, command: String, url: &str, node: Option<&str>) -> Option<String> {
-        let used = url.split('/').nth(2)?.parse::<SocketAddr>().ok().filter(|used| !used.ip().is_loopback());
+        // With TLS, the URL has the server's name, and an option has its address.
+        let server = url.split('/').nth(2)?;
+        let resolve = format!("--resolve {server}:");
+        let ip = command.rsplit_once(&resolve).and_then(|(_, rest)| rest.split(' ').next());
+        let used = ip.zip(server.rsplit(':').next()).map_or(server.to_owned(), |(ip, port)| format!("{ip}:{port}"));
+        let used = used.parse::<SocketAddr>().ok().filter(|used| !used.ip().is_loopback());
         let Some(used) = used else { return Some(command) };
         let at_address = self.run.nodes.iter().find(|node| node.address == used.ip().to_string());
         let node = node.and_then(|node| self.node(node)).or(at_address)?;
@@ -157,7 +162,11 @@ impl<'r> OwnProject<'r> {
             return Some(command);
         }
         let (curl, address) = self.way_to(&node.name, used.port());
-        Some(curl + &command.strip_prefix("curl")?.replacen(&used.to_string(), &address, 1))
+        let (from, to) = match ip {
+            Some(ip) => (resolve + ip, format!("--connect-to ::{address}")),
+            None => (used.to_string(), address),
+        };
+        Some(curl + &command.strip_prefix("curl")?.replacen(&from, &to, 1))
     }
 
     /// How to start curl, and the address under which it finds a node's port. The project's images may have no curl.

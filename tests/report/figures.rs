@@ -34,6 +34,14 @@ fn a_lab_names_its_figures() {
 }
 
 #[test]
+fn a_figure_can_be_a_fraction_or_the_text_of_a_number() {
+    let figure = |key: &str, value: &str| json!({"title": "T", "step": "read", key: value});
+    let all = [figure("count", "'tps = 1200.50' | match('= (.+)')"), figure("ms", "0.042"), figure("count", "-100")];
+    let rows = table(&naming(json!({ "replication": all })));
+    assert_eq!(rows[..3], ["2 | T | 1,200.5", "2 | T | 0.042 ms", "2 | T | −100"]);
+}
+
+#[test]
 fn a_check_that_did_not_pass_shows_what_its_workloads_measured() {
     let mut run = ended::lossy();
     run.outages[0].closed = false;

@@ -84,6 +84,17 @@ fn commands_use_the_containers_and_ports_of_the_project() {
 }
 
 #[test]
+fn a_request_by_name_goes_to_the_published_port() {
+    let mut run = checked();
+    let curl = ["--resolve", "red.test:5432:172.20.0.9"].map(str::to_owned).into();
+    run.facts[0].source = Source::Http { method: "GET".to_owned(), url: "https://red.test:5432/".to_owned(), curl };
+    run.facts[0].node = Some("pg-slave".to_owned());
+    let evidence = hand_in(&run, Lang::En).evidence;
+    let command = evidence.lines().find(|line| line.contains("https://red.test:5432/")).unwrap();
+    assert!(command.contains("--connect-to ::") && command.ends_with(":5434"), "{command}");
+}
+
+#[test]
 fn without_names_and_ports_the_commands_use_compose() {
     let compose = "services:
   zoo: {image: zookeeper}

@@ -114,6 +114,7 @@ fn the_printed_commands_wait_and_cancel_as_the_steps_did() {
     let commit = "sql: {on: db, session: a, run: COMMIT}";
     let awaits = format!("{AWAITS}, expect: [first == 3]");
     let run = lab.gives(&[TABLE, HOLDS, WAITS, commit, &awaits, HOLDS, WAITS], "pass", "");
+    assert_eq!(run.parts[0].checks[0].steps[4].deadline.as_ref().unwrap().0, 10_000);
     let script = Vec::from_iter(lab.report().lines().filter(|line| line.starts_with("labrun sql"))).join("\n");
     let mut shell = Command::new("/bin/sh");
     shell.env("PATH", Path::new(env!("CARGO_BIN_EXE_labrun")).parent().unwrap()).env("LABRUN_LANG", "en");

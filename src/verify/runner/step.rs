@@ -18,7 +18,7 @@ use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
 use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
 use crate::{Cancel, cancellation};
 use labrun_lab::expr;
-use labrun_lab::model::{Budget, Deadline, Lang, Step, StepAction, Text};
+use labrun_lab::model::{Budget, Deadline, Lang, Span, Step, StepAction, Text};
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_record::{Event, StepResult, Verdict, definition, texts};
 
@@ -365,5 +365,7 @@ fn answer(step: &Step, tried: &Try) -> Answer<(), ()> {
 /// How long the step observes or may wait. By default, `wait` and `operate` may take as long as a failover.
 pub(super) fn deadline(step: &Step) -> Option<Deadline> {
     let default = step.action.properties().waits.then_some(Deadline::Budget(Budget::Failover));
-    step.during.or(step.within).or(default)
+    // Their time is that of any statement, but they spend it waiting, which the reader has to see.
+    let is_about_lock = matches!(&step.action, StepAction::Sql(sql) if sql.blocks || sql.awaits);
+    step.during.or(step.within).or(default).or(is_about_lock.then_some(Deadline::Fixed(Span(TRY_LIMIT))))
 }
