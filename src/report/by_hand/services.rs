@@ -7,10 +7,14 @@ use labrun_lab::localized;
 use labrun_lab::model::Node;
 use labrun_record::{NodeFacts, Run};
 
-/// One command for each service whose readiness can be seen, below a comment.
+/// One command for each service whose readiness can be seen and for each plain PostgreSQL, below a comment.
 pub fn waits(run: &Run, nodes: &Nodes<'_>) -> Vec<String> {
     let services = run.nodes.iter().filter(|node| nodes.is_service(&node.name));
     let mut waits: Vec<String> = services.filter_map(|node| Some(until(&is_ready(run, nodes, node)?))).collect();
+    // A lab without agents has no check that waits for a leader first.
+    let servers = run.lab.topology.postgres_nodes().filter(|(_, node)| run.is_plain() && !node.empty);
+    let servers = servers.filter_map(|(name, _)| nodes.sql_address(name));
+    waits.extend(servers.map(|server| until(&format!("ask {} 'SELECT 1' >/dev/null", word(&server)))));
     if !waits.is_empty() {
         let about = localized!("Ждём, пока сервисы будут готовы.", "Wait until the services are ready.");
         waits.splice(..0, [String::new(), comment(&about)]);
