@@ -47,7 +47,8 @@ pub fn load(dir: &Path, course: &Course) -> Result<Loaded, LabError> {
     let topology = parse(&text).map(|mut lab| lab["topology"].take()).unwrap_or_default();
     let mut nodes = topology["nodes"].as_object().into_iter().flat_map(|nodes| nodes.values());
     if !nodes.any(|node| node["kind"] == "service") {
-        return load_text(LAB_FILE, &text).or_else(|error| only_topology(&topology).ok_or(error));
+        return load_text(LAB_FILE, &text)
+            .or_else(|error| only_topology(&topology).or_else(|| in_given_lab(topology, course)).ok_or(error));
     }
     // The errors of the second attempt are not shown, because they could quote the instructor's files.
     let loaded = load_text_in(in_folder(dir), &text).or_else(|error| in_given_lab(topology, course).ok_or(error))?;
@@ -59,7 +60,7 @@ fn parse(text: &str) -> Option<Value> {
     Some(yaml::parse(&Arc::new(File::new(LAB_FILE, text))).ok()?.to_value()).filter(Value::is_object)
 }
 
-/// The topology in the lab that students got. No built-in check fits every lab with services.
+/// The topology in the lab that students got. No built-in check fits every lab with services, or with a single server.
 fn in_given_lab(topology: Value, course: &Course) -> Option<Loaded> {
     let mut lab = parse(&course.visible().source_text)?;
     lab["topology"] = topology;
@@ -77,7 +78,7 @@ fn content(topology: &Topology, library: &Library) -> Value {
     content
 }
 
-/// The topology in a lab with a single check, which every cluster can have.
+/// The topology in a lab with a single check, which every cluster with a standby can have.
 fn only_topology(topology: &Value) -> Option<Loaded> {
     let lab = json!({
         "lab": "labrun/v1",
