@@ -96,9 +96,11 @@ parts:
         expect: [{holds: stdout | trim == run.id, ru: на реплике есть записанное значение, en: the replica has the written value}]
       - title: {ru: Реплика отвергает запись, en: The replica rejects a write}
         exec: {on: client, to: replica, argv: [redis-cli, -h, *host, -p, *port, SET, "labrun:run", other]}
+        within: 10s
         expect: &read_only [{holds: "'READONLY' in stdout", now: stdout | trim, ru: реплика отвечает READONLY, en: the replica answers READONLY}]
       - title: {ru: Вторая реплика тоже отвергает запись, en: The second replica also rejects a write}
         exec: {on: client, to: "{{ replicas[1] }}", argv: [redis-cli, -h, *host, -p, *port, SET, "labrun:run", other]}
+        within: 10s
         expect: *read_only
 
   - id: sentinels
@@ -163,7 +165,7 @@ parts:
       - id: settings
         title: {ru: Настройки позволяют переключение, en: The settings allow a failover}
         exec: *sentinels
-        within: 5s
+        within: 20s
         expect:
           - {holds: "'votes=OK' in stdout", now: none, ru: работающих Sentinel хватает для кворума, en: there are enough Sentinels for the quorum}
           - holds: stdout | match_all('down-after=(\d+)') | map('int') | max <= 30000
@@ -175,7 +177,7 @@ parts:
           start:
             name: writer
             give_up: 1s
-            commands:
+            commands: &commands
               on: client
               to: master
               prepare: [redis-cli, -e, -h, *host, -p, *port, DEL, "labrun:ids"]
@@ -192,6 +194,7 @@ parts:
       - id: fault
         title: {ru: Убить мастер, en: Kill the master}
         fault: {do: kill, on: master}
+        within: 60s
         capture: {old: node}
       - &elected
         id: elected
@@ -266,17 +269,20 @@ parts:
       - *watched
       - title: {ru: Запомнить min-replicas-to-write, en: Note min-replicas-to-write}
         exec: {on: client, to: master, argv: [redis-cli, -h, *host, -p, *port, CONFIG, GET, min-replicas-to-write]}
+        within: 20s
         require: &readable
           - {holds: "'ERR' not in stdout", now: stdout | trim, ru: команда CONFIG доступна, en: the command CONFIG is available}
         capture: {changed: to, before: stdout | lines | last | int}
       - title: {ru: Выключить его, en: Turn it off}
         exec: {on: client, to: "{{ changed }}", argv: [redis-cli, -e, -h, *host, -p, *port, CONFIG, SET, min-replicas-to-write, "0"]}
-      - *start
+      # A slow write must not drive this client to the new master.
+      - {<<: *start, workload: {start: {name: writer, give_up: 10s, commands: *commands}}}
       - *writing
       - &isolate
         id: fault
         title: {ru: Отрезать мастер, en: Cut the master off}
         fault: {do: isolate, on: master}
+        within: 300s
         capture: {old: node}
       - *elected
       - id: split

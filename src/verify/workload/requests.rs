@@ -140,9 +140,9 @@ pub(super) fn print(judgement: &Judgement) -> String {
 mod tests {
     use labrun_lab::model::StepAction;
     use labrun_observe::ObserveError;
+    use labrun_record::history::Kind;
     use labrun_record::history::hand::{acked, rejected, unknown};
     use labrun_record::history::judge::Evidence;
-    use labrun_record::history::judge_requests;
 
     use super::*;
 
@@ -176,8 +176,13 @@ mod tests {
             acked(4, "http", 500, 510, "v2", 1),
         ];
         let paths = ["http".to_owned()];
-        let judged =
-            judge_requests(&Evidence { ops: &ops, stored: None, paths: &paths, span_us: (0, 600_000), fault_us: None });
+        let judged = Kind::Http.judge(&Evidence {
+            ops: &ops,
+            stored: None,
+            paths: &paths,
+            span_us: (0, 600_000),
+            fault_us: None,
+        });
         let about = About { table: "", stored: None, missed_from: None, per_second: 6, stalled_ms: None };
         let (value, text) = (shown::value(&judged, &about), shown::print(&judged, None));
         let start = serde_json::from_value(json!({"name": "w", "http": {"on": "web", "path": "/"}})).unwrap();
