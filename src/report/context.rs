@@ -333,6 +333,7 @@ impl Layout<'_> {
                 "ports": ports,
                 "address": node.address,
                 "published": node.published,
+                "compose_service": node.compose_service.as_ref().filter(|service| **service != node.name),
                 "first_role": first.map(|role| self.words().role(role)),
                 "last_role": last.map(|change| self.words().role(&change.role)),
             })

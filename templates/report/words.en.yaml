@@ -183,6 +183,7 @@ page:
   ran_labrun_agent: PostgreSQL was managed by labrun-agent, which replaces Patroni and reads the same configuration.
   ran_patroni: PostgreSQL was managed by Patroni.
   ran_no_agent: No agent managed PostgreSQL.
+  nodes_in_project: The nodes have other names in the project
   ran_both_agents: PostgreSQL was managed by Patroni on some nodes, and by labrun-agent on the others.
   files_not_used: The files below are for Docker Compose; this run did not build or start containers.
   files_of_services: The files below are shown as they are in containers. This run used local processes, with their own addresses and paths.

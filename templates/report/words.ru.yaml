@@ -183,6 +183,7 @@ page:
   ran_labrun_agent: Серверами PostgreSQL управлял labrun-agent, который заменяет Patroni и читает те же настройки.
   ran_patroni: Серверами PostgreSQL управлял Patroni.
   ran_no_agent: PostgreSQL работал без агента.
+  nodes_in_project: В проекте узлы называются иначе
   ran_both_agents: На одних узлах сервером PostgreSQL управлял Patroni, на других — labrun-agent.
   files_not_used: Файлы ниже предназначены для Docker Compose; в этом прогоне контейнеры не собирались и не запускались.
   files_of_services: Файлы ниже показаны такими, какие они в контейнерах. В этом прогоне работали локальные процессы со своими адресами и путями.

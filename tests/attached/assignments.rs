@@ -39,5 +39,6 @@ fn gets(lab: &str, name: &str, points: &str) {
     for lang in ["en", "ru"] {
         project.labrun(&["report", &format!("marks/{name}/run"), "--lang", lang]).ends(0);
     }
+    assert!(read(&format!("{name}/run/report.en.md")).contains("The nodes have other names in the project: `"));
     assert_eq!(docker(&["network", "ls", "--quiet", "--filter", &format!("name=-{name}_")]), [""; 0]);
 }

@@ -279,6 +279,7 @@ fn node() -> Type {
         field("address", Type::Text, "its address"),
         field("ports", Type::map(Type::Number), "the ports of a service by name; empty for the nodes of a cluster"),
         field("published", Type::list(published), "its published ports: host and node"),
+        or_none("compose_service", Type::Text, "its service in a student's project, if that has another name"),
         or_none("first_role", Type::Text, "its role at the start, in the report's language"),
         or_none("last_role", Type::Text, "its role at the end"),
     ])
