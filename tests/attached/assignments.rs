@@ -29,16 +29,21 @@ fn gets(lab: &str, name: &str, points: &str) {
     fs::create_dir(root.join("submissions")).unwrap();
     let source = Path::new(FOLDER).join(lab).join(name);
     assert!(Command::new("cp").arg("-r").arg(source).arg(root.join("submissions")).status().unwrap().success());
-    let graded = project.labrun(&["grade", "submissions", "--lab", lab, "--checks", lab, "--to", "marks"]).all();
+    let graded =
+        project.labrun(&["grade", "submissions", "--lab", lab, "--checks", lab, "--to", "marks", "--lang", "en"]).all();
     let read = |file: &str| fs::read_to_string(root.join("marks").join(file)).expect(&graded);
     let (table, result) = (read("marks.csv"), read(&format!("{name}/result.json")));
     let reached = &serde_json::from_str::<Value>(&result).unwrap()["points"]["reached"];
-    assert_eq!(reached.to_string(), points.trim_end_matches('?'), "{result}");
-    assert!(points.ends_with('?') || table.contains(&format!("{name},{points},10,graded,no")), "{table}{result}");
+    let (points, excuse) = points.split_once('?').map_or((points, None), |(points, word)| (points, Some(word)));
+    let is_open = excuse.is_some_and(|word| table.contains(",,10,open,yes") && table.contains(word));
+    assert!(is_open || table.contains(&format!("{name},{points},10,graded,no")), "{table}{result}");
+    assert!(reached.is_null() || reached.as_u64() == points.parse::<u64>().ok(), "{result}");
     assert!(result.contains("the lab's nodes in the project: "), "{result}");
-    for lang in ["en", "ru"] {
-        project.labrun(&["report", &format!("marks/{name}/run"), "--lang", lang]).ends(0);
+    for (lang, words) in [("en", "other names in the project: `"), ("ru", "называются иначе: `")] {
+        if !is_open {
+            project.labrun(&["report", &format!("marks/{name}/run"), "--lang", lang]).ends(0);
+            assert!(read(&format!("{name}/run/report.{lang}.md")).contains(words));
+        }
     }
-    assert!(read(&format!("{name}/run/report.en.md")).contains("The nodes have other names in the project: `"));
     assert_eq!(docker(&["network", "ls", "--quiet", "--filter", &format!("name=-{name}_")]), [""; 0]);
 }
