@@ -71,6 +71,7 @@ table! {
         health_check_expects_master,
         server_not_checked,
         server_port,
+        server_protocol,
         node_without_server,
         http_mode,
         loopback_bind,

@@ -79,3 +79,21 @@ fn a_disabled_section_may_lead_anywhere() {
     let lines = "    disabled\n    use_backend leader if FALSE\n    stats enable";
     assert_cases("etcd", &[(&[(HAPROXY, "    stats enable", lines)], &[])]);
 }
+
+#[test]
+fn sessions_and_health_checks_use_the_protocol_of_their_server() {
+    let second = |options: &'static str| (HAPROXY, "second:5432 check", options);
+    let default = more("    default-server send-proxy-v2\n    server again second:5432 check port 8008\n");
+    assert_cases(
+        "etcd",
+        &[
+            (&[second("second:5432 ssl verify none check")], &["error LR0704 … with `ssl`"]),
+            (&[second("second:5432 ssl verify none alpn postgresql check")], &[]),
+            (&[default], &["error LR0704 … with `send-proxy-v2`"]),
+            (&[default, (HAPROXY, "again second:5432", "again second:5432 no-send-proxy-v2")], &[]),
+            (&[more("    default-server send-proxy\n")], &[]),
+            (&[second("second:5432 check-ssl verify none check")], &["error LR0702 … no certificate"]),
+            (&[more("    server tls second:5432 check check-ssl verify none port 8008\n")], &[]),
+        ],
+    );
+}

@@ -64,6 +64,21 @@ fn of_server(context: &Context, route: &Route, server: &Server) -> Option<Proble
         );
         return Some(Problem::new(message).advice(right()));
     }
+    // A node can have a second line with the other protocol, for a change to TLS without an outage.
+    if route.servers().any(|other| other.host == server.host && other.checks_tls != server.checks_tls) {
+        return None;
+    }
+    if server.checks_tls && member.lacks(&["restapi", "certfile"]) {
+        let message = text!(
+            "проверка `{}` никогда не проходит: она использует TLS, а у REST API нет сертификата",
+            "the health check of `{}` always fails: it uses TLS, but the REST API has no certificate",
+            server.name
+        );
+        return Some(Problem::new(message).advice(text!(
+            "проверяйте без TLS или задайте `restapi.certfile`",
+            "check without TLS, or set `restapi.certfile`"
+        )));
+    }
     member.known(&["restapi", "certfile"]).filter(|_| !server.checks_tls)?;
     let message = text!(
         "проверка `{}` никогда не проходит: REST API принимает только TLS",

@@ -1,0 +1,59 @@
+use labrun_compose::haproxy::{Server, Word};
+use labrun_compose::routing;
+use labrun_lab::diagnostic::Code;
+
+use crate::context::Context;
+use crate::finding::Problem;
+use crate::message::text;
+use crate::routes::Route;
+use crate::rule::{Effect, Example, Explanation, Rule};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "server-protocol",
+    code: Code::WrongServer,
+    effect: Effect::Routing,
+    explanation: Explanation {
+        en: "PostgreSQL does not understand the PROXY protocol (`send-proxy`). It agrees on TLS with the client \
+             itself, so HAProxy must not add it (`ssl`).",
+        ru: "PostgreSQL не понимает протокол PROXY (`send-proxy`). О TLS он сам договаривается с клиентом, поэтому \
+             HAProxy не должен его добавлять (`ssl`).",
+    },
+    example: Example {
+        file: "haproxy.cfg",
+        wrong: "second:5432 send-proxy check",
+        right: "second:5432 check",
+        setup: &[],
+    },
+    check: |context| context.each_route(check),
+};
+
+fn check(context: &Context, route: &Route) -> Option<Problem> {
+    // PostgreSQL 17 can start with TLS, but only with ALPN.
+    let has_alpn = route.haproxy.sections.iter().flat_map(|own| &own.lines).flatten().any(|word| word.text == "alpn");
+    route.servers().find_map(|server| {
+        routing::member(context, server)?.known_port("postgresql").filter(|sql| server.port == Some(*sql))?;
+        let options = options(route, server);
+        let word = options.iter().find(|word| {
+            let is_cancelled = options.iter().any(|other| other.text.strip_prefix("no-") == Some(word.text.as_str()));
+            !is_cancelled && (word.text.starts_with("send-proxy") || (word.text == "ssl" && !has_alpn))
+        })?;
+        let message = text!(
+            "с `{}` соединение начинается не так, как ожидает PostgreSQL",
+            "with `{}`, a connection does not start as PostgreSQL expects",
+            word.text
+        );
+        let help = text!("удалите этот параметр", "remove this option");
+        Some(Problem::new(message).on(&route.haproxy.file, word.span.clone()).advice(help))
+    })
+}
+
+/// The options on a server's line, and on the `default-server` lines before it in its section.
+fn options<'a>(route: &Route<'a>, server: &Server) -> Vec<&'a Word> {
+    let sections = route.haproxy.sections.iter().filter(|section| section.name() == route.pool.name);
+    let lines = sections.flat_map(|section| &section.lines).filter_map(|words| match words[0].span.start {
+        start if start == server.span.start => words.get(3..),
+        start if start < server.span.start && words[0].text == "default-server" => words.get(1..),
+        _ => None,
+    });
+    lines.flatten().collect()
+}
