@@ -25,7 +25,7 @@ impl Names {
         const SIZE: f64 = 13.5;
         let widest = names.map(|name| text_width(name, SIZE)).fold(0.0, f64::max);
         match screen {
-            Screen::Wide => Names { above: false, left: (widest + 24.0).clamp(142.0, 260.0) },
+            Screen::Wide => Names { above: false, left: (widest + 24.0).clamp(142.0, 290.0) },
             Screen::Narrow => Names { above: true, left: EDGE },
         }
     }
