@@ -47,6 +47,13 @@ impl View {
                 facts.last_leader_url = url;
             }
             facts.last_leader = Some(leader.name.clone());
+            facts.returned_members.clear();
+        } else if let Some(before) = before {
+            for member in cluster.members.values().filter(|member| member.data.is_running()) {
+                if before.members.get(&member.name).is_none_or(|known| !known.data.is_running()) {
+                    facts.returned_members.entry(member.name.clone()).or_insert(now);
+                }
+            }
         }
         facts.leaderless_since = cluster.leader.is_none().then(|| facts.leaderless_since.unwrap_or(now));
         let changed = before.is_some_and(|b| member_states(b) != member_states(&cluster) || b.leader != cluster.leader);

@@ -147,11 +147,13 @@ pub fn may_report_position(view: &View, now: Moment) -> bool {
     server.known_position().is_some() && !(votes && fitness::streams_after_pause(view, server, now))
 }
 
-/// Whether the answers are recent, were given after the leader disappeared, and are complete.
+/// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has
+/// returned since the question may have more WAL than its silence suggests.
 fn are_valid(view: &View, answers: &Peers, peers: &[(String, String)], now: Moment) -> bool {
+    let has_returned = |name: &String| view.facts.returned_members.get(name).is_some_and(|at| *at > answers.asked);
     now.since(answers.asked) < ANSWERS_VALID
         && view.facts.leaderless_since.is_none_or(|since| answers.asked >= since)
-        && peers.iter().all(|(name, _)| answers.answers.contains_key(name))
+        && peers.iter().all(|(name, _)| answers.answers.contains_key(name) && !has_returned(name))
 }
 
 #[cfg(test)]

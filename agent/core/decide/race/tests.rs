@@ -39,6 +39,26 @@ fn a_synchronous_standby_acquires_the_lease_if_the_leader_does_not_answer() {
 }
 
 #[test]
+fn a_member_that_returns_during_the_question_is_asked_again_once() {
+    let mut view = orphan();
+    let before = |ms| crate::clock::Moment(NOW.0 - ms);
+    let with_member = view.dcs.cluster.clone().unwrap();
+    let returns = |view: &mut View, at| {
+        view.dcs.cluster.as_mut().unwrap().members.shift_remove("pg2");
+        view.learn_cluster(with_member.clone(), at);
+    };
+    view.facts.leaderless_since = Some(before(2000));
+    answer(&mut view, "pg2", None);
+    view.peers.as_mut().unwrap().asked = before(2000);
+    assert_eq!(first(&view), acquire());
+    returns(&mut view, before(1000));
+    assert!(matches!(first(&view), Action::AskPeers(_)));
+    view.peers.as_mut().unwrap().asked = before(500);
+    returns(&mut view, NOW);
+    assert_eq!(first(&view), acquire());
+}
+
+#[test]
 fn a_running_primary_or_a_member_that_is_ahead_takes_precedence() {
     let mut view = orphan();
     answer(&mut view, "pg2", Some(Peer { is_primary: true, ..peer(1) }));

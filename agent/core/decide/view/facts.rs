@@ -84,6 +84,9 @@ pub struct Facts {
     pub has_all_commits: bool,
     /// Since when there has been no leader, as far as we know.
     pub leaderless_since: Option<Moment>,
+    /// When members first began to run in that time. Later starts do not count, so that a member which keeps
+    /// restarting cannot put off the election.
+    pub returned_members: IndexMap<String, Moment>,
     /// When a query last found that this standby had received or replayed WAL since the query before.
     pub wal_advanced: Option<Moment>,
     /// When the cluster was last seen in pause mode.
