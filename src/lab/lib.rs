@@ -40,7 +40,7 @@ pub use labrun_locale as locale;
 pub use labrun_locale::localized;
 pub use library::Library;
 pub use load::{load, load_text, load_text_in, with_checks_of};
-pub use meaning::{MAX_NODES, RESERVED, ROLES, project_files, reserved_roles};
+pub use meaning::{ADDED_FIELDS, MAX_NODES, RESERVED, ROLES, project_files, reserved_roles};
 pub use naming::with_topology;
 pub use valid::{Check, ChecksFrom, Lab, Loaded, Part};
 pub use validate::{Kind, Validation, validate};

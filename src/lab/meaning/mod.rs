@@ -37,7 +37,7 @@ use super::yaml::Node;
 pub use check::CheckSource;
 pub use names::{ROLES, reserved_roles};
 pub use parts::project_files;
-pub use scope::{Captured, RESERVED, Surroundings};
+pub use scope::{ADDED_FIELDS, Captured, RESERVED, Surroundings};
 pub use topology::MAX_NODES;
 pub use uses::Checks;
 

@@ -14,6 +14,9 @@ use crate::types::{Field, Fields, Type};
 /// The names that captured values cannot have, because every expression can use them.
 pub const RESERVED: [&str; 6] = ["vars", "params", "checks", "run", "workload", "result"];
 
+/// The fields of results that do not hide a captured value: labs for version 0.1.0 could use these names freely.
+pub const ADDED_FIELDS: [&str; 3] = ["notices", "step_ms", "clock_ms"];
+
 /// The captured values with their types.
 pub type Captures = IndexMap<String, Type>;
 
@@ -55,6 +58,7 @@ impl Scope for StepScope<'_> {
             "workload" => Some(self.workload.clone()),
             "run" => Some(run()),
             "result" => self.result.cloned(),
+            _ if ADDED_FIELDS.contains(&name) => self.captures.get(name).cloned().or_else(result),
             _ => result().or_else(|| self.captures.get(name).cloned()).or_else(|| (name == "nodes").then(nodes)),
         }
     }
