@@ -17,6 +17,7 @@ mod nodes;
 mod process;
 mod program;
 mod reach;
+mod readiness;
 mod replicas;
 mod services;
 mod upload;
@@ -28,13 +29,12 @@ use std::time::{Duration, Instant};
 
 use bollard::query_parameters::{ListImagesOptionsBuilder, PruneImagesOptionsBuilder};
 use labrun_attach::{
-    AttachError, Attachment, Counterparts, NOWHERE, Source, attach, check_labels, configurations_with_statistics,
-    is_reference_lab, with_remedy,
+    AttachError, Attachment, NOWHERE, Source, attach, check_labels, configurations_with_statistics, is_reference_lab,
+    with_remedy,
 };
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_deploy::disk::root_of;
-use labrun_deploy::{Deployment, NodeStatus, listening_addresses, unready_reason};
 use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_engine::{Address, Engine};
 use labrun_lab::locale::in_each;
@@ -42,7 +42,6 @@ use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
 use labrun_record::Verdict;
 use labrun_record::texts::{both, displayed};
-use labrun_topology::Service;
 use labrun_verify::{Cancel, Options};
 
 use super::{Ran, RunProgress, Silent, Stage, Subject, check, synchronous_mode};
@@ -56,6 +55,7 @@ use first_builds::FirstBuilds;
 use isolate::Isolated;
 use program::{Program, Step};
 use reach::OwnContainer;
+use readiness::until_services_answer;
 use services::Services;
 
 pub use upload::is_server_data;
@@ -469,45 +469,6 @@ impl Containers {
 /// The settings in effect, which the report states, can be read only after the cluster has been created.
 fn has_settings(attached: &Attachment) -> bool {
     !attached.is_starting && !attached.deployment.timing().assumed.iter().any(|name| name == "ttl")
-}
-
-/// Checks expect started services, as after `labrun deploy`. Returns notes about those that do not answer in time.
-async fn until_services_answer(deployment: &Deployment, found: &Counterparts) -> Vec<Text> {
-    let (backend, deadline) = (deployment.backend(), Instant::now() + CREATION_LIMIT);
-    let mut notes = Vec::new();
-    for node in deployment
-        .nodes
-        .iter()
-        .filter(|node| matches!(node.service, Service::Generic { .. }) || node.service.is_plain())
-    {
-        // The search for the nodes has already waited for their ports.
-        let is_overdue = found.nodes.iter().any(|it| it.node == node.name && !it.is_listening);
-        while let Some(why) = unready_reason(&*backend, node).await {
-            if is_overdue
-                || Instant::now() > deadline
-                || matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped))
-            {
-                let name = &node.name;
-                notes.push(both(
-                    format!("сервис {name} не был готов к началу проверок: {why}"),
-                    format!("the service {name} was not ready when the checks began: {why}"),
-                ));
-                notes.extend(listening_addresses(&*backend, name).await.map(|found| listening_note(name, &found)));
-                break;
-            }
-            tokio::time::sleep(PROBE_INTERVAL).await;
-        }
-    }
-    notes
-}
-
-fn listening_note(name: &str, addresses: &[std::net::SocketAddr]) -> Text {
-    let list = Vec::from_iter(addresses.iter().map(ToString::to_string));
-    let list = labrun_lab::diagnostic::listed(list.iter().map(String::as_str));
-    in_each(|| match addresses {
-        [] => localized!("{name} не слушает ни один порт TCP", "{name} listens on no TCP port"),
-        _ => localized!("{name} слушает {list}", "{name} listens on {list}"),
-    })
 }
 
 fn has_addresses(attached: &Attachment) -> bool {
