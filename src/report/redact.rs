@@ -3,6 +3,7 @@
 //! files are shown unchanged, because their passwords are part of the lab.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use serde_json::Value;
 
@@ -94,24 +95,24 @@ fn pairs(line: &str) -> String {
     while at < line.len() {
         let next = KEYS.iter().filter_map(|key| lower[at..].find(key).map(|found| at + found + key.len())).min();
         let Some(value) = next else { break };
-        let length = value_length(&line[value..]);
-        out.push_str(&line[at..value]);
-        out.push_str(if length == 0 { "" } else { MASK });
-        at = value + length;
+        let secret = value_range(&line[value..]);
+        out.push_str(&line[at..value + secret.start]);
+        out.push_str(if secret.is_empty() { "" } else { MASK });
+        at = value + secret.end;
     }
     out.push_str(&line[at.min(line.len())..]);
     out
 }
 
-/// A quoted value ends with its quote, any other value with a space, a quote or a separator.
-fn value_length(rest: &str) -> usize {
-    let quote = rest.chars().next().filter(|c| matches!(c, '\'' | '"'));
-    match quote {
-        Some(quote) => rest[1..].find(quote).map_or(rest.trim_end().len(), |end| end + 2),
-        None => rest
-            .find(|c: char| c.is_whitespace() || matches!(c, '\'' | '"' | '&' | ',' | ';' | ')'))
-            .unwrap_or(rest.len()),
-    }
+/// The value at the start of `rest`, without its quotes, so that a masked statement keeps its syntax. The quotes are doubled
+/// inside another string, as in `primary_conninfo`.
+fn value_range(rest: &str) -> Range<usize> {
+    let ends_word = |c: char| c.is_whitespace() || matches!(c, '\'' | '"' | '&' | ',' | ';' | ')');
+    let is_doubled = rest.strip_prefix("''").is_some_and(|value| value.starts_with(|c| !ends_word(c)));
+    let quote = if is_doubled { Some("''") } else { ["'", "\""].into_iter().find(|quote| rest.starts_with(quote)) };
+    let Some(quote) = quote else { return 0..rest.find(ends_word).unwrap_or(rest.len()) };
+    let value = &rest[quote.len()..];
+    quote.len()..quote.len() + value.find(quote).unwrap_or(value.trim_end().len())
 }
 
 fn urls(line: &str) -> String {
@@ -145,8 +146,11 @@ mod tests {
         assert_eq!(redact("host=a password=secret port=1"), "host=a password=******** port=1");
         assert_eq!(
             redact("primary_conninfo = 'user=r password=''x'' host=h'"),
-            "primary_conninfo = 'user=r password=********x'' host=h'"
+            "primary_conninfo = 'user=r password=''********'' host=h'"
         );
+        assert_eq!(redact("MASTER_PASSWORD='a b', MASTER_PORT=1"), "MASTER_PASSWORD='********', MASTER_PORT=1");
+        assert_eq!(redact("password='' host=h"), "password='' host=h");
+        assert_eq!(redact("password=\"cut off\n"), "password=\"********\n");
         assert_eq!(redact("PGPASSWORD=s3 psql"), "PGPASSWORD=******** psql");
         assert_eq!(redact("postgres://u:p@h:5432/db"), "postgres://u:********@h:5432/db");
         assert_eq!(redact("http://127.0.0.1:8008/sync"), "http://127.0.0.1:8008/sync");
