@@ -16,7 +16,7 @@ goal:
 
 about:
   audience: {ru: разработчики и администраторы, en: developers and administrators}
-  takes: 5s
+  takes: 11s
   learn:
     - {ru: выбирать уровень изоляции, en: choose an isolation level}
     - {ru: "находить, кто кого блокирует", en: find out who blocks whom}
