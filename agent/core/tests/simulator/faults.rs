@@ -279,8 +279,9 @@ impl World {
             }
             Repair::Postgres(node) => self.end_hang(node),
             Repair::Node(node) => {
-                self.nodes[node].paused = false;
-                self.allow_grace(node);
+                if std::mem::take(&mut self.nodes[node].paused) {
+                    self.allow_grace(node);
+                }
                 self.restart_hang_timer(node);
             }
             Repair::Power(node) => {

@@ -194,7 +194,9 @@ impl World {
             let same = (at.epochs, at.incarnation) == (rival.epoch, rival.incarnation);
             let standby = at.server.as_ref().is_some_and(|server| server.phase == Phase::Standby);
             let may_lead = failsafe.is_none_or(|key| key.contains_key(&self.names[rival.node]));
-            same && standby && may_lead && self.wal.timeline(at.data.tip) == self.wal.timeline(tip)
+            // Nobody can ask a node whose member key has expired since. In this mode, no commit is promised to survive.
+            let is_known = self.is_member(rival.node);
+            same && standby && may_lead && is_known && self.wal.timeline(at.data.tip) == self.wal.timeline(tip)
         };
         let ahead = self.lease.rivals.iter().filter(comparable).find(|rival| rival.position > self.wal.end(tip))?;
         let (name, other) = (&self.names[winner], &self.names[ahead.node]);
