@@ -12,7 +12,7 @@ impl<R: Rules> Controller<R> {
     ) {
         (self.busy.writing, self.busy.acquiring) = (false, false);
         for (write, created) in done {
-            self.busy.has_written_sync |= matches!(write, Write::Sync { .. });
+            self.busy.has_written_sync |= matches!(write, Write::Sync { .. } | Write::RecreateSync { .. });
             self.view.learn_written(&write, created, self.now);
             self.view.facts.failed_writes.forget(&write);
             if self.rejected.take_if(|purpose| *purpose == write.purpose()).is_some() {

@@ -153,6 +153,11 @@ pub enum Write {
         sync: Sync,
         version: Option<i64>,
     },
+    /// Creates the sync key with a higher version than `after`.
+    RecreateSync {
+        sync: Sync,
+        after: i64,
+    },
     Failover {
         failover: Failover,
         version: Option<i64>,

@@ -68,6 +68,7 @@ impl View {
         }
         match write {
             Write::Failsafe { members, version } => self.facts.failsafe_sent = Some((members.clone(), *version)),
+            Write::Sync { version, .. } => self.facts.unconfirmed_sync = self.facts.unconfirmed_sync.max(*version),
             Write::TakeOver { sync, config, .. } => {
                 self.facts.takeover_begun = Some(Versions { sync: *sync, config: *config })
             }
@@ -81,6 +82,7 @@ impl View {
         match write {
             Write::Member(_) => facts.member_written = now,
             Write::Status { .. } => facts.status_written = now,
+            Write::Sync { .. } | Write::RecreateSync { .. } => facts.unconfirmed_sync = None,
             Write::CreateInitialize => facts.initialize_created = created,
             // Another promotion may be attempted, and the retention of slots of absent members starts again.
             Write::AcquireLeader { .. } | Write::TakeOver { .. } => {

@@ -94,7 +94,7 @@ impl Write {
             // An etcd that is full still deletes keys.
             Write::ReleaseLeader | Write::DropLeader { .. } => "delete the leader key",
             Write::Status { .. } => "write the status key",
-            Write::Sync { .. } => "write the sync key",
+            Write::Sync { .. } | Write::RecreateSync { .. } => "write the sync key",
             Write::Failover { .. } => "write the failover key",
             Write::History { .. } => "write the history key",
             Write::Failsafe { .. } => "write the failsafe key",

@@ -11,6 +11,9 @@ use crate::cluster::{Cluster, Sync, Versioned};
 use crate::decide::view::upstream;
 use crate::decide::{Action, DataDir, Decision, Server, View, Write, lease, race, slot_name};
 
+/// Each skipped version is an operation in a transaction. A new key does not get further than this while a former session lasts.
+const MOST_SKIPPED_VERSIONS: i64 = 500;
+
 /// The writes that come before all other decisions, also during a job and in pause mode.
 pub(in crate::decide) fn repair(view: &View, cluster: &Cluster, now: Moment) -> Option<Decision> {
     let loss = &view.facts.loss;
@@ -23,7 +26,7 @@ pub(in crate::decide) fn repair(view: &View, cluster: &Cluster, now: Moment) -> 
     let is_revived = is_key_doubtful(view, cluster) && cluster.leader_name() == Some(&view.me.name);
     let revived = cluster.leader.as_ref().filter(|_| is_revived).map(|key| Write::DropLeader { created: key.created });
     // Standbys in a sync key from a backup may lack commits, so this comes before the lease, which ends their doubts.
-    let alone = || Write::Sync { sync: Sync::new(&view.me.name, []), version: version(&cluster.sync) };
+    let alone = || sync_without_standbys(view, cluster);
     let is_last_leader = |key: &Sync| is_member && view.leads() && !is_revived && key.is_leader(&view.me.name);
     let writes_sync = loss.sync.as_ref().is_some_and(|lost| serves || is_last_leader(&lost.known));
     let is_free = serves && loss.old_lease.is_some() && cluster.leader.is_none() && !view.stopping;
@@ -43,6 +46,17 @@ pub(in crate::decide) fn repair(view: &View, cluster: &Cluster, now: Moment) -> 
             let writes = known.into_iter().chain(config_writes(view, cluster, leads, now));
             unless_held_back(view, WRITING_BACK, writes, now)
         })
+}
+
+/// In ZooKeeper, the versions of a deleted key begin again. A delayed write for the old key could then match the new one, and
+/// name standbys that lack commits. If the whole store was replaced, that write has ended with its connection.
+fn sync_without_standbys(view: &View, cluster: &Cluster) -> Write {
+    let sync = Sync::new(&view.me.name, []);
+    let is_deleted = cluster.sync.is_none() && view.facts.loss.old_lease.is_none();
+    match view.facts.unconfirmed_sync.filter(|version| is_deleted && *version < MOST_SKIPPED_VERSIONS) {
+        Some(after) => Write::RecreateSync { sync, after },
+        None => Write::Sync { sync, version: version(&cluster.sync) },
+    }
 }
 
 /// A config key that is created again can have its former version, which would revive the promises of an early takeover

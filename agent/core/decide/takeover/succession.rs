@@ -8,7 +8,7 @@ use super::{Call, Origin, Readiness, Request, Versions, duration};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Sync};
 use crate::config::SyncMode;
-use crate::decide::{View, Write};
+use crate::decide::{View, Write, loss};
 
 /// How often the leader asks a standby that is not in the group whether it is ready.
 const OUTSIDE_GROUP: Duration = Duration::from_secs(2);
@@ -70,9 +70,15 @@ impl Succession {
     }
 }
 
+/// The keys, if this node leads. A leader key from a backup does not count: all nodes would trust it after a write of the
+/// sync key, while the true leader may still serve.
+fn keys_as_leader(view: &View) -> Option<&Cluster> {
+    view.dcs.cluster.as_ref().filter(|cluster| view.leads() && !loss::is_key_doubtful(view, cluster))
+}
+
 /// The keys and `takeover_after`, if this node has to ask its standbys.
 fn as_leader(view: &View) -> Option<(&Cluster, Duration)> {
-    view.dcs.cluster.as_ref().filter(|_| view.leads()).zip(duration(view))
+    keys_as_leader(view).zip(duration(view))
 }
 
 /// The group that the leader should have: all standbys that are ready, if they could take over.
@@ -190,7 +196,7 @@ pub fn update_succession(view: &mut View, now: Moment) {
 /// should be another one. In asynchronous mode, creates the key when there can be a group.
 pub fn release(view: &View, now: Moment) -> Option<Write> {
     // After an outage the store may have been created again, and another leader's key may have the same version.
-    let cluster = view.dcs.cluster.as_ref().filter(|_| view.leads() && view.dcs.reachable)?;
+    let cluster = keys_as_leader(view).filter(|_| view.dcs.reachable)?;
     let write = match (&cluster.sync, limit::in_force(view)) {
         (Some(key), Some(limit)) => {
             let half = view.settings.takeover_after.unwrap_or_default() / 2;

@@ -78,6 +78,8 @@ pub struct Facts {
     pub takeover_promise: Option<Promise>,
     /// The versions with which this node last tried to take over, or stopped receiving WAL in order to vote.
     pub takeover_begun: Option<Versions>,
+    /// A write for this version of the sync key may still be on its way to the store.
+    pub unconfirmed_sync: Option<i64>,
     /// This node became the leader by an early takeover.
     pub took_over: bool,
     /// It had all acknowledged commits when it requested the lease, so its promotion needs no WAL from an archive.

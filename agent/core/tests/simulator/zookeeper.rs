@@ -285,6 +285,13 @@ impl ZooKeeper {
             Write::ReleaseLeader => keys.leader.take_if(|old| old.session == session).is_some(),
             Write::DropLeader { created } => keys.leader.take_if(|old| old.created == *created).is_some(),
             Write::Status { status, version } => set(&mut keys.status, status, *version, next),
+            Write::RecreateSync { sync, after } => {
+                let is_set = set(&mut keys.sync, sync, None, next);
+                if let Some(key) = keys.sync.as_mut().filter(|_| is_set) {
+                    (key.version, keys.sync_created) = (key.version.max(after + 1), zxid);
+                }
+                is_set
+            }
             Write::Sync { sync, version } => {
                 let is_set = set(&mut keys.sync, sync, *version, next);
                 if is_set && version.is_none() {

@@ -70,6 +70,8 @@ impl Store {
                 self.leads.store(false, Ordering::Relaxed);
             }
             Write::Status { status, version } => drop(self.put("status", &status.to_json(), *version).await?),
+            // Revisions are not used again.
+            Write::RecreateSync { sync, .. } => drop(self.put("sync", &sync.to_json(), None).await?),
             Write::Sync { sync, version } => drop(self.put("sync", &sync.to_json(), *version).await?),
             Write::Failover { failover, version } => {
                 self.put("failover", &failover.to_json(), *version).await?;

@@ -42,6 +42,7 @@ impl Store {
             Write::DropLeader { created } => self.delete_leader(|stat| stat.created == *created).await?,
             Write::Status { status, version } => self.put("status", status.to_json().as_bytes(), *version).await?,
             Write::Sync { sync, version } => self.put("sync", sync.to_json().as_bytes(), *version).await?,
+            Write::RecreateSync { sync, after } => self.recreate("sync", sync.to_json().as_bytes(), *after).await?,
             Write::Failover { failover, version } => {
                 self.put("failover", failover.to_json().as_bytes(), *version).await?;
             }
@@ -75,6 +76,14 @@ impl Store {
             created = within(self.client.create(&path, data, &self.acls, kind)).await;
         }
         self.settle(key, created)
+    }
+
+    /// Creates a key, and skips its versions up to `after` in the same transaction.
+    async fn recreate(&self, key: &str, data: &[u8], after: i64) -> Result<(), Error> {
+        let path = self.paths.key(key);
+        let created = Transaction::default().create(&path, data, &self.acls, Kind::Lasting);
+        let transaction = (0..=after).fold(created, |transaction, _| transaction.set(&path, data, ANY));
+        self.settle(key, within(transaction.commit(&self.client)).await)
     }
 
     async fn create_parents(&self, path: &str) -> Result<(), Error> {

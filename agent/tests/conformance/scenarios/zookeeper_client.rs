@@ -112,4 +112,8 @@ pub async fn zookeeper_new_session(stage: &Stage) {
     assert_eq!(key.session, session.store.session());
     new.write(&Write::ReclaimLeader { sync: None, status: None }).await.unwrap();
     assert_eq!(new.snapshot(Vec::new(), true).await.unwrap().cluster.leader.unwrap().session, new.session());
+    // A write that was meant for a deleted sync key does not match the new one.
+    let sync = |version| Write::Sync { sync: Sync::new("pg1", []), version: Some(version) };
+    new.write(&Write::RecreateSync { sync: Sync::new("pg1", []), after: 499 }).await.unwrap();
+    assert!(new.write(&sync(499)).await.is_err() && new.write(&sync(500)).await.is_ok());
 }

@@ -187,3 +187,25 @@ fn keys_with_a_later_timeline_are_not_taken_for_a_backup() {
     });
     assert!(view.facts.loss.status.is_none() && view.facts.loss.old_lease.is_some());
 }
+
+#[test]
+fn a_standby_with_a_leader_key_from_a_backup_forms_no_takeover_group() {
+    for (view, requests) in [(primary(), 2), (replica(), 0)] {
+        let mut view = running(view);
+        restore(&mut view, NOW, "pg1", 1, "pg2");
+        view.settings.takeover_after = Some(Duration::from_secs(2));
+        takeover::update_succession(&mut view, NOW);
+        assert_eq!(takeover::begin_requests(&mut view, NOW).len(), requests);
+    }
+}
+
+#[test]
+fn a_deleted_sync_key_skips_the_version_of_a_write_that_may_still_arrive() {
+    let mut view = running(primary());
+    let delayed = Write::Sync { sync: Sync::new("pg1", ["pg2".into()]), version: Some(9) };
+    view.learn_write_begins(&delayed);
+    read(&mut view, NOW, |keys| keys.sync = None);
+    assert_eq!(first(&view), Write::RecreateSync { sync: Sync::new("pg1", []), after: 9 }.into());
+    view.learn_written(&delayed, None, NOW);
+    assert_eq!(first(&view), names("pg1", None));
+}
