@@ -65,6 +65,8 @@ pub async fn own_files_are_written_again(stage: &Stage) {
     cluster.patch_config(0, json!({"postgresql": {"parameters": {"work_mem": "5MB"}}})).await;
     cluster.shows(0, "show work_mem", "5MB").await;
     assert_eq!(changes(), before);
+    // Otherwise the standby could write the new setting into the directory that is emptied below.
+    cluster.shows(1, "show work_mem", "5MB").await;
 
     // A slow `rm -r` does not return to the files that the agent has written again.
     let removed = stage.folder("removed");
