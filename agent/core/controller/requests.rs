@@ -87,7 +87,7 @@ impl<R: Rules> Controller<R> {
         let position = if self.busy.acquiring { Err("Running as a leader") } else { failsafe::answer(&self.view) }?;
         tracing::info!("following {} in failsafe mode", leader.name);
         let promise = FailsafePromise { at: now, leader };
-        self.view.facts.failsafe_promise = Some(promise.clone());
+        self.view.learn_promise(promise.clone());
         Ok((position, promise))
     }
 

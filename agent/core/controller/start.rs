@@ -82,6 +82,8 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
     // A primary that is already running may go on for this long until the keys have been read.
     // (If a former agent left a guard, that guard knows when the lease ends, and stops PostgreSQL then.)
     let first_read_until = now + settings.retry_timeout + decide::margin(settings.ttl);
+    // The stored promise may have replaced one to another leader.
+    let replaced_promise = failsafe_promise.as_ref().map(|promise| promise.at);
     View {
         me: me(config),
         dcs: Dcs {
@@ -94,7 +96,14 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         settings,
         pg,
         job: None,
-        facts: Facts { config: known, initialize_created, standby_of, failsafe_promise, ..Facts::default() },
+        facts: Facts {
+            config: known,
+            initialize_created,
+            standby_of,
+            failsafe_promise,
+            replaced_promise,
+            ..Facts::default()
+        },
         watchdog: decide::Watchdog::default(),
         requests: UserRequests::default(),
         peers: None,

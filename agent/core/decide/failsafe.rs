@@ -62,6 +62,15 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 const FINAL: u32 = 2;
 
 impl View {
+    /// The request may be a late one of a former leader, which steps down next. That must not end the promise to the
+    /// current leader.
+    pub fn learn_promise(&mut self, promise: FailsafePromise) {
+        if promised_leader(self, promise.at).is_some_and(|leader| leader.name != promise.leader.name) {
+            self.facts.replaced_promise = self.facts.failsafe_promise.as_ref().map(|earlier| earlier.at);
+        }
+        self.facts.failsafe_promise = Some(promise);
+    }
+
     /// Processes the answers of all members. Returns true if all have agreed; the lease is then extended until ttl
     /// after they were asked.
     pub fn learn_failsafe(&mut self, answers: Answers, now: Moment) -> bool {
@@ -192,7 +201,9 @@ pub fn answer(view: &View) -> Result<Option<Lsn>, &'static str> {
 /// The leader that we have promised to follow, whatever the leader key contains.
 pub(super) fn promised_leader(view: &View, now: Moment) -> Option<&Call> {
     let promise = view.facts.failsafe_promise.as_ref().filter(|_| view.settings.failsafe_mode)?;
-    (now < promise.at + view.settings.ttl && !has_stepped_down(view, &promise.leader.name)).then_some(&promise.leader)
+    let lasts = |given: Moment| now < given + view.settings.ttl;
+    let is_released = has_stepped_down(view, &promise.leader.name) && !view.facts.replaced_promise.is_some_and(lasts);
+    (lasts(promise.at) && !is_released).then_some(&promise.leader)
 }
 
 /// Whether a leader has released the lease and stopped its primary, for example in a switchover right after the outage.

@@ -227,6 +227,17 @@ fn a_leader_that_hands_over_after_the_outage_releases_the_members_from_their_pro
 }
 
 #[test]
+fn a_former_leader_that_steps_down_does_not_end_the_promise_to_another_one() {
+    let mut view = bound();
+    add_member(&mut view, "pg3", "127.0.1.3");
+    let later = NOW + Duration::from_secs(5);
+    view.learn_promise(FailsafePromise { at: later, leader: Call { name: "pg3".into(), ..Call::default() } });
+    view.dcs.cluster.as_mut().unwrap().members["pg3"].data.role = "demoted".into();
+    let is_excluded = |at| why_excluded(&view, view.dcs.cluster.as_ref().unwrap(), at).is_some();
+    assert!(is_excluded(later) && !is_excluded(NOW + view.settings.ttl));
+}
+
+#[test]
 fn a_replica_that_reaches_the_store_advances_its_slots_while_the_leader_does_not() {
     let mut view = bound();
     let cluster = view.dcs.cluster.as_mut().unwrap();

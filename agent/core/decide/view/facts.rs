@@ -73,6 +73,8 @@ pub struct Facts {
     pub failsafe_positions: IndexMap<String, Lsn>,
     /// The leader that we have last promised to follow in failsafe mode.
     pub failsafe_promise: Option<FailsafePromise>,
+    /// When this node last gave such a promise to another leader, which may still rely on it.
+    pub replaced_promise: Option<Moment>,
     /// Early takeover: what this node has agreed with its standbys as the leader, and what it has promised as one.
     pub succession: Succession,
     pub takeover_promise: Option<Promise>,

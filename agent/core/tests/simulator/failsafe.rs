@@ -66,7 +66,8 @@ impl World {
         let Some(agent) = &mut self.nodes[node].agent else { return };
         agent.awake = true;
         let answer = agent.controller.agree_to_follow(leader, at).map(|(position, promise)| {
-            (self.nodes[node].promised_to, self.nodes[node].stored_promise) = (Some((by, world)), Some(promise));
+            self.nodes[node].promised_to.insert(by, world);
+            self.nodes[node].stored_promise = Some(promise);
             position
         });
         self.log_node(node, || format!("answer to node {} in failsafe mode: {answer:?}", by + 1));
@@ -124,7 +125,7 @@ impl World {
         let Some(members) = keys.failsafe.as_ref().filter(|_| keys.leader.is_none()) else { return false };
         let agrees = |other: usize| {
             let until = |at: u64| at + self.nodes[other].clock.lasts(self.ttl());
-            self.nodes[other].promised_to.is_some_and(|(leader, at)| leader == node && self.now < until(at))
+            self.nodes[other].promised_to.get(&node).is_some_and(|at| self.now < until(*at))
         };
         let others =
             (0..self.nodes.len()).filter(|other| *other != node && members.value.contains_key(&self.names[*other]));

@@ -35,8 +35,8 @@ pub struct Node {
     /// The running job of the agent.
     pub job: Option<Running>,
     pub jobs: u64,
-    /// The leader that this node has promised to follow in failsafe mode, and when.
-    pub promised_to: Option<(usize, u64)>,
+    /// The leaders that this node has promised to follow in failsafe mode, and when.
+    pub promised_to: std::collections::BTreeMap<usize, u64>,
     /// The same promise as the agent has stored it (agent: `agent::promise`).
     pub stored_promise: Option<FailsafePromise>,
     /// The versions of the sync key and of the configuration in the last binding request to a standby.
@@ -82,7 +82,7 @@ impl Node {
             incarnation: 0,
             job: None,
             jobs: 0,
-            promised_to: None,
+            promised_to: Default::default(),
             stored_promise: None,
             bound_by: (0, 0),
             stopped_in_vain: None,

@@ -98,7 +98,7 @@ pub const SWITCHOVER_AFTER_FAILSAFE: Scenario = Scenario {
     },
     steps: |script, Cast { leader, standby, .. }| {
         script.wait(2000, 3000).act(move |world| world.inject(Fault::CutBoth(leader, world.network.zookeeper())));
-        script.wait_until(30_000, move |world| world.nodes[standby].promised_to.is_some());
+        script.wait_until(30_000, move |world| !world.nodes[standby].promised_to.is_empty());
         script.repair(Repair::Network).settle().inject(Fault::Switchover(Some(standby)));
         let leads = move |world: &World| world.has_taken_over(standby);
         script.expect(12_000, leads, "a switchover waits for the promises of failsafe mode");
