@@ -168,7 +168,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesOverTooSoon, "accepts writes while", 5),
         (TakesOverRegardless, "accepts writes while", 3),
         (NeverRests, "binds itself again too soon", 7),
-        (TrustsAReusedVersion, "before its watchdog has reset it", 285),
+        (TrustsAReusedVersion, "before its watchdog has reset it", 3576),
         (TakesOverAlone, "accepts writes while", 20),
         (CountsAShortSilence, "accepts writes while", 5),
         (ReliesOnOneStandby, "accepts writes while", 30),
