@@ -76,7 +76,11 @@ impl View {
     pub fn learn_failsafe(&mut self, answers: Answers, now: Moment) -> bool {
         match answers.result {
             Ok(positions) => {
-                self.dcs.failsafe_until = self.dcs.failsafe_until.max(answers.asked + self.settings.ttl);
+                // The margin for a stop follows the session's timeout. If that is shorter, it does not cover how far
+                // the clocks drift apart during ttl.
+                let (ttl, session) = (self.settings.ttl, Duration::from_millis(self.dcs.session_timeout));
+                let lasts = ttl - super::margin(ttl).saturating_sub(super::margin(session));
+                self.dcs.failsafe_until = self.dcs.failsafe_until.max(answers.asked + lasts);
                 (self.facts.failsafe_refusals, self.facts.failsafe_positions) = (0, positions);
                 true
             }

@@ -227,6 +227,16 @@ fn a_leader_that_hands_over_after_the_outage_releases_the_members_from_their_pro
 }
 
 #[test]
+fn a_short_session_does_not_shorten_the_margin_before_the_promises_end() {
+    for (session_timeout, seconds) in [(30_000, 30), (10_000, 28)] {
+        let mut view = cut_off(0);
+        view.dcs.session_timeout = session_timeout;
+        view.learn_failsafe(Answers { asked: NOW, result: Ok(IndexMap::new()) }, NOW);
+        assert_eq!(view.dcs.failsafe_until, NOW + Duration::from_secs(seconds));
+    }
+}
+
+#[test]
 fn a_former_leader_that_steps_down_does_not_end_the_promise_to_another_one() {
     let mut view = bound();
     add_member(&mut view, "pg3", "127.0.1.3");

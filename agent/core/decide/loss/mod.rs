@@ -165,6 +165,10 @@ impl Loss {
         track(&mut self.status, before.status.as_ref(), &found.status, true, on_purpose);
         track(&mut self.history, before.history.as_ref(), &found.history, true, on_purpose);
         track(&mut self.failsafe, before.failsafe.as_ref(), &found.failsafe, true, on_purpose);
+        if !is_total && self.old_lease.is_none() {
+            // Only this key has gone back, so a leader has created it again, and may rely on it in failsafe mode.
+            self.failsafe.take_if(|lost| lost.found.is_some());
+        }
         if stored_timeline(found) > known_timeline {
             // Whatever their versions, these are the keys of a later leader. This node was away during the loss.
             self.history = None;

@@ -246,8 +246,10 @@ impl World {
             // intended. Only the timeline in its control file is certain to survive.
             let seen = copy.control(&self.wal).is_some_and(|c| c.timeline.max(c.min_recovery_timeline) > ended);
             let newest_timeline = newest_timeline && (!checks || seen);
-            // In failsafe mode, nodes that the failsafe key does not name may not lead.
-            let may_lead = keys.failsafe.as_ref().is_none_or(|members| members.value.contains_key(name));
+            // In failsafe mode, nodes that the failsafe key does not name may not lead. The leader is about to remove
+            // those without a member key.
+            let stays = keys.members.contains_key(name);
+            let may_lead = keys.failsafe.as_ref().is_none_or(|members| stays && members.value.contains_key(name));
             let near = self.wal.end(copy.tip) >= optime && newest_timeline && copy.holds(&self.wal, newest);
             whole && near && may_lead && sync.is_none_or(|sync| sync.names(name))
         });
