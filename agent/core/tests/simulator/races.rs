@@ -112,7 +112,10 @@ impl World {
     fn wrong_takeover(&mut self, winner: usize, former: usize) -> Option<String> {
         // A restarted agent cannot answer as the leader until it has taken its lease over. This is only about needless
         // outages: the invariants about writers and commits apply to every takeover.
-        if self.is_calm() && self.nodes[former].agent.as_ref().is_some_and(|agent| agent.view().leads()) {
+        // After a crash, PostgreSQL stays down for as long as the store cannot confirm a restored leader key.
+        let leads = self.nodes[former].agent.as_ref().is_some_and(|agent| agent.view().leads());
+        let is_left_down = self.damage.is_some() && self.server(former).is_none();
+        if self.is_calm() && leads && !is_left_down {
             return Some(format!(
                 "{} takes over although {} leads undisturbed",
                 self.names[winner], self.names[former]
