@@ -196,7 +196,9 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     let candidates: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
     let has = |position| candidates.iter().any(|member| has_received(view, member, position, shutdown.since));
     let must_lose_nothing = switchover && !view.stopping;
-    let is_hopeless = !must_lose_nothing && stalled >= patience(view) * PATIENCE_WITH_CANDIDATES;
+    // A store that grants a shorter session than ttl is no reason to give commits up earlier.
+    let longest_stall = patience(view).max(view.settings.ttl * 3 / 4) * PATIENCE_WITH_CANDIDATES;
+    let is_hopeless = !must_lose_nothing && stalled >= longest_stall;
     match shutdown.checkpoint {
         Some(_) if shutdown.awaited == Some(Awaited::Archiver) => {
             return release("PostgreSQL has shut down and only archives WAL: releasing the lease");
