@@ -20,7 +20,7 @@ pub async fn frozen_agent(stage: &Stage) {
     writer.progresses().await;
     cluster[0].signal(Signal::SIGCONT);
     cluster.streams(0).await;
-    one_writer_at_a_time(&cluster, writer).await;
+    one_writer_at_a_time(&cluster, writer);
 }
 
 /// SIGKILL only to the leader's agent, with the same result. (With Patroni there are two primaries until the agent is
@@ -33,7 +33,7 @@ pub async fn killed_agent(stage: &Stage) {
     writer.progresses().await;
     cluster[0].start();
     cluster.streams(0).await;
-    one_writer_at_a_time(&cluster, writer).await;
+    one_writer_at_a_time(&cluster, writer);
 }
 
 /// SIGKILL to the leader's agent, which is restarted immediately: the new agent takes over the running PostgreSQL and
@@ -81,9 +81,11 @@ pub async fn killed_agent_without_store(stage: &Stage) {
     cluster.nothing_lost(writer, leader).await;
 }
 
-async fn one_writer_at_a_time(cluster: &Cluster, writer: writer::Writer) {
+/// These clusters are asynchronous, so that a second primary could acknowledge writes. The guard's immediate shutdown can
+/// therefore lose the last commits, as a crash would.
+fn one_writer_at_a_time(cluster: &Cluster, writer: writer::Writer) {
     if cluster[0].program() == Program::Labrun {
-        cluster.nothing_lost(writer, 1).await;
+        assert_eq!(writer.finish().overlaps(), [], "two nodes accepted writes at the same time");
     }
 }
 
