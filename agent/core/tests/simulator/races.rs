@@ -99,7 +99,8 @@ impl World {
         self.lease.last_fault = self.now;
     }
 
-    /// Called while the store rejects writes. A leader whose agent was restarted cannot take its lease over then.
+    /// Called while the store cannot write. A leader whose agent was restarted cannot take its lease over then, and a
+    /// takeover that was requested for a good reason has to wait.
     pub fn prolong_disturbance(&mut self) {
         self.lease.last_fault = self.now;
     }
@@ -112,10 +113,7 @@ impl World {
     fn wrong_takeover(&mut self, winner: usize, former: usize) -> Option<String> {
         // A restarted agent cannot answer as the leader until it has taken its lease over. This is only about needless
         // outages: the invariants about writers and commits apply to every takeover.
-        // After a crash, PostgreSQL stays down for as long as the store cannot confirm a restored leader key.
-        let leads = self.nodes[former].agent.as_ref().is_some_and(|agent| agent.view().leads());
-        let is_left_down = self.damage.is_some() && self.server(former).is_none();
-        if self.is_calm() && leads && !is_left_down {
+        if self.is_calm() && self.nodes[former].agent.as_ref().is_some_and(|agent| agent.view().leads()) {
             return Some(format!(
                 "{} takes over although {} leads undisturbed",
                 self.names[winner], self.names[former]
