@@ -46,6 +46,10 @@ pub enum Event {
     SignOfLife,
     Inspected(Inspection),
     PostmasterStarted(i32),
+    /// Follows `PostmasterStarted` if an operator has started PostgreSQL during a pause.
+    StartedByHand {
+        standby_signal: bool,
+    },
     PostmasterEnded(i32),
     /// A job has ended. `runs`: [`Controller::postmaster`](super::Controller::postmaster) is still running.
     JobDone {

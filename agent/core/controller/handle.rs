@@ -26,6 +26,7 @@ impl<R: Rules> Controller<R> {
             Event::SignOfLife => self.view.pg.worked_at = now,
             Event::Inspected(inspection) => self.inspected(inspection),
             Event::PostmasterStarted(pid) => self.postmaster_started(pid),
+            Event::StartedByHand { standby_signal } => self.started_by_hand(standby_signal),
             Event::PostmasterEnded(pid) => self.postmaster_ended(pid),
             Event::JobDone { id, job, result, runs } => self.job_done(id, &job, result, runs),
             Event::ChoreDone { chore, result } => self.chore_done(chore, result),

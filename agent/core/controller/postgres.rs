@@ -44,6 +44,13 @@ impl<R: Rules> Controller<R> {
         self.view.learn_postmaster_started();
     }
 
+    /// Its recovery may outlast the pause. A primary must then be stopped before it answers, as it has no lease.
+    pub(super) fn started_by_hand(&mut self, standby_signal: bool) {
+        if self.is_up() && self.view.pg.server.is_none() {
+            self.view.pg.role = if standby_signal { Role::Replica } else { Role::Primary };
+        }
+    }
+
     pub(super) fn postmaster_ended(&mut self, pid: i32) {
         if self.postmaster != Some(pid) {
             return;
@@ -173,8 +180,25 @@ mod tests {
     use super::super::testing::{PID, after, controller};
     use super::super::{Event, Observation};
     use crate::decide::requests::Restart;
-    use crate::decide::testing::{NOW, primary, wanted};
+    use crate::decide::testing::{NOW, primary, replica, wanted};
     use crate::decide::{Job, JobKind, JobView, ShutdownReport, StopMode};
+
+    #[test]
+    fn a_primary_that_was_started_by_hand_is_stopped_after_the_pause_before_it_answers() {
+        for standby_signal in [false, true] {
+            let mut controller = controller(replica());
+            controller.view.settings.pause = true;
+            for event in [
+                Event::PostmasterEnded(PID),
+                Event::PostmasterStarted(PID + 1),
+                Event::StartedByHand { standby_signal },
+            ] {
+                controller.effects_of(event, NOW);
+            }
+            controller.view.settings.pause = false;
+            assert_eq!(crate::decide::guard(&controller.view, NOW).is_none(), standby_signal);
+        }
+    }
 
     #[test]
     fn the_time_limit_of_a_restart_begins_when_the_stop_has_ended() {

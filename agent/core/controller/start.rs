@@ -7,7 +7,7 @@ use crate::clock::Moment;
 use crate::cluster::{DynamicConfig, json};
 use crate::config::{Config, Settings};
 use crate::decide::failsafe::FailsafePromise;
-use crate::decide::{self, Dcs, Facts, KnownConfig, Me, Pg, Process, Role, Upstream, UserRequests, View};
+use crate::decide::{self, DataDir, Dcs, Facts, KnownConfig, Me, Pg, Process, Role, Upstream, UserRequests, View};
 
 /// The state of the node when the agent starts.
 #[derive(Debug, Default)]
@@ -114,11 +114,13 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
 }
 
 fn role(inspection: &Inspection, runs: bool) -> Role {
-    match (inspection.data.system_identifier(), inspection.standby_signal) {
-        (None, _) => Role::Uninitialized,
-        (Some(_), true) => Role::Replica,
-        (Some(_), false) if runs => Role::Primary,
-        (Some(_), false) => Role::Demoted,
+    // A running server can accept writes even if the agent cannot read its control file.
+    let runs_damaged = runs && matches!(inspection.data, DataDir::Damaged { .. });
+    match (inspection.data.system_identifier().is_some() || runs_damaged, inspection.standby_signal) {
+        (false, _) => Role::Uninitialized,
+        (true, true) => Role::Replica,
+        (true, false) if runs => Role::Primary,
+        (true, false) => Role::Demoted,
     }
 }
 
@@ -133,5 +135,45 @@ pub(super) fn me(config: &Config) -> Me {
         may_bootstrap: config.bootstrap.allowed,
         custom_bootstrap: config.bootstrap.custom.is_some(),
         initial_config: json::compact(&config.bootstrap.dcs),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decide::failsafe::Call;
+    use crate::decide::testing::{NOW, replica, wanted};
+
+    fn view_after_start(found: Found) -> View {
+        let text = include_str!("../../tests/data/postgres0.yml");
+        view(&crate::config::read("postgres0.yml", text, []).unwrap().0, found, NOW)
+    }
+
+    #[test]
+    fn a_running_primary_is_guarded_although_its_control_file_cannot_be_read() {
+        for standby_signal in [false, true] {
+            let data = DataDir::Damaged { reason: "no control file".into() };
+            let inspection = Inspection { data, standby_signal, ..Inspection::default() };
+            let view = view_after_start(Found { inspection, postmaster: Some(42), ..Found::default() });
+            assert_eq!(decide::permit(&view) == decide::Permit::Aside, standby_signal);
+        }
+    }
+
+    #[test]
+    fn a_restarted_agent_keeps_its_promise_although_that_leader_has_stepped_down() {
+        let joins_election = |failsafe_promise| {
+            let mut standby = replica();
+            let facts = view_after_start(Found { failsafe_promise, ..Found::default() }).facts;
+            standby.facts.failsafe_promise = facts.failsafe_promise;
+            standby.facts.replaced_promise = facts.replaced_promise;
+            standby.settings.failsafe_mode = true;
+            let cluster = standby.dcs.cluster.as_mut().unwrap();
+            (cluster.leader, cluster.members["pg2"].data.role) = (None, "demoted".into());
+            standby.peers = Some(decide::Peers { asked: NOW, answers: [("pg2".into(), None)].into_iter().collect() });
+            !wanted(&standby).is_empty()
+        };
+        assert!(joins_election(None));
+        let leader = Call { name: "pg2".into(), ..Call::default() };
+        assert!(!joins_election(Some(FailsafePromise { at: NOW, leader })));
     }
 }

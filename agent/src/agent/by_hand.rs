@@ -8,8 +8,9 @@ use tokio::sync::mpsc::Sender;
 use tokio::sync::watch;
 
 use super::{Event, jobs};
+use crate::controller;
 use crate::decide::{Process, View};
-use crate::postgres::postmaster;
+use crate::postgres::{datadir, postmaster};
 
 /// The time between two checks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -26,6 +27,8 @@ pub fn watch(data_dir: PathBuf, views: watch::Receiver<Arc<View>>, events: Sende
             if is_expected && let Ok(Some(postmaster)) = postmaster::find(&data_dir) {
                 tracing::info!("PostgreSQL was started by hand (process {})", postmaster.pid);
                 jobs::watch(postmaster, &data_dir, events.clone());
+                let standby_signal = datadir::standby_signal(&data_dir);
+                let _ = events.send(controller::Event::StartedByHand { standby_signal }.into()).await;
             }
         }
     });
