@@ -6,6 +6,7 @@
 mod addresses;
 mod build;
 mod builder;
+mod creation;
 mod differences;
 mod failure;
 mod first_builds;
@@ -388,11 +389,15 @@ impl Containers {
         let fixed = addresses::fix(&self.engine, subject.name, &mut compose, lab.client_names().len()).await;
         fixed.map_err(|error| Failure::Machine(displayed(error)))?;
         let file = subject.runs.join(COMPOSE_FILE);
-        let written = std::fs::create_dir_all(subject.runs).and_then(|()| std::fs::write(&file, compose.to_string()));
-        written.map_err(|error| Failure::Machine(displayed(error)))?;
+        let write = |text: String| {
+            let written = std::fs::create_dir_all(subject.runs).and_then(|()| std::fs::write(&file, text));
+            written.map_err(|error| Failure::Machine(displayed(error)))
+        };
+        write(creation::without_conditions(compose.clone()).to_string())?;
         let up = |arguments, step| self.program.compose(subject.project, subject.name, &file, arguments, step);
         // This downloads the other images.
         up(&["up", "--no-start", "--no-build"], step).await?;
+        write(compose.to_string())?;
         upload::upload(&self.engine, subject.name, &files).await.map_err(Failure::Machine)?;
         // In another lab, the page can be part of the task.
         if is_reference_lab(course.visible()) {
