@@ -12,6 +12,6 @@ fn files_and_keys_are_changed_and_a_program_can_run_only_once() {
     let run: Run = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     let verdicts: Vec<_> = run.parts.iter().map(|part| part.verdict).collect();
     assert_eq!(verdicts, [Verdict::Fail, Verdict::Pass], "{}", result.out);
-    assert!(result.out.contains("code = 7"), "{}", result.out);
+    assert!(result.out.contains("exits with code 0; observed: 7"), "{}", result.out);
     sandbox.assert_nothing_left();
 }

@@ -48,7 +48,7 @@ fn a_health_check_that_passes_on_replicas() {
 #[test]
 fn a_different_replication_password_on_one_node() {
     let own = "member: postgresql1\n      patroni: {postgresql: {authentication: {replication: {password: other}}}}\n";
-    fails(&[("member: postgresql1\n", own)], "the password of the user replicator is rejected");
+    fails(&[("member: postgresql1\n", own)], "rejects the login of replication user \"replicator\"");
 }
 
 #[test]
