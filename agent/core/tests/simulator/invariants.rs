@@ -39,6 +39,7 @@ const ACKNOWLEDGED_WITHIN: u64 = 5000;
 impl World {
     /// Called after each step.
     pub fn check(&mut self) {
+        self.watch_disturbance();
         self.watch_lease();
         self.watch_damage();
         if !std::mem::take(&mut self.changed) || self.violation.is_some() {

@@ -20,7 +20,7 @@ use labrun_agent_core::decide::{ControlState, DataDir, Server as ServerView};
 use crate::server::Phase;
 use crate::world::World;
 
-/// After this time, the consequences of a fault are over if nothing is impaired any more.
+/// This long after a fault has ended, its consequences are over too.
 const CALM: u64 = 15_000;
 
 /// The history of the lease.
@@ -30,7 +30,7 @@ pub struct Lease {
     pub created: Option<i64>,
     /// The node that holds the lease.
     holder: Option<usize>,
-    /// When the last fault began.
+    /// When a fault last began or was still in effect.
     last_fault: u64,
     /// There has been a leader. Before that, the cluster is still being bootstrapped, and no other node could lead it.
     pub was_held: bool,
@@ -99,14 +99,16 @@ impl World {
         self.lease.last_fault = self.now;
     }
 
-    /// Called while the store cannot write. A leader whose agent was restarted cannot take its lease over then, and a
-    /// takeover that was requested for a good reason has to wait.
-    pub fn prolong_disturbance(&mut self) {
-        self.lease.last_fault = self.now;
+    /// Called after each step. A fault has consequences until it is repaired: a leader that was cut off has stopped its
+    /// primary, and while the store cannot write, a takeover that was requested for a good reason has to wait.
+    pub fn watch_disturbance(&mut self) {
+        if self.zookeeper.rejects_writes || !self.is_undisturbed() {
+            self.lease.last_fault = self.now;
+        }
     }
 
     pub fn is_calm(&self) -> bool {
-        self.now > self.lease.last_fault + CALM && self.is_undisturbed()
+        self.now > self.lease.last_fault + CALM
     }
 
     /// The leader key was replaced: by an early takeover, or with the store's other keys.

@@ -64,9 +64,6 @@ impl World {
 
     /// Ends the exceptions to the other invariants as soon as the keys are right again.
     pub fn watch_damage(&mut self) {
-        if self.zookeeper.rejects_writes || self.zookeeper_frozen {
-            self.prolong_disturbance();
-        }
         let (Some(damage), keys) = (&mut self.damage, &self.zookeeper.keys) else { return };
         damage.restored_sync.take_if(|restored| Some(&*restored) != keys.sync.as_ref());
         damage.dispossessed.take_if(|(node, found, _)| {
