@@ -2,6 +2,7 @@
 //! numbers and positions. The model knows the real WAL, and reports a violation if a standby mixes the WAL of two
 //! servers.
 
+use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::Lsn;
 
 use crate::event::{Event, Target};
@@ -113,7 +114,9 @@ impl World {
     fn knows_the_leader(&self, node: usize) -> bool {
         let at = &self.nodes[node];
         let Some(view) = at.agent.as_ref().filter(|_| !at.agent_frozen).map(|agent| agent.view()) else { return false };
-        let leader = view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref());
+        // Without the store, the agent cannot tell whether that node still leads, and must not rewind to it.
+        let cluster = view.dcs.cluster.as_ref().filter(|_| view.is_current(Moment(self.clock(node))));
+        let leader = cluster.and_then(|cluster| cluster.leader.as_ref());
         let timeline = view.facts.leader_timeline.as_ref();
         let is_current = |created: i64| self.lease.created == Some(created);
         // Its former upstream may have sent the other timeline after the agent's last observation.
