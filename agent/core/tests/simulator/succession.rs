@@ -78,7 +78,11 @@ impl World {
     }
 
     pub fn keep_watchdog_alive(&mut self, node: usize, times: Times) {
-        let early = times.early.filter(|_| self.plan.mutation != Some(Mutation::KeepsTheUsualWatchdogTimeout));
+        let early = match self.plan.mutation {
+            Some(Mutation::KeepsTheUsualWatchdogTimeout) => None,
+            Some(Mutation::SetsAShortWatchdogTimeout) => times.early.map(|timeout| timeout / 16),
+            _ => times.early,
+        };
         if self.is_watchdog_due(node) && early.is_some() && self.is_calm() {
             self.report_violation(format!("the watchdog resets {}, which leads undisturbed", self.names[node]));
         }

@@ -130,6 +130,10 @@ pub enum Mutation {
     ReplacesAnyLeaderKey,
     /// In asynchronous mode, the watchdog's timeout follows only the lease.
     KeepsTheUsualWatchdogTimeout,
+    /// In asynchronous mode, the watchdog's timeout is shorter than the time between two keepalives.
+    SetsAShortWatchdogTimeout,
+    /// A standby measures the leader's silence with a clock that jumps ahead once a minute.
+    UsesAClockThatJumps,
     /// Repeats a write that the store rejects without a pause.
     RetriesAtOnce,
     /// A primary whose leader key was lost continues although the store does not let it write a new one.

@@ -19,6 +19,8 @@ impl Mutation {
             | Mutation::TakesOverAlone
             | Mutation::ReliesOnOneStandby
             | Mutation::KeepsTheUsualWatchdogTimeout
+            | Mutation::SetsAShortWatchdogTimeout
+            | Mutation::UsesAClockThatJumps
             | Mutation::NeverRests => Focus::Takeovers,
             Mutation::NeedsAllStandbys | Mutation::RefusesAnOldVersion | Mutation::WaitsForALostStandby => {
                 Focus::Scenario(&takeovers::STANDBY_MACHINE_LOST)
@@ -183,6 +185,8 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesOverWithoutTheSetting, "takes over without takeover_asynchronous", 0),
         (ReplacesAnyLeaderKey, "replaces a newer leader key", 0),
         (KeepsTheUsualWatchdogTimeout, "before its watchdog has reset it", 34),
+        (SetsAShortWatchdogTimeout, "which leads undisturbed", 2),
+        (UsesAClockThatJumps, "leads undisturbed", 77),
         (RetriesAtOnce, "repeats writes without a pause", 1),
         (ServesWithoutAKey, "accepts writes while", 322),
         (OutstaysThePromises, "accepts writes while", 322),

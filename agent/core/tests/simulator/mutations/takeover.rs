@@ -24,6 +24,9 @@ impl Mutation {
             }
             (Mutation::WaitsForALostStandby, ..) => succession.standbys.values_mut().for_each(|it| it.missed = 0),
             (Mutation::TakesOverTooSoon, Some(promise), _) => promise.at = earlier(promise.at),
+            (Mutation::UsesAClockThatJumps, Some(promise), _) if promise.at.0 % 60_000 > 58_000 => {
+                promise.at = Moment(promise.at.0 - 58_000);
+            }
             (Mutation::TakesOverRegardless, Some(promise), Some(sync)) => promise.request.sync = sync.version,
             (Mutation::TrustsAReusedVersion | Mutation::RevivesAnOldPromise, Some(promise), _) => {
                 promise.request.origin = None
