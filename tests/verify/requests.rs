@@ -64,7 +64,7 @@ fn requests_reach_a_service_and_their_outage_is_measured_without_showing_secrets
     let check = lab.join("checks/requests.yaml");
     let written = fs::read_to_string(&check).unwrap();
     for (from, to, reason) in [
-        ("{ca: files/ca.crt}", "{ca: files/ca.crt, host: shop}", "not valid for name"),
+        ("{ca: files/ca.crt}", "{ca: files/ca.crt, host: shop}", "certificate is not for the name shop"),
         ("expect_body: tls 1", "expect_body: tls 0", "the body does not match `tls 0`"),
     ] {
         fs::write(&check, written.replace(from, to)).unwrap();
