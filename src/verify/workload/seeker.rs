@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::client::Shared;
@@ -20,8 +20,10 @@ use labrun_observe::{SqlError, SqlOutput};
 use labrun_record::history::{Action, Op, Outcome, Server};
 use labrun_record::outage::clients::NO_ANSWER;
 
-/// The time between two attempts to find a primary at one address. An outage ends at most this much too late.
+/// The shortest time between two attempts to find a primary at one address.
 const RETRY: Duration = Duration::from_millis(100);
+/// How often a slow login is timed again. The first one competes with those of all other clients.
+const LOGIN_SAMPLES: usize = 3;
 
 /// A client that writes on one path.
 pub(super) struct Seeker {
@@ -44,34 +46,58 @@ struct Found {
     session: Box<dyn Session>,
     node: String,
     is_primary: bool,
+    /// How long the attempt took.
+    took: Duration,
 }
 
 impl Seeker {
     /// Runs until it is cancelled, and completes a write in progress. The error is that of the history file.
     pub async fn run(self, stop: Cancel) -> Result<(), String> {
         let mut current: Option<Found> = None;
+        let mut spacing = None;
         let mut next = self.shared.schedule.first(self.number);
         while self.shared.schedule.wait(next, &self.shared.record, &stop).await.is_some() {
             let found = match current.take() {
                 Some(found) => found,
                 None => tokio::select! {
-                    found = self.find(None) => found?,
+                    found = self.find(None, spacing) => found?,
                     () = stop.cancelled() => break,
                 },
             };
+            if spacing.is_none() {
+                spacing = self.measure_spacing(&found).await;
+            }
             next = Instant::now() + self.shared.schedule.every;
-            current = self.write(found).await?;
+            current = self.write(found, spacing).await?;
         }
         Ok(())
     }
 
+    /// The time between overlapping attempts at one address: that of a login. If they came faster than a busy server can
+    /// handle them, each would delay the others until none ends within its limit. A path to one node only shows that node,
+    /// so it needs no overlapping attempts.
+    async fn measure_spacing(&self, first: &Found) -> Option<Duration> {
+        if matches!(self.targets.as_slice(), [only] if self.identities.is_node(only)) {
+            return None;
+        }
+        let mut fastest = first.took;
+        for _ in 0..LOGIN_SAMPLES {
+            if fastest > RETRY
+                && let Ok(again) = self.probe(first.place, None).await
+            {
+                fastest = fastest.min(again.took);
+            }
+        }
+        Some(fastest.max(RETRY))
+    }
+
     /// Sends one write, and returns the session for the next one.
-    async fn write(&self, found: Found) -> Result<Option<Found>, String> {
+    async fn write(&self, found: Found, spacing: Option<Duration>) -> Result<Option<Found>, String> {
         let op = self.invoke()?;
         let statement = statement::identified_write(&self.shared.table, op.id, &self.path);
         let other = async {
-            sleep(RETRY).await;
-            self.find(Some(found.node.as_str())).await
+            sleep(spacing.unwrap_or(RETRY)).await;
+            self.find(Some(found.node.as_str()), spacing).await
         };
         let answer = tokio::select! {
             biased;
@@ -109,31 +135,34 @@ impl Seeker {
     }
 
     /// Waits for a primary other than `busy`, the node with a write in progress. Without one, every failed attempt is a write
-    /// that could not be sent.
-    async fn find(&self, busy: Option<&str>) -> Result<Found, String> {
+    /// that could not be sent. Without a `spacing`, the attempts at one address do not overlap.
+    async fn find(&self, busy: Option<&str>, spacing: Option<Duration>) -> Result<Found, String> {
         let mut idle: Vec<Option<Box<dyn Session>>> = self.targets.iter().map(|_| None).collect();
         let mut attempts = FuturesUnordered::new();
         let mut next = Instant::now();
-        // A path to one node only shows that node, so it needs no overlapping attempts.
-        let is_single = matches!(self.targets.as_slice(), [only] if self.identities.is_node(only));
+        // For each target, the start of its latest attempt, until that ends.
+        let mut unanswered: Vec<Option<Instant>> = vec![None; self.targets.len()];
         loop {
-            let answer = tokio::select! {
+            let (place, began, answer): (usize, Instant, Result<Found, Outcome>) = tokio::select! {
                 biased;
-                Some(answer) = attempts.next() => answer,
+                Some(ended) = attempts.next() => ended,
                 () = sleep_until(next) => {
-                    next = Instant::now() + RETRY;
+                    let now = Instant::now();
+                    next = now + RETRY;
+                    let may_overlap = |began: Instant| spacing.is_some_and(|spacing| now >= began + spacing);
                     for (place, session) in idle.iter_mut().enumerate() {
-                        if busy != Some(self.targets[place].as_str()) && (!is_single || attempts.is_empty()) {
-                            attempts.push(self.probe(place, session.take()));
+                        if busy != Some(self.targets[place].as_str()) && unanswered[place].is_none_or(may_overlap) {
+                            unanswered[place] = Some(now);
+                            attempts.push(self.probe(place, session.take()).map(move |answer| (place, now, answer)));
                         }
                     }
                     continue;
                 }
             };
-            let answer: Result<Found, Outcome> = answer;
+            unanswered[place].take_if(|latest| *latest == began);
             let outcome = match answer {
                 Ok(found) if found.is_primary && busy != Some(found.node.as_str()) => return Ok(found),
-                Ok(Found { place, session, node, .. }) => {
+                Ok(Found { session, node, .. }) => {
                     // A new connection to anything else may reach another server.
                     if self.identities.is_node(&self.targets[place]) {
                         idle[place] = Some(session);
@@ -150,7 +179,7 @@ impl Seeker {
 
     /// Asks the server at a target who it is, on `session` or on a new one.
     async fn probe(&self, place: usize, session: Option<Box<dyn Session>>) -> Result<Found, Outcome> {
-        let (target, limit) = (&self.targets[place], self.shared.connect);
+        let (target, limit, began) = (&self.targets[place], self.shared.connect, Instant::now());
         let asking = async {
             let session = match session {
                 Some(session) => session,
@@ -166,7 +195,7 @@ impl Seeker {
         let probed =
             statement::probed(&output).ok_or_else(|| unsent("the server answered without a row".to_owned()))?;
         let node = self.identities.node(target, probed.started).await.ok_or_else(|| unsent(STRANGER.to_owned()))?;
-        Ok(Found { place, session, node, is_primary: probed.is_primary })
+        Ok(Found { place, session, node, is_primary: probed.is_primary, took: began.elapsed() })
     }
 
     fn invoke(&self) -> Result<Op, String> {
@@ -226,10 +255,24 @@ mod tests {
         }
     }
 
-    async fn history(targets: &[&str], nodes: &[&str]) -> Vec<Op> {
+    /// The cluster behind a pooler with one thread. A login has several exchanges, and takes 500 ms if it is the only one.
+    struct SlowPooler(Cluster, tokio::sync::Mutex<()>);
+
+    #[async_trait]
+    impl Dial for SlowPooler {
+        async fn open(&self, target: &str, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
+            for _ in 0..if target == "entry" { 10 } else { 0 } {
+                let _thread = self.1.lock().await;
+                sleep(Duration::from_millis(50)).await;
+            }
+            self.0.open(target, limit).await
+        }
+    }
+
+    async fn history(dial: impl Dial + 'static, targets: &[&str], nodes: &[&str]) -> Vec<Op> {
         let log = Arc::new(HistoryLog::over(Box::new(std::io::sink())));
         let record = Arc::new(Record::new("w", &[], Arc::new(Recorder::new(vec![])), Arc::clone(&log)));
-        let dial: Arc<dyn Dial> = Arc::new(Cluster(Instant::now()));
+        let dial: Arc<dyn Dial> = Arc::new(dial);
         let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         let identities = Arc::new(Identities::new(Arc::clone(&dial), names(nodes)));
         let shared = Arc::new(Shared {
@@ -245,7 +288,7 @@ mod tests {
         let (stop, cancel) = cancellation();
         let seeker = Seeker { number: 1, path: "p".to_owned(), targets: names(targets), shared, identities };
         let running = tokio::spawn(seeker.run(cancel));
-        sleep(Duration::from_secs(5)).await;
+        sleep(Duration::from_secs(8)).await;
         stop.cancel();
         running.await.unwrap().unwrap();
         log.settle().await.unwrap();
@@ -255,7 +298,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_write_that_hangs_does_not_lengthen_the_outage() {
         for targets in [&["entry"][..], &["a", "b"]] {
-            let ops = history(targets, &["a", "b"]).await;
+            let ops = history(Cluster(Instant::now()), targets, &["a", "b"]).await;
             let first = |node: &str| ops.iter().find(|op| op.acked_by().is_some_and(|by| by.node == node)).unwrap();
             let resumed_ms = u128::from(first("b").done_us - first("a").done_us) / 1000;
             assert!((MOVES_MS..MOVES_MS + 150).contains(&resumed_ms), "{targets:?}: {resumed_ms}");
@@ -264,8 +307,18 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn logins_do_not_pile_up_at_a_slow_pooler_before_or_after_a_failover() {
+        let cluster = Cluster(Instant::now() + Duration::from_secs(2));
+        let ops = history(SlowPooler(cluster, tokio::sync::Mutex::default()), &["entry"], &["a", "b"]).await;
+        for node in ["a", "b"] {
+            assert!(ops.iter().any(|op| op.acked_by().is_some_and(|by| by.node == node)), "{node}: {ops:?}");
+        }
+        assert!(!ops.iter().any(|op| matches!(op.outcome, Outcome::Rejected { .. })), "{ops:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn nothing_is_written_to_a_server_that_is_no_node() {
-        let ops = history(&["entry"], &[]).await;
+        let ops = history(Cluster(Instant::now()), &["entry"], &[]).await;
         assert!(!ops.is_empty() && ops.iter().all(|op| matches!(op.outcome, Outcome::Rejected { .. })));
     }
 }
