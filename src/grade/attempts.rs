@@ -143,10 +143,11 @@ impl Running<'_> {
             reason.unwrap_or_else(|| both("результаты запусков различаются", "the runs have different results"));
         let points = Vec::from_iter(outcome.attempts.iter().filter_map(|attempt| attempt.points));
         outcome.notes.extend(last.run().and_then(mapping_note));
+        if let Ran::Run { notes, .. } = &last {
+            outcome.details.extend_from_slice(notes);
+        }
         let (mut outcome, doubts) = match last {
-            Ran::Run { run, notes, doubts, .. } if decision != Decision::Person => {
-                (self.with_run(outcome, &run, notes), doubts)
-            }
+            Ran::Run { run, doubts, .. } if decision != Decision::Person => (self.with_run(outcome, &run), doubts),
             Ran::Broken { doubts, .. } if decision != Decision::Person => {
                 (outcome.graded(self.course.nothing()), doubts)
             }
@@ -173,9 +174,8 @@ impl Running<'_> {
         outcome
     }
 
-    fn with_run(&self, outcome: Outcome, run: &Run, notes: Vec<Text>) -> Outcome {
+    fn with_run(&self, outcome: Outcome, run: &Run) -> Outcome {
         let mut outcome = outcome.of_run(run);
-        outcome.details.extend(notes);
         model_answers::add(&mut outcome, run, self.course);
         if self.course.work == Work::Project {
             let errors = Vec::from_iter(outcome.errors());

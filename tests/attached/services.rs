@@ -144,6 +144,13 @@ pub fn what_works_only_in_the_copy_is_left_to_a_person() {
 pub fn a_service_that_does_not_answer_is_shown_with_its_addresses() {
     let project = Project::new(None);
     let check = site(&project, "bind *:8080", "bind 127.0.0.1:8080");
-    let result = project.labrun(&check.each_ref().map(String::as_str));
-    assert!(result.code != 0 && result.out.contains("web listens on `127.0.0.1:8080`\n"), "{}", result.all());
+    // The addresses matter most when the checks reach no result.
+    write(
+        Path::new(&check[3]),
+        &[("checks/served.yaml", &CHECK.replace("within: 10s, expect", "within: 2s, require"))],
+    );
+    let result = project.labrun(&check.each_ref().map(String::as_str)).ends(3);
+    for text in ["web listens on `127.0.0.1:8080`\n", "the points are unknown"] {
+        assert!(result.out.contains(text), "{text}: {}", result.all());
+    }
 }
