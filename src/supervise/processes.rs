@@ -37,11 +37,7 @@ pub fn descendants(mut parents: Vec<i32>) -> Vec<i32> {
     if parents.is_empty() {
         return Vec::new();
     }
-    let with_parent = |pid: i32| {
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        Some((pid, parse_stat(&stat)?.parent))
-    };
-    let mut others: Vec<(i32, i32)> = all_pids().filter_map(with_parent).collect();
+    let mut others: Vec<(i32, i32)> = all_pids().filter_map(|pid| Some((pid, parent(pid)?))).collect();
     let mut found = Vec::new();
     while let Some(parent) = parents.pop() {
         let children;
@@ -52,7 +48,13 @@ pub fn descendants(mut parents: Vec<i32>) -> Vec<i32> {
     found
 }
 
-fn all_pids() -> impl Iterator<Item = i32> {
+/// The pid of the parent of process `pid`.
+pub fn parent(pid: i32) -> Option<i32> {
+    Some(parse_stat(&std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)?.parent)
+}
+
+/// The pids of all processes that /proc shows.
+pub fn all_pids() -> impl Iterator<Item = i32> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
@@ -82,7 +84,8 @@ fn is_in(pid: i32, dir: &Path) -> bool {
     cwd.starts_with(dir)
 }
 
-fn live(pid: i32) -> Option<Process> {
+/// `None` if the process has ended, is a zombie, or is not shown in /proc.
+pub fn live(pid: i32) -> Option<Process> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let Stat { state, start_time, .. } = parse_stat(&stat)?;
     let process = || Process { pid, start_time, command: command(pid, &stat) };

@@ -54,7 +54,7 @@ pub use sample::sample;
 pub use scripts::{CustomBootstrap, Hooks, ReplicaMethod, ReplicaScript, RestoredRecovery, words};
 pub use settings::{Settings, SyncMode};
 pub use settings::{bytes, flag, seconds};
-pub use slots::{ClusterType, PermanentSlot, SlotKind, SlotMatcher};
+pub use slots::{ClusterType, PermanentSlot, SlotKind, SlotMatcher, drops_idle_slot};
 pub use standby::StandbyCluster;
 pub use units::Shape;
 pub use watchdog::{WatchdogConfig, WatchdogDriver, WatchdogMode};

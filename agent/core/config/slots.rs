@@ -46,6 +46,13 @@ impl SlotMatcher {
     }
 }
 
+/// Whether an agent with this dynamic configuration drops the slot, which is not a member's, when its consumer disconnects.
+pub fn drops_idle_slot(dynamic: &Map<String, Value>, name: &str, kind: &str, database: &str, plugin: &str) -> bool {
+    let use_slots = super::flag(dynamic.get("postgresql").and_then(|section| section.get("use_slots"))).unwrap_or(true);
+    let is_permanent = permanent(dynamic).iter().any(|slot| slot.name == name);
+    use_slots && !is_permanent && !ignored(dynamic).iter().any(|matcher| matcher.fits(name, kind, database, plugin))
+}
+
 /// Returns the permanent slots; invalid entries are ignored.
 pub(super) fn permanent(dynamic: &Map<String, Value>) -> Vec<PermanentSlot> {
     let named = ["permanent_replication_slots", "permanent_slots", "slots"];

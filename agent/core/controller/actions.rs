@@ -74,6 +74,7 @@ impl<R: Rules> Controller<R> {
         }
         if writes.contains(&Write::ReleaseLeader) && !self.is_up() {
             self.effects.push(Effect::KillOrphans);
+            self.callback_for_demotion();
         }
         self.busy.acquiring = writes
             .iter()
@@ -302,6 +303,9 @@ mod tests {
         assert!(matches!(controller.new_effects()[..], [Effect::Write { .. }]));
         controller.effects_of(Event::PostmasterEnded(PID), NOW);
         controller.begin(Write::ReleaseLeader.into());
-        assert!(matches!(controller.new_effects()[..], [Effect::KillOrphans, Effect::Write { .. }]));
+        assert!(matches!(
+            controller.new_effects()[..],
+            [Effect::KillOrphans, Effect::Callback { .. }, Effect::Write { .. }]
+        ));
     }
 }

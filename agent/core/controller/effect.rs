@@ -75,6 +75,8 @@ pub enum Effect {
     RemoveBootstrapMarker,
     /// The new copy streams: remove the old data that it replaces.
     RemoveOldData,
+    /// Remove the stored promise of failsafe mode, unless it was given after this time.
+    RemovePromise(Moment),
     /// Run the user's callback.
     Callback { event: CallbackEvent, role: MemberRole },
     /// Answer the REST request for a restart.

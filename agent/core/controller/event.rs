@@ -121,6 +121,8 @@ pub struct Inspection {
     pub standby_signal: bool,
     /// `synchronous_standby_names` in the configuration file; `None` if that is missing or damaged.
     pub sync_names: Option<String>,
+    /// Why it is unknown whether a PostgreSQL runs in it.
+    pub unknown_server: Option<String>,
 }
 
 /// Why a job or a chore has failed.

@@ -32,7 +32,7 @@ impl<R: Rules> Controller<R> {
             Event::ChoreDone { chore, result } => self.chore_done(chore, result),
             Event::Peers(peers) => {
                 (self.busy.asking_peers, self.busy.answers_are_new) = (false, true);
-                self.view.peers = Some(peers);
+                self.view.learn_peers(peers, now);
             }
             Event::LeaderTimeline(result) => self.leader_timeline(result),
             Event::Failsafe(answers) => self.failsafe_answered(answers),

@@ -85,6 +85,8 @@ pub struct Controller<R = InForce> {
     is_disconnected: bool,
     /// Guards of former agents may still be running.
     former_guards: bool,
+    /// When the promise of failsafe mode was given that is on the disk.
+    stored_promise: Option<Moment>,
     /// The dynamic configuration that is in force.
     applied: Option<DynamicConfig>,
     /// The data directory has a copy of it.
@@ -142,6 +144,7 @@ impl<R: Rules> Controller<R> {
     pub fn step(&mut self, now: Moment, wall: i64) {
         self.now = now;
         self.refresh();
+        self.remove_ended_promise();
         self.confirm_leadership();
         (self.view.wall, self.view.created_at) = (wall, now);
         self.apply_role();

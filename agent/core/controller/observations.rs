@@ -19,7 +19,8 @@ impl<R: Rules> Controller<R> {
             self.busy.snapshot = true;
             // An empty or damaged data directory may become usable: its disk is mounted late, or a backup is restored.
             let may_change = matches!(self.view.pg.data, decide::DataDir::Empty | decide::DataDir::Damaged { .. });
-            self.need.inspection |= may_change && self.view.job.is_none();
+            let may_run = self.view.pg.unknown_server.is_some();
+            self.need.inspection |= (may_change || may_run) && self.view.job.is_none();
             self.effects.push(Effect::ReadKeys { members: self.members.clone(), leads: self.view.leads() });
         }
         // Every decision postpones `recheck`, but PostgreSQL must be observed regularly.

@@ -2,7 +2,7 @@
 
 use super::{CallbackEvent, Controller, Effect, Failure, Inspection, Rules};
 use crate::cluster::MemberRole;
-use crate::decide::{self, Action, DataDir, Job, JobKind, Role, StartAs, StopMode, Write};
+use crate::decide::{self, Action, DataDir, Job, JobKind, Role, StopMode, Write};
 use crate::exit;
 
 impl<R: Rules> Controller<R> {
@@ -11,7 +11,7 @@ impl<R: Rules> Controller<R> {
         let data = self.finish_bootstrap(inspection.data);
         let pg = &mut self.view.pg;
         (pg.data, pg.standby_signal) = (data, inspection.standby_signal);
-        pg.saved_sync_names = inspection.sync_names;
+        (pg.saved_sync_names, pg.unknown_server) = (inspection.sync_names, inspection.unknown_server);
         if let Some((_, can_rewind)) = inspection.control {
             pg.can_rewind = can_rewind;
         }
@@ -134,9 +134,6 @@ impl<R: Rules> Controller<R> {
         match job {
             Job::Restart(_) => self.restarted(Err("restart failed".into())),
             Job::Bootstrap { created } | Job::Clone { created: Some(created), .. } => self.abandon_bootstrap(*created),
-            Job::Start(StartAs::Primary) if self.view.pg.role == Role::Demoted => {
-                self.callback(CallbackEvent::RoleChange, MemberRole::Demoted);
-            }
             _ => {}
         }
     }

@@ -88,7 +88,16 @@ impl<R: Rules> Controller<R> {
         tracing::info!("following {} in failsafe mode", leader.name);
         let promise = FailsafePromise { at: now, leader };
         self.view.learn_promise(promise.clone());
+        self.stored_promise = Some(now);
         Ok((position, promise))
+    }
+
+    /// After a reboot, a promise on the disk would apply for its whole duration again.
+    pub(super) fn remove_ended_promise(&mut self) {
+        self.view.forget_expired_promise(self.now);
+        if let Some(given) = self.stored_promise.take_if(|_| self.view.facts.failsafe_promise.is_none()) {
+            self.effects.push(Effect::RemovePromise(given));
+        }
     }
 
     /// If all members have promised to follow this node, none of them takes the lease for the next ttl.

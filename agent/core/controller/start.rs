@@ -28,7 +28,9 @@ pub struct Found {
 impl<R: Rules> Controller<R> {
     pub fn new(rules: R, config: Arc<Config>, found: Found, now: Moment) -> Controller<R> {
         let postmaster = found.postmaster;
+        let stored_promise = found.failsafe_promise.as_ref().map(|promise| promise.at);
         let view = view(&config, found, now);
+        let callbacks = callbacks::Reported::at_start(&view);
         Controller {
             rules,
             config,
@@ -49,11 +51,12 @@ impl<R: Rules> Controller<R> {
             recheck: now,
             observing_since: now,
             awake_until: now,
-            callbacks: callbacks::Reported::default(),
+            callbacks,
             members: Vec::new(),
             former_session: None,
             is_disconnected: false,
             former_guards: true,
+            stored_promise,
             applied: None,
             is_config_saved: true,
             rejected: None,
@@ -77,6 +80,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         can_rewind: inspection.control.as_ref().is_some_and(|(_, can_rewind)| *can_rewind),
         control: inspection.control.map(|(control, _)| control),
         data: inspection.data,
+        unknown_server: inspection.unknown_server,
         ..Pg::default()
     };
     // A primary that is already running may go on for this long until the keys have been read.

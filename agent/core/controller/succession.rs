@@ -9,7 +9,13 @@ impl<R: Rules> Controller<R> {
     /// the watchdog are informed before the requests, because these bind this node.
     pub(super) fn confirm_leadership(&mut self) {
         takeover::learn_silence(&mut self.view, self.now);
+        let was_resting = self.view.facts.succession.rests_until.is_some_and(|until| self.now < until);
         takeover::update_succession(&mut self.view, self.now);
+        if !was_resting && self.view.facts.succession.rests_until.is_some_and(|until| self.now < until) {
+            tracing::info!(
+                "if this node stays the leader, there is no early takeover for a minute: it may be overloaded"
+            );
+        }
         self.logged_group.retain(|name, _| self.view.facts.succession.standbys.contains_key(name));
         if let Some(limit) = self.rules.new_limit(&self.view, self.now) {
             self.view.facts.succession.limit = Some(limit);
@@ -43,7 +49,7 @@ impl<R: Rules> Controller<R> {
     /// The leader asks this standby to wait before it takes over.
     pub fn wait_for_leader(&mut self, request: Request, now: Moment) -> Readiness {
         self.now = now;
-        let answer = if self.busy.acquiring { Readiness::Refused } else { takeover::answer(&self.view, &request) };
+        let answer = if self.busy.acquiring { Readiness::Refused } else { takeover::answer(&self.view, &request, now) };
         if answer != Readiness::Refused && request.binding {
             self.view.facts.takeover_promise = Some(Promise { at: now, request });
         }

@@ -71,6 +71,13 @@ impl View {
         self.facts.failsafe_promise = Some(promise);
     }
 
+    /// Before the keys have been read, `ttl` may only be a default.
+    pub fn forget_expired_promise(&mut self, now: Moment) {
+        self.facts
+            .failsafe_promise
+            .take_if(|promise| self.dcs.cluster.is_some() && now >= promise.at + self.settings.ttl);
+    }
+
     /// Processes the answers of all members. Returns true if all have agreed; the lease is then extended until ttl
     /// after they were asked.
     pub fn learn_failsafe(&mut self, answers: Answers, now: Moment) -> bool {
@@ -255,22 +262,31 @@ pub fn is_active(view: &View, now: Moment) -> bool {
     leads || promised_leader(view, now).is_some()
 }
 
+/// The leader that relies on this node not to lead. One that has the leader key does not: it can only be replaced by an
+/// early takeover, and stops before that whatever it was promised.
+pub(super) fn binding_promise<'a>(view: &'a View, cluster: &Cluster, now: Moment) -> Option<&'a Call> {
+    let has_replaced_one = view.facts.replaced_promise.is_some_and(|given| now < given + view.settings.ttl);
+    let has_key = |name: &str| cluster.leader_name() == Some(name) && !has_replaced_one;
+    promised_leader(view, now).filter(|leader| leader.name != view.me.name && !has_key(&leader.name))
+}
+
 /// Why this node must not compete for the lease.
 pub(super) fn why_excluded(view: &View, cluster: &Cluster, now: Moment) -> Option<String> {
     if !view.settings.failsafe_mode {
         return None;
     }
-    if let Some(leader) = promised_leader(view, now).filter(|leader| leader.name != view.me.name) {
+    if let Some(leader) = binding_promise(view, cluster, now) {
         return Some(format!("{} leads in failsafe mode", leader.name));
     }
     (!key_allows(view, cluster, &view.me.name)).then(|| "the failsafe key does not name this node".into())
 }
 
 /// In failsafe mode, only members in the failsafe key may become the leader, if the key exists, because no others are
-/// asked.
+/// asked. After the store has lost keys, either the stored one or the one that this node remembers may be the newer.
 pub(super) fn key_allows(view: &View, cluster: &Cluster, name: &str) -> bool {
-    let key = cluster.failsafe.as_ref().filter(|key| view.settings.failsafe_mode && !key.value.is_empty());
-    key.is_none_or(|key| key.value.contains_key(name))
+    let stored = cluster.failsafe.iter().map(|key| &key.value);
+    let mut keys = stored.chain(view.facts.loss.failsafe.iter().map(|lost| &lost.known));
+    !view.settings.failsafe_mode || keys.all(|members| members.is_empty() || members.contains_key(name))
 }
 
 /// Members in the failsafe key whose member keys no longer exist. They are also queried in a leader race.

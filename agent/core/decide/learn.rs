@@ -3,8 +3,8 @@
 use super::sync::SyncOverride;
 use super::takeover::Versions;
 use super::{
-    Chore, Job, JobFailure, JobKind, JobView, Process, Role, Server, StartAs, StopMode, SyncSetting, View, Write,
-    slot_name,
+    Chore, FailedPromotions, Job, JobFailure, JobKind, JobView, Process, Role, Server, StartAs, StopMode, SyncSetting,
+    View, Write, slot_name,
 };
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, MemberRole};
@@ -87,6 +87,9 @@ impl View {
             // Another promotion may be attempted, and the retention of slots of absent members starts again.
             Write::AcquireLeader { .. } | Write::TakeOver { .. } => {
                 facts.took_over = matches!(write, Write::TakeOver { .. });
+                // The former leader has stopped, and no longer relies on it.
+                let former = facts.last_leader.as_ref().filter(|_| facts.took_over);
+                facts.failsafe_promise.take_if(|promise| Some(&promise.leader.name) == former);
                 facts.failure.take_if(|failure| failure.kind == JobKind::Promote);
                 let status = self.dcs.cluster.as_ref().and_then(|cluster| cluster.status.as_ref());
                 for slot in status.iter().flat_map(|status| status.value.retain_slots.iter().flatten()) {
@@ -127,6 +130,9 @@ impl View {
         self.facts.adopted = None;
         self.facts.was_found_as_primary &= server.in_recovery && !server.is_streaming();
         self.facts.may_be_promoting &= server.in_recovery;
+        if !server.in_recovery || server.is_streaming() {
+            self.facts.failed_promotions = FailedPromotions::default();
+        }
         self.facts.sync_override.take_if(|known| known.in_force != server.sync_names);
         (pg.observed, pg.server) = (asked, Some(server));
     }
@@ -250,6 +256,7 @@ impl View {
             Job::Discard => self.requests.reinitialize = None,
             Job::Bootstrap { .. } | Job::Clone { created: Some(_), .. } => self.facts.initialize_created = None,
             Job::Start(StartAs::Primary) if self.leads() => self.pg.role = Role::Demoted,
+            Job::Promote => self.facts.failed_promotions.note(now),
             Job::Rewind { .. } if !unreachable => self.facts.rewind_failed = true,
             _ => {}
         }

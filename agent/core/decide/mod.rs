@@ -46,9 +46,9 @@ pub use shutdown::{Awaited, Shutdown, ShutdownReport};
 pub use slots::{needs_feedback, newly_lost, slot_name};
 pub use standby::{remote, upstream_slot};
 pub use view::{
-    Control, ControlState, Crashes, DataDir, Dcs, Facts, JobFailure, JobKind, JobView, LeaderTimeline, Me,
-    ParameterChange, Peer, Peers, Pg, Phase, Process, Role, Server, Slot, SyncSetting, Upstream, View, WalReceiver,
-    WalSender, Watchdog,
+    Control, ControlState, Crashes, DataDir, Dcs, Facts, FailedPromotions, JobFailure, JobKind, JobView,
+    LeaderTimeline, Me, ParameterChange, Peer, Peers, Pg, Phase, Process, Role, Server, Slot, SyncSetting, Upstream,
+    View, WalReceiver, WalSender, Watchdog,
 };
 
 use crate::clock::Moment;
@@ -93,6 +93,19 @@ pub fn patience(view: &View) -> Duration {
     health::patience(view)
 }
 
+/// The names and addresses of the members that may lead after this leader has stopped.
+pub fn successors(view: &View) -> Vec<(String, Option<Upstream>)> {
+    let Some(cluster) = &view.dcs.cluster else { return Vec::new() };
+    let request = cluster.failover().filter(|_| failover::hands_over(view, cluster));
+    let (named, switchover) = request.map_or((None, false), |it| (it.candidate.as_deref(), it.leader.is_some()));
+    let mut members: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
+    if members.is_empty() {
+        // They may be ready later.
+        members.extend(cluster.members.values().filter(|member| member.name != view.me.name && member.data.may_lead()));
+    }
+    members.into_iter().map(|member| (member.name.clone(), view::upstream(member))).collect()
+}
+
 /// Whether PostgreSQL is considered hung.
 pub fn hangs(view: &View, now: Moment) -> bool {
     health::hung(view, now).is_some()
@@ -123,6 +136,10 @@ fn policy(view: &View, now: Moment) -> Decision {
     }
     if let Some(decision) = shutdown::watch(view, now).or_else(|| health::recovers_too_long(view, now)) {
         return decision;
+    }
+    if let Some(reason) = unknown_server(view) {
+        // It may be a primary, so a lease that this node has is kept, and nothing touches the data.
+        return if view.stopping { Decision::exit(exit::FAILURE, reason) } else { Decision::wait(reason) };
     }
     if view.stopping {
         return shut_down(view, now);
@@ -191,7 +208,11 @@ fn leave_in_pause(view: &View) -> Decision {
 /// new agent takes them over. In pause mode PostgreSQL keeps running, and no other node should replace this one when
 /// the pause ends.
 pub fn leaves_keys(view: &View) -> bool {
-    view.stopping && view.settings.pause && view.pg.process == Process::Up
+    view.stopping && ((view.settings.pause && view.pg.process == Process::Up) || unknown_server(view).is_some())
+}
+
+fn unknown_server(view: &View) -> Option<&str> {
+    view.pg.unknown_server.as_deref().filter(|_| view.pg.process == Process::Down && view.job.is_none())
 }
 
 /// SIGTERM: stops PostgreSQL cleanly, releases the lease and exits.

@@ -104,6 +104,9 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     if view.failed(JobKind::StartPrimary) || view.failed(JobKind::StartStandby) {
         return release("PostgreSQL does not start: releasing the lease");
     }
+    if view.failed(JobKind::Promote) && view.facts.failed_promotions.repeated_at().is_some() {
+        return release("the promotion has failed again: releasing the lease");
+    }
     if view.watchdog.failed {
         return release("Watchdog could not be activated: releasing the lease");
     }

@@ -6,13 +6,13 @@
 //! * After the checkpoint nothing can be committed. A leader that hands over releases the lease as soon as another node
 //!   has all WAL. Its archiver may go on, because nobody else archives those files.
 //! * Otherwise a shutdown may take as long as it reads or writes. When it has stalled, it becomes an immediate one.
-//! * A switchover whose candidate does not get the WAL is called off.
+//! * A switchover is called off if its candidate does not get the WAL, or if a logical consumer would lose changes.
 
 use std::time::Duration;
 
 use indexmap::IndexMap;
 
-use super::{Action, Control, ControlState, Decision, Job, JobKind, Process, StopMode, View, Write};
+use super::{Action, Control, ControlState, Decision, Job, JobKind, Peers, Process, StopMode, View, Write};
 use super::{failover, final_status, health};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member};
@@ -108,6 +108,22 @@ impl View {
         }
         report.awaited.filter(|it| now.since(shutdown.since) >= USUAL && shutdown.logged.replace(*it) != Some(*it))
     }
+
+    /// The last megabytes of WAL wait in the buffers of the network, where only the standby sees them move.
+    pub fn learn_peers(&mut self, peers: Peers, now: Moment) {
+        let position = |peers: &Peers, name: &String| peers.answers.get(name)?.as_ref()?.position;
+        let has_advanced = |before: &Peers| {
+            let mut positions =
+                peers.answers.keys().filter_map(|name| position(before, name).zip(position(&peers, name)));
+            positions.any(|(old, new)| new > old)
+        };
+        if let Some(shutdown) = &mut self.pg.shutdown
+            && self.peers.as_ref().is_some_and(|before| before.asked >= shutdown.since && has_advanced(before))
+        {
+            shutdown.progressed = now;
+        }
+        self.peers = Some(peers);
+    }
 }
 
 /// Whether a primary has written its shutdown checkpoint. It needs no lease from then on.
@@ -199,6 +215,9 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     // A store that grants a shorter session than ttl is no reason to give commits up earlier.
     let longest_stall = patience(view).max(view.settings.ttl * 3 / 4) * PATIENCE_WITH_CANDIDATES;
     let is_hopeless = !must_lose_nothing && stalled >= longest_stall;
+    // Those whose slots the candidates have were disconnected long ago.
+    let may_have_consumers = view.pg.server.as_ref().is_none_or(|server| server.slots.iter().any(|slot| slot.logical));
+    let awaits_consumer = shutdown.awaited == Some(Awaited::Consumers) && may_have_consumers;
     match shutdown.checkpoint {
         Some(_) if shutdown.awaited == Some(Awaited::Archiver) => {
             return release("PostgreSQL has shut down and only archives WAL: releasing the lease");
@@ -212,14 +231,26 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
         None if stalled < patience(view) => return None,
         None => {
             let known = view.pg.server.as_ref().map_or(cluster.optime(), |server| server.position());
-            if candidates.is_empty() || is_hopeless || has(known) {
+            if candidates.is_empty() || is_hopeless || (has(known) && !awaits_consumer) {
                 return Some(end_by_force());
             }
         }
     }
     // In a pause, nobody would start PostgreSQL again.
     if must_lose_nothing && !view.settings.pause && stalled >= patience(view) + LAST_ANSWERS {
-        return Some(failover::clear(cluster, "no candidate has received the last WAL"));
+        let why = match awaits_consumer {
+            true => {
+                "a logical consumer has not confirmed all changes, and the candidate may lack its slot. List the slot \
+                 under `slots`, or stop the consumer"
+            }
+            false => "no candidate has received the last WAL",
+        };
+        return Some(failover::clear(cluster, why));
+    }
+    if awaits_consumer {
+        return Some(Decision::wait(
+            "stop in progress: waiting until the logical consumers have confirmed all changes",
+        ));
     }
     let wait = Decision::wait("stop in progress: waiting until a candidate has all WAL");
     if candidates.is_empty() || view.peers.as_ref().is_some_and(|peers| now.since(peers.asked) < LOOK_EVERY) {

@@ -18,13 +18,20 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Checks for it until the agent ends. Without a pause, the agent itself starts PostgreSQL.
 pub fn watch(data_dir: PathBuf, views: watch::Receiver<Arc<View>>, events: Sender<Event>) {
     crate::task::spawn(async move {
+        let mut reported = None;
         while !events.is_closed() {
             tokio::time::sleep(LOOK_EVERY).await;
             let is_expected = {
                 let view = views.borrow();
                 view.settings.pause && view.pg.process == Process::Down && view.job.is_none()
             };
-            if is_expected && let Ok(Some(postmaster)) = postmaster::find(&data_dir) {
+            let found = if is_expected { postmaster::find(&data_dir) } else { Ok(None) };
+            let problem = found.as_ref().err().map(ToString::to_string);
+            if let Some(new) = problem.as_ref().filter(|_| problem != reported) {
+                tracing::error!("do not end the pause: {new}");
+            }
+            reported = problem;
+            if let Ok(Some(postmaster)) = found {
                 tracing::info!("PostgreSQL was started by hand (process {})", postmaster.pid);
                 jobs::watch(postmaster, &data_dir, events.clone());
                 let standby_signal = datadir::standby_signal(&data_dir);

@@ -26,6 +26,13 @@ pub enum Error {
     #[diagnostic(code(agent::foreign_data), help("nothing in the directory was changed"))]
     ForeignData(String),
 
+    #[error("{0}")]
+    #[diagnostic(
+        code(agent::unknown_server),
+        help("nothing was changed. If that is a primary, keep the cluster paused until an agent runs on this node")
+    )]
+    UnknownServer(String),
+
     #[error("cannot find {0}: set `postgresql.bin_dir` to the directory of PostgreSQL's programs")]
     #[diagnostic(code(agent::program), help("on Debian they are in /usr/lib/postgresql/<version>/bin"))]
     Program(String),
@@ -66,7 +73,7 @@ impl Error {
             Error::PortBusy(_) => exit::PORT_BUSY,
             Error::ForeignData(_) => exit::FOREIGN_DATA,
             Error::Program(_) | Error::OldPostgres { .. } => exit::PROGRAM,
-            Error::NoPidfd(_) | Error::Inquiry(_) | Error::System(_) => exit::FAILURE,
+            Error::UnknownServer(_) | Error::NoPidfd(_) | Error::Inquiry(_) | Error::System(_) => exit::FAILURE,
         }
     }
 }

@@ -13,8 +13,8 @@ use crate::controller;
 use crate::decide::{Chore, DataDir, Job, StartAs, StopMode, Upstream};
 use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;
-use crate::postgres::consumers::Afterwards;
 use crate::postgres::postmaster::{self, Postmaster};
+use crate::postgres::server_log::LogPosition;
 use crate::postgres::{Error, archive, chores, clone, custom, datadir, initdb, promote, rewind, slots, start, stop};
 use crate::postgres::{replay, unarchived};
 
@@ -28,6 +28,8 @@ pub(super) struct Context {
     /// A user has asked for a new copy from the leader, and so not from a backup.
     pub(super) from_leader: bool,
     pub(super) archive: promote::Archive,
+    /// The members that may lead after a stop.
+    pub(super) successors: Vec<(String, Option<Upstream>)>,
     /// The guard's last order, which covers this job.
     pub(super) guarded: SentOrder,
 }
@@ -57,8 +59,7 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
             if let Some(pid) = context.pid {
-                stop::stop_when(config, settings, pid, *mode, limit, Afterwards::Elsewhere, hold_clients(planned))
-                    .await;
+                stop::stop_when(config, settings, pid, *mode, limit, &context.successors, hold_clients(planned)).await;
             } else {
                 clone::clean_up(config, settings).await;
             }
@@ -71,6 +72,7 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::CrashRecover => rewind::crash_recover(config, settings).await,
         Job::Rewind { from, .. } => rewind::rewind(config, settings, from).await,
         Job::SetAside => {
+            postmaster::wait_for_orphans(&config.data_dir).await?;
             unarchived::keep(config).await;
             datadir::set_aside(config).await
         }
@@ -178,14 +180,15 @@ async fn start(context: &Context, how: &StartAs) -> Result<(), Error> {
 /// Starts PostgreSQL and waits until it is ready. Returns its PID.
 async fn start_with(context: &Context, settings: &Settings, wanted: &Wanted) -> Result<i32, Error> {
     let config = &*context.config;
-    postmaster::wait_for_orphans(&config.data_dir).await;
+    postmaster::wait_for_orphans(&config.data_dir).await?;
+    let log = LogPosition::now(&config.data_dir);
     let postmaster = start::spawn(config, settings, wanted).await?;
     let pid = postmaster.pid;
     watch(postmaster, &config.data_dir, context.events.clone());
     if let Some(Some(_)) = wanted.standby {
         begins_to_follow(config, settings, pid);
     }
-    start::ready(config, settings, wanted, pid).await?;
+    start::ready(config, settings, wanted, pid, &log).await?;
     Ok(pid)
 }
 
@@ -198,16 +201,8 @@ async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>)
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
-        stop::stop_when(
-            config,
-            settings,
-            pid,
-            StopMode::Fast { checkpoint: true },
-            limit,
-            Afterwards::Here,
-            hold_clients(planned),
-        )
-        .await;
+        stop::stop_when(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, &[], hold_clients(planned))
+            .await;
     } else {
         // While it exists, health checks ignore this job.
         drop(planned);
@@ -221,7 +216,7 @@ async fn discard(context: &Context) -> Result<(), Error> {
     if let Some(pid) = context.pid {
         stop::stop(config, settings, pid, StopMode::Immediate, None).await;
     }
-    postmaster::wait_for_orphans(&config.data_dir).await;
+    postmaster::wait_for_orphans(&config.data_dir).await?;
     datadir::give_up(config).await
 }
 

@@ -1,14 +1,14 @@
 //! Carries out the controller's effects. Anything slow is a separate task that reports its end as an event (`tasks`).
 
-use super::jobs;
 use super::node::Agent;
+use super::{jobs, promise};
 use crate::api::peers;
 use crate::config::SyncMode;
 use crate::controller::{Effect, Event};
-use crate::decide::{Job, Permit};
+use crate::decide::{self, Job, Permit};
 use crate::guard::{self, Order};
-use crate::postgres::postmaster;
 use crate::postgres::promote::Archive;
+use crate::postgres::{postmaster, presence};
 
 impl Agent {
     /// Carries out all effects in order.
@@ -52,6 +52,9 @@ impl Agent {
             Effect::Quit { postmaster } => postmaster::signal(postmaster, nix::sys::signal::Signal::SIGQUIT),
             Effect::KillOrphans => {
                 let dir = &self.controller.config().data_dir;
+                if let Some(hidden) = presence::hidden_postmaster(dir) {
+                    postmaster::kill_hidden(hidden);
+                }
                 postmaster::kill_all(&dir.canonicalize().unwrap_or_else(|_| dir.clone()));
             }
             Effect::AskPeers(list) => {
@@ -66,6 +69,10 @@ impl Agent {
             Effect::CheckPendingRestart => self.check_pending_restart(|| ()),
             Effect::RemoveBootstrapMarker => self.remove_bootstrap_marker(),
             Effect::RemoveOldData => self.remove_old_data(),
+            Effect::RemovePromise(given) => {
+                let file = promise::path(self.controller.config());
+                tokio::task::spawn_blocking(move || promise::remove(&file, given));
+            }
             Effect::Callback { event, role } => {
                 let hooks = &self.controller.view().settings.hooks;
                 self.callbacks.run(&hooks.callbacks, event, role, &self.controller.config().scope, &self.events);
@@ -88,6 +95,7 @@ impl Agent {
         let complete = view.pg.server.as_ref().filter(|_| view.facts.has_all_commits);
         let context = jobs::Context {
             archive: complete.map_or(Archive::Needed, |server| Archive::ForTimeline(server.timeline + 1)),
+            successors: decide::successors(view),
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,
             from_leader: self.controller.view().requests.reinitialize.is_some_and(|request| request.from_leader),

@@ -50,14 +50,30 @@ pub(super) fn store(path: &Path, promise: &FailsafePromise) -> std::io::Result<(
     std::fs::rename(new, path)
 }
 
+/// Removes the promise, unless it has been renewed since it was `given`.
+pub(super) fn remove(path: &Path, given: Moment) {
+    let _lock = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    if read(path).is_none_or(|(stored, _)| stored.boot != boot() || stored.at <= given.0) {
+        let _ = std::fs::remove_file(path);
+    }
+}
+
+fn read(path: &Path) -> Option<(Stored, Call)> {
+    let stored: Stored = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+    Call::read(&stored.leader).map(|leader| (stored, leader))
+}
+
 /// Loads the promise of a former agent. The caller checks whether it has expired.
 pub(super) fn load(path: &Path, now: Moment) -> Option<FailsafePromise> {
-    let stored: Stored = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
-    let leader = Call::read(&stored.leader)?;
-    if stored.boot == boot() {
-        return Some(FailsafePromise { at: Moment(stored.at), leader });
-    }
     let age = path.metadata().and_then(|meta| meta.modified()).ok()?.elapsed().unwrap_or_default();
+    let leader = match read(path) {
+        Some((stored, leader)) if stored.boot == boot() => {
+            return Some(FailsafePromise { at: Moment(stored.at), leader });
+        }
+        Some((_, leader)) => leader,
+        // A power failure can leave the file empty.
+        None => Call { name: "a node whose name was lost".into(), ..Call::default() },
+    };
     (age < EXPIRED).then_some(FailsafePromise { at: now, leader })
 }
 
@@ -80,6 +96,19 @@ mod tests {
         store(&path(&config), &promise()).unwrap();
         assert_eq!(load(&path(&config), Moment(5000)), Some(promise()));
         assert!(dir.path().join(".data.labrun-failsafe").is_file() && !config.data_dir.exists());
+    }
+
+    #[test]
+    fn a_renewed_promise_is_not_removed_and_a_damaged_one_still_binds() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("promise");
+        store(&file, &promise()).unwrap();
+        remove(&file, Moment(1233));
+        assert_eq!(load(&file, Moment(5000)), Some(promise()));
+        remove(&file, Moment(1234));
+        assert_eq!(load(&file, Moment(5000)), None);
+        std::fs::write(&file, "").unwrap();
+        assert_eq!(load(&file, Moment(5000)).map(|promise| promise.at), Some(Moment(5000)));
     }
 
     #[test]

@@ -20,6 +20,7 @@ use crate::controller::{self, Controller, Found, InForce};
 use crate::dcs::keep_session;
 use crate::decide::{DataDir, View};
 use crate::guard::Guard;
+use crate::postgres::presence::{self, Presence};
 use crate::postgres::{chores, datadir, postmaster};
 use crate::watchdog::Watchdog;
 
@@ -42,6 +43,10 @@ pub fn run(path: &Path) -> Result<u8, Error> {
 
 async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     let listener = api::bind(&config.restapi.listen).await.map_err(Error::PortBusy)?;
+    // Before anything else, and without a session: a lease of the former agent and its guard stay as they are.
+    if let Presence::Unknown(reason) = presence::of(&config.data_dir) {
+        return Err(Error::UnknownServer(reason));
+    }
     datadir::take_over(&config).await.map_err(|error| std::io::Error::other(error.to_string()))?;
     let inspection = inspection(&config).await;
     if let DataDir::Foreign { reason } = inspection.data {

@@ -9,6 +9,7 @@ use crate::clock::Moment;
 use crate::controller::{Event, Inspection};
 use crate::dcs::Written;
 use crate::decide::{Action, Chore, Upstream, Write};
+use crate::postgres::presence::{self, Presence};
 use crate::postgres::{self, activity, conf, datadir, observe, pending, timeline};
 
 impl Agent {
@@ -160,5 +161,9 @@ pub(super) async fn inspection(config: &crate::config::Config) -> Inspection {
     let (data, control) = datadir::inspect(config).await;
     let control = control.map(|read| (read.control, read.can_rewind));
     let sync_names = crate::postgres::chores::saved_sync_names(config);
-    Inspection { data, control, standby_signal: datadir::standby_signal(&config.data_dir), sync_names }
+    let unknown_server = match presence::of(&config.data_dir) {
+        Presence::Unknown(reason) => Some(reason),
+        Presence::Running(_) | Presence::Absent => None,
+    };
+    Inspection { data, control, standby_signal: datadir::standby_signal(&config.data_dir), sync_names, unknown_server }
 }

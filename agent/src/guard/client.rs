@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::{NAME, Order};
+use crate::supervise::{all_pids, parent};
 
 /// A guard that does not confirm an order within this time is considered hung and is replaced.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -113,13 +114,7 @@ fn former(data_dir: &Path, agent: i32) -> Vec<i32> {
             && arguments.get(1) == Some(&data_dir.as_os_str().as_encoded_bytes())
             && parent(*pid).is_some_and(|parent| parent != agent)
     };
-    let pids = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    pids.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(is_agent).collect()
-}
-
-fn parent(pid: i32) -> Option<i32> {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
+    all_pids().filter(is_agent).collect()
 }
 
 /// Restarts the guard when it ends, until the agent drops its handle.

@@ -191,10 +191,12 @@ impl Guarding {
     /// Kills the postmaster first, so that it starts no new processes. After SIGKILL a process runs no more of its own
     /// code, even if it is stopped or waits for a disk, so it cannot acknowledge a commit.
     fn kill(&mut self) -> bool {
-        if let Some((_, Some(end))) = &self.postmaster {
+        let mut some = false;
+        if let Some((known, Some(end))) = &self.postmaster {
+            some = super::postmaster(known.pid) == Some(*known) && postmaster::kill_hidden(known.pid);
             let _ = pidfd_send_signal(end, rustix::process::Signal::KILL);
         }
-        let some = postmaster::kill_all(&self.data_dir);
+        some |= postmaster::kill_all(&self.data_dir);
         if some && !self.killed {
             log_warning("the lease may have expired: killed PostgreSQL");
         }

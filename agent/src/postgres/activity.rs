@@ -4,10 +4,10 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use super::{control, off_the_loop, postmaster};
+use super::{control, off_the_loop, postmaster, presence, progress};
 use crate::config::Config;
 use crate::decide::{Awaited, ControlState, ShutdownReport};
-use crate::supervise::{Process, processes_in};
+use crate::supervise::{Process, descendants};
 
 /// Several checks fit into the shortest time after which a server counts as hung, which is 2.5 s.
 const LOOK_EVERY: Duration = Duration::from_millis(400);
@@ -37,7 +37,9 @@ fn wal_written(data_dir: &Path) -> Option<SystemTime> {
 /// A process that was stopped while it waited still has this title.
 fn login_waits(data_dir: &Path) -> bool {
     let waits = |title: &str| [" authentication waiting", " startup waiting"].iter().any(|end| title.ends_with(end));
-    processes_in(data_dir).iter().any(|process| waits(process.command.trim_end()) && state(process.pid) == Some('S'))
+    presence::processes(data_dir)
+        .iter()
+        .any(|process| waits(process.command.trim_end()) && state(process.pid) == Some('S'))
 }
 
 /// The state of the shutdown, if there is one.
@@ -48,24 +50,26 @@ pub(super) async fn shutdown(config: &Config) -> Option<ShutdownReport> {
     let read = control::read(config).await.ok();
     let dir = config.data_dir.clone();
     let look = off_the_loop(move || {
-        let processes = processes_in(&dir);
+        let processes = presence::processes(&dir);
         let awaited = read.as_ref().and_then(|read| awaited(&processes, read));
+        let senders = || of("walsender", &processes);
         // A sender that waits for its logical consumer reads without end. All of these have ended before the checkpoint.
         let sends = matches!(awaited, Some(Awaited::Standbys | Awaited::StandbysAndArchiver));
-        let kinds = ["checkpointer", "archiver", "startup"].into_iter().chain(sends.then_some("walsender"));
-        let sending = of("walsender", &processes).filter_map(|pid| Some((pid, open_wal_file(pid)?))).collect();
-        let (work, control) = (work(&processes, kinds), read.map(|read| read.control));
-        Ok(ShutdownReport { postmaster, control, work, sending, awaited })
+        let mut work = work(&processes, |title| {
+            let kinds = ["checkpointer", "archiver", "startup"].into_iter().chain(sends.then_some("walsender"));
+            is_session(title) || { kinds }.any(|kind| is_a(kind, title))
+        });
+        if awaited == Some(Awaited::Consumers) {
+            work = work.map(|work| senders().map(progress::of_sender).fold(work, u64::wrapping_add));
+        }
+        let sending = senders().filter_map(|pid| Some((pid, progress::open_wal_file(pid)?))).collect();
+        Ok(ShutdownReport { postmaster, control: read.map(|read| read.control), work, sending, awaited })
     });
     Some(look.await.unwrap_or(ShutdownReport { postmaster, ..ShutdownReport::default() }))
 }
 
 fn awaited(processes: &[Process], read: &control::Read) -> Option<Awaited> {
     let runs = |kind| of(kind, processes).next().is_some();
-    let is_session = |title: &str| {
-        let lasting = ["checkpointer", "archiver", "walsender", "startup", "logger", "stats", "io"];
-        title.starts_with("postgres: ") && !lasting.iter().any(|kind| is_a(kind, title))
-    };
     Some(match read.control.state {
         ControlState::ShutDown | ControlState::ShutDownInRecovery => match (runs("walsender"), runs("archiver")) {
             (true, true) => Awaited::StandbysAndArchiver,
@@ -80,35 +84,30 @@ fn awaited(processes: &[Process], read: &control::Read) -> Option<Awaited> {
     })
 }
 
+fn is_session(title: &str) -> bool {
+    let lasting = ["checkpointer", "archiver", "walsender", "startup", "logger", "stats", "io"];
+    title.starts_with("postgres: ") && !lasting.iter().any(|kind| is_a(kind, title))
+}
+
 fn of(kind: &str, processes: &[Process]) -> impl Iterator<Item = i32> {
     processes.iter().filter(move |process| is_a(kind, &process.command)).map(|process| process.pid)
 }
 
-/// The bytes that the processes of these kinds have read and written; `None` if they may work without showing it.
-/// Linux adds the bytes of each `archive_command` when it has ended, and does not count those in sockets, such as
-/// keepalives. Other processes say nothing about progress, because they log every client that is refused.
-pub(super) fn work(processes: &[Process], kinds: impl IntoIterator<Item = &'static str>) -> Option<u64> {
-    let bytes: Option<u64> = kinds.into_iter().flat_map(|kind| of(kind, processes)).map(bytes_moved).sum();
+/// A number that changes while the processes with these titles or their commands work; `None` if they may work without
+/// showing it. The postmaster and the logger say nothing about progress, because they log every client that is refused.
+pub(super) fn work(processes: &[Process], is_counted: impl Fn(&str) -> bool) -> Option<u64> {
+    let pids: Vec<_> =
+        processes.iter().filter(|process| is_counted(&process.command)).map(|process| process.pid).collect();
+    let own: u64 = pids.iter().copied().map(progress::of_process).sum::<Option<_>>()?;
+    let commands: u64 = descendants(pids).into_iter().map(progress::of_command).sum();
     // A single fsync can take very long.
-    bytes.filter(|_| of("checkpointer", processes).all(|pid| state(pid) != Some('D')))
-}
-
-fn open_wal_file(pid: i32) -> Option<String> {
-    let open = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten();
-    let names = open.filter_map(|entry| Some(entry.path().read_link().ok()?.file_name()?.to_str()?.to_owned()));
-    names.filter(|name| name.len() == 24 && name.bytes().all(|byte| byte.is_ascii_hexdigit())).max()
+    of("checkpointer", processes).all(|pid| state(pid) != Some('D')).then_some(own + commands)
 }
 
 /// A title is `postgres: [CLUSTER_NAME: ]KIND [ACTIVITY]`.
 pub(super) fn is_a(kind: &str, title: &str) -> bool {
     let Some(rest) = title.strip_prefix("postgres: ") else { return false };
     rest.split(": ").any(|part| part.split(' ').next() == Some(kind))
-}
-
-fn bytes_moved(pid: i32) -> Option<u64> {
-    let text = std::fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
-    let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name))?.trim().parse::<u64>().ok();
-    Some(field("rchar:")? + field("wchar:")?)
 }
 
 /// `S` while the process sleeps, `D` while it waits for a disk, `T` while it is stopped.

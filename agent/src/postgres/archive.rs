@@ -15,12 +15,11 @@ use std::time::Duration;
 use crate::config::Config;
 use crate::decide::ControlState;
 
+use super::marks::{self, STATUS};
 use super::{Error, control, pending, program, unarchived};
 
-const STATUS: &str = "pg_wal/archive_status";
-
 /// Archives the files that are marked as ready. Files for which this fails keep their mark; nothing here depends on
-/// them. If one takes longer than `limit`, the archive hangs, and the node must rejoin without it.
+/// them. If the command shows no work for `limit`, the archive hangs, and the node must rejoin without it.
 pub(super) async fn ready(config: &Config, limit: Duration) {
     let waiting = waiting(&config.data_dir);
     if !waiting.is_empty()
@@ -31,11 +30,11 @@ pub(super) async fn ready(config: &Config, limit: Duration) {
     }
 }
 
-/// Archives the oldest file that is marked as ready. Returns whether that has worked.
-pub(super) async fn next(config: &Config, limit: Duration) -> bool {
-    let waiting = waiting(&config.data_dir);
-    let (Some(name), Some(line)) = (waiting.first(), command(config).await) else { return false };
-    store_all(&config.data_dir, &line, &waiting[..1], limit).await;
+/// Archives one file if it is still marked as ready. Returns false if that has failed.
+pub(super) async fn one(config: &Config, name: &str, limit: Duration) -> bool {
+    let is_waiting = config.data_dir.join(STATUS).join(format!("{name}.ready")).exists();
+    let Some(line) = command(config).await.filter(|_| is_waiting) else { return !is_waiting };
+    store_all(&config.data_dir, &line, &[name.to_owned()], limit).await;
     let is_done = is_done(config, name);
     if is_done {
         unarchived::forget(config, name);
@@ -101,19 +100,18 @@ enum Outcome {
 async fn store(data_dir: &Path, line: &str, name: &str, limit: Duration) -> Outcome {
     tracing::info!("Trying to archive {name}");
     let line = expand(line, name, &format!("pg_wal/{name}"));
-    let (outcome, error) = match tokio::time::timeout(limit, program::shell(&line, data_dir)).await {
-        Ok(Ok(())) => return Outcome::Stored,
-        Ok(Err(error)) => (Outcome::Failed, error),
-        Err(_) => (Outcome::Hung, Error::Other(format!("archive_command did not end within {} s", limit.as_secs()))),
+    let (outcome, error) = match program::shell(&line, data_dir, limit).await {
+        Some(Ok(())) => return Outcome::Stored,
+        Some(Err(error)) => (Outcome::Failed, error),
+        None => (Outcome::Hung, Error::Other(format!("archive_command made no progress for {} s", limit.as_secs()))),
     };
     tracing::warn!("Failed to archive WAL segment {name}: {error}");
     outcome
 }
 
-/// The completed files that are waiting for the archiver and exist, in order.
+/// The completed files of this node that are waiting for the archiver and exist, in order.
 pub(super) fn waiting(data_dir: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(data_dir.join(STATUS)).into_iter().flatten().flatten();
-    let names = entries.filter_map(|entry| Some(entry.file_name().to_str()?.strip_suffix(".ready")?.to_owned()));
+    let names = if marks::is_new_copy(data_dir) { Vec::new() } else { marks::ready(data_dir) }.into_iter();
     let segment = |name: &String| {
         let name = name.strip_suffix(".partial").unwrap_or(name);
         name.len() == 24 && name.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'A'..=b'F'))
@@ -184,5 +182,7 @@ mod tests {
         }
         assert_eq!(waiting(dir.path()), [FIRST, SECOND, &partial]);
         assert!(waiting(Path::new("/nowhere")).is_empty());
+        std::fs::write(dir.path().join("backup_label"), "BACKUP METHOD: pg_rewind\n").unwrap();
+        assert!(waiting(dir.path()).is_empty());
     }
 }

@@ -92,10 +92,13 @@ fn environment(config: &Config) -> Vec<(&'static str, String)> {
     variables
 }
 
+/// A source whose machine is lost closes no connection. After a minute, `wal_sender_timeout` would also end the copy.
+const KEEPALIVES: &str = " keepalives_idle=30 keepalives_interval=10 keepalives_count=3";
+
 async fn basebackup(config: &Config, settings: &Settings, from: &Upstream) -> Result<(), Error> {
     let mut command = program::command(&config.program("pg_basebackup"));
     command.arg(format!("--pgdata={}", config.data_dir.display())).args(["-X", "stream"]);
-    command.arg(format!("--dbname={}", conninfo::source(config, from))).envs(environment(config));
+    command.arg(format!("--dbname={}{KEEPALIVES}", conninfo::source(config, from))).envs(environment(config));
     let options = settings.basebackup.iter().filter(|option| is_allowed(option));
     // A fast checkpoint gets the new replica ready sooner, unless the configuration sets another mode.
     if !settings.basebackup.iter().any(|option| option.name == "checkpoint") {

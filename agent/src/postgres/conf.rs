@@ -179,7 +179,7 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
     let mut text = format!("{HEAD}{method}include '{}'\n\n", escaped(&base));
     for (name, value) in &parameters {
         match wanted.standby {
-            Some(_) => setting(&mut text, name, &restore::interruptible(config, settings, name, value)),
+            Some(_) => setting(&mut text, name, &restore::wrapped(config, settings, name, value)),
             None => setting(&mut text, name, value),
         }
     }
@@ -191,7 +191,7 @@ fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &
     if let Some(upstream) = &wanted.standby {
         text.push_str("\n# recovery.conf\n");
         for (name, value) in recovery(config, settings, upstream.as_ref()) {
-            setting(&mut text, &name, &restore::interruptible(config, settings, &name, &value));
+            setting(&mut text, &name, &restore::wrapped(config, settings, &name, &value));
         }
     }
     if let Some(RestoredRecovery::Replaced(recovery)) = &wanted.restored {

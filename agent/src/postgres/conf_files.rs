@@ -70,7 +70,8 @@ impl ConfFiles {
             }
         }
         let (main, base) = (self.main(), self.dir.join(self.base_name()));
-        if base.exists() {
+        // A link may lead to a disk that is not mounted yet.
+        if base.symlink_metadata().is_ok() {
             return Ok(());
         }
         // A file that an agent has written would include itself. Patroni has no base file if `custom_conf` is set.

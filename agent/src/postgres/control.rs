@@ -20,6 +20,8 @@ pub struct Read {
     /// The WAL file that contains the redo point of the last checkpoint; for a shutdown checkpoint, the file that
     /// contains the checkpoint.
     pub redo_file: Option<String>,
+    /// The bytes in a WAL file.
+    pub segment_size: Option<u64>,
 }
 
 /// The names of these settings in pg_controldata's output and in the configuration.
@@ -68,6 +70,7 @@ fn parse(text: &str) -> Option<Read> {
         is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),
         redo_file: field("Latest checkpoint's REDO WAL file").map(str::to_owned),
+        segment_size: number("Bytes per WAL segment"),
         at_least: AT_LEAST.iter().filter_map(|(printed, name)| Some((*name, number(printed)?))).collect(),
     })
 }

@@ -21,8 +21,12 @@ pub struct PidFd(AsyncFd<OwnedFd>);
 impl PidFd {
     /// `None` if the process no longer exists.
     pub fn open(pid: i32) -> Result<Option<PidFd>, Error> {
-        let Some(fd) = Pid::from_raw(pid).and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok()) else {
-            return Ok(None);
+        let fd = match Pid::from_raw(pid).map(|pid| pidfd_open(pid, PidfdFlags::empty())) {
+            Some(Ok(fd)) => fd,
+            Some(Err(error)) if super::postmaster::is_alive(pid) => {
+                return Err(Error::Other(format!("cannot watch process {pid}: {error}")));
+            }
+            _ => return Ok(None),
         };
         // SAFETY: the descriptor is open, owned only by the AsyncFd, and closed only when that is dropped. An OwnedFd
         // always returns the same descriptor.

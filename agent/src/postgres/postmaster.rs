@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::Signal;
 
 use crate::config::{Config, Settings, is_patroni_variable};
-use crate::supervise::{pids_below, pids_in};
+use crate::supervise::{descendants, parent, pids_below};
 
 use super::Error;
 use super::conf::{self, Wanted};
 use super::pidfd::PidFd;
+pub use super::presence::is_alive;
+use super::presence::{self, Presence, has_title};
 
 /// A postmaster for our data directory: our child process, or one that was already running.
 #[derive(Debug)]
@@ -49,20 +51,21 @@ impl Postmaster {
     }
 }
 
-/// The running postmaster of this data directory, if there is one, whichever agent started it.
+/// The running postmaster of this data directory, whichever agent started it. `None` only if there certainly is none.
 pub fn find(data_dir: &Path) -> Result<Option<Postmaster>, Error> {
-    let Some(pid) = running(data_dir) else { return Ok(None) };
-    Ok(PidFd::open(pid)?.map(|end| Postmaster { pid, child: None, end }))
+    match presence::of(data_dir) {
+        Presence::Running(pid) => Ok(PidFd::open(pid)?.map(|end| Postmaster { pid, child: None, end })),
+        Presence::Absent => Ok(None),
+        Presence::Unknown(reason) => Err(Error::Other(reason)),
+    }
 }
 
-/// The pid of the live process that serves this data directory: it is in postmaster.pid, and its working directory is
-/// the data directory. The file alone is not sufficient, because pids are reused.
+/// The pid of the postmaster, if it is known to run. `None` does not prove that there is none.
 pub fn running(data_dir: &Path) -> Option<i32> {
-    let text = std::fs::read_to_string(data_dir.join("postmaster.pid")).ok()?;
-    let pid = text.lines().next()?.trim().trim_start_matches('-').parse().ok()?;
-    crate::supervise::start_time(pid)?;
-    let cwd = std::fs::read_link(format!("/proc/{pid}/cwd")).ok()?;
-    (cwd == std::fs::canonicalize(data_dir).ok()?).then_some(pid)
+    match presence::of(data_dir) {
+        Presence::Running(pid) => Some(pid),
+        Presence::Absent | Presence::Unknown(_) => None,
+    }
 }
 
 /// The state of the start, from postmaster.pid.
@@ -101,15 +104,28 @@ pub(super) fn address(data_dir: &Path) -> Option<Address> {
 /// How long processes have to notice that their postmaster has died. After that they are killed.
 const ORPHANS_NOTICE: Duration = Duration::from_secs(1);
 const ORPHANS_QUIT: Duration = Duration::from_secs(5);
+const LOOK: Duration = Duration::from_millis(25);
 
-/// Waits until no process of a previous postmaster is left, because a new one needs the shared memory.
-pub async fn wait_for_orphans(data_dir: &Path) {
+/// Waits until no process of a previous postmaster is left, because a new one needs the shared memory. Fails if that
+/// cannot be told.
+pub async fn wait_for_orphans(data_dir: &Path) -> Result<(), Error> {
     let begun = Instant::now();
     loop {
-        let orphans: Vec<_> =
-            pids_in(data_dir).into_iter().filter(|pid| is_postgres(*pid) || has_title(*pid)).collect();
+        let postmaster = match presence::of(data_dir) {
+            Presence::Running(pid) => Some(pid),
+            Presence::Absent => None,
+            Presence::Unknown(reason) if begun.elapsed() >= ORPHANS_NOTICE => return Err(Error::Other(reason)),
+            // That process may be about to end.
+            Presence::Unknown(_) => {
+                tokio::time::sleep(LOOK).await;
+                continue;
+            }
+        };
+        let pids = presence::processes(data_dir).into_iter().map(|process| process.pid);
+        let is_of_server = |pid: &i32| is_postgres(*pid) || has_title(*pid) || Some(*pid) == postmaster;
+        let orphans: Vec<_> = pids.filter(is_of_server).collect();
         if orphans.is_empty() {
-            return;
+            return Ok(());
         }
         let order = match begun.elapsed() {
             waited if waited < ORPHANS_NOTICE => None,
@@ -119,7 +135,7 @@ pub async fn wait_for_orphans(data_dir: &Path) {
         if let Some(order) = order {
             orphans.into_iter().for_each(|pid| signal(pid, order));
         }
-        tokio::time::sleep(Duration::from_millis(25)).await;
+        tokio::time::sleep(LOOK).await;
     }
 }
 
@@ -132,16 +148,23 @@ pub fn kill_all(data_dir: &Path) -> bool {
     all.inspect(|pid| signal(*pid, Signal::SIGKILL)).count() > 0
 }
 
+/// The same for a postmaster whose processes hide their working directory. Returns false for any other.
+pub fn kill_hidden(postmaster: i32) -> bool {
+    if !presence::is_hidden(postmaster) || !is_alive(postmaster) {
+        return false;
+    }
+    // Its children can only be found while it exists, and it must start no new ones.
+    signal(postmaster, Signal::SIGSTOP);
+    let children = descendants(vec![postmaster]).into_iter().filter(|pid| parent(*pid) == Some(postmaster));
+    children.collect::<Vec<_>>().into_iter().chain([postmaster]).for_each(|pid| signal(pid, Signal::SIGKILL));
+    true
+}
+
 /// Commands that PostgreSQL runs, such as archive_command, also have this working directory. They do no harm and are
 /// not killed.
 fn is_postgres(pid: i32) -> bool {
     let exe = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
     exe.file_name().is_some_and(|name| name.to_string_lossy().starts_with("postgres"))
-}
-
-/// The children of a postmaster have this title, whatever `postgresql.bin_name` calls the program.
-fn has_title(pid: i32) -> bool {
-    std::fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|title| title.starts_with(b"postgres: "))
 }
 
 /// Users of the database can read PostgreSQL's environment. With the socket of systemd, it would report its own start and
@@ -154,7 +177,7 @@ fn is_hidden(variable: &str) -> bool {
 /// the same place as the agent.
 pub fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Postmaster, Error> {
     use std::os::unix::process::CommandExt;
-    remove_stale_locks(&config.data_dir);
+    remove_stale_locks(&config.data_dir)?;
     let program = config.program("postgres");
     let mut command = Command::new(&program);
     for (name, _) in std::env::vars_os() {
@@ -177,9 +200,9 @@ pub fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Po
 /// If the socket is in the data directory, PostgreSQL creates a lock file there, which pg_basebackup and pg_rewind
 /// copy. It contains the pid of a process on another node and would prevent the start. No other server can own a lock
 /// in this directory.
-fn remove_stale_locks(data_dir: &Path) {
-    if running(data_dir).is_some() {
-        return;
+pub(super) fn remove_stale_locks(data_dir: &Path) -> Result<(), Error> {
+    if let Some(postmaster) = find(data_dir)? {
+        return Err(Error::Other(format!("PostgreSQL is already running (process {})", postmaster.pid)));
     }
     let _ = std::fs::remove_file(data_dir.join("postmaster.pid"));
     for entry in std::fs::read_dir(data_dir).into_iter().flatten().flatten() {
@@ -187,16 +210,12 @@ fn remove_stale_locks(data_dir: &Path) {
             let _ = std::fs::remove_file(entry.path());
         }
     }
+    Ok(())
 }
 
 /// Sends a signal to the postmaster, if it still exists.
 pub fn signal(pid: i32, signal: Signal) {
     let _ = nix::sys::signal::kill(nix::unistd::Pid::from_raw(pid), signal);
-}
-
-/// Whether the process exists and is not a zombie.
-pub fn is_alive(pid: i32) -> bool {
-    crate::supervise::start_time(pid).is_some()
 }
 
 #[cfg(test)]
@@ -254,7 +273,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let files = [".s.PGSQL.5432.lock", "PG_VERSION"].map(|name| dir.path().join(name));
         files.iter().for_each(|file| std::fs::write(file, "1").unwrap());
-        remove_stale_locks(dir.path());
+        remove_stale_locks(dir.path()).unwrap();
         assert_eq!(files.map(|file| file.exists()), [false, true]);
     }
 }

@@ -5,16 +5,21 @@
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::process::Command;
 
-use super::Error;
+use super::{Error, progress};
 use crate::config::{is_patroni_variable, words};
+use crate::supervise::descendants;
 
 /// How many bytes are kept from the end of a failed program's output.
 const MAX_OUTPUT: usize = 2000;
+/// The interval of checks whether a command works.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// A command with English messages and without `PATRONI_*` variables in its environment.
 pub(crate) fn command(program: &Path) -> Command {
@@ -60,21 +65,40 @@ pub(super) async fn call(line: &str, arguments: &[String], environment: &[(&str,
     let words = words(line).ok_or_else(|| Error::Other(format!("`{line}` is not a valid command")))?;
     let mut command = command(Path::new(&words[0]));
     command.args(&words[1..]).args(arguments).envs(environment.iter().copied());
-    run_to_completion(command).await
+    run_to_completion(command, &OnceLock::new()).await
 }
 
-/// Runs a command line as PostgreSQL does: through the shell, in the data directory.
-pub(super) async fn shell(line: &str, data_dir: &Path) -> Result<(), Error> {
+/// Runs a command line as PostgreSQL does: through the shell, in the data directory. It is killed when it has shown no work
+/// for `patience`; the result is `None` then.
+pub(super) async fn shell(line: &str, data_dir: &Path, patience: Duration) -> Option<Result<(), Error>> {
     let mut command = command(Path::new("/bin/sh"));
     command.args(["-c", line]).current_dir(data_dir);
-    run_to_completion(command).await
+    let pid = OnceLock::new();
+    let stalls = async {
+        let (mut work, mut since) = (0, Instant::now());
+        while since.elapsed() < patience {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let shell = Vec::from_iter(pid.get().copied());
+            let now = descendants(shell.clone()).into_iter().chain(shell).map(progress::of_command).sum();
+            if work != now {
+                (work, since) = (now, Instant::now());
+            }
+        }
+    };
+    tokio::select! {
+        result = run_to_completion(command, &pid) => Some(result),
+        () = stalls => None,
+    }
 }
 
-async fn run_to_completion(mut command: Command) -> Result<(), Error> {
+async fn run_to_completion(mut command: Command, pid: &OnceLock<i32>) -> Result<(), Error> {
     let program = Path::new(command.as_std().get_program()).to_path_buf();
     command.process_group(0);
     let mut child = command.spawn().map_err(|source| Error::Program { program: program.clone(), source })?;
     let mut group = Group(child.id());
+    if let Some(id) = child.id() {
+        let _ = pid.set(id as i32);
+    }
     let status = child.wait().await.map_err(|source| Error::Program { program: program.clone(), source })?;
     group.0 = None;
     if status.success() {

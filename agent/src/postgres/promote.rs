@@ -7,17 +7,17 @@ use nix::sys::signal::Signal;
 
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
-use crate::supervise::processes_in;
 
-use super::{Error, activity, kept, off_the_loop, postmaster, program, replay, restore, stop};
+use super::server_log::LogPosition;
+use super::{
+    Error, activity, control, kept, marks, off_the_loop, postmaster, presence, program, replay, restore, stop,
+};
 
 const LOOK: Duration = Duration::from_millis(10);
 /// The same once the promotion is slow. Each check then reads all of /proc.
 const LOOK_CLOSELY: Duration = Duration::from_millis(50);
 /// PostgreSQL logs every login and every statement that fails.
 const AFTER_AN_ERROR: Duration = Duration::from_millis(250);
-/// How long an archive that is not needed for WAL has to tell that the number of the next timeline is taken.
-const ARCHIVE: Duration = Duration::from_secs(1);
 const PROGRESS: Duration = Duration::from_secs(1);
 
 const STATE: &str = "SELECT pg_is_in_recovery()::text, pid, wait_event, pg_last_wal_replay_lsn(), \
@@ -44,6 +44,10 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
         tracing::info!("pre_promote script `{line}` exited with {status}");
         ended?;
     }
+    if let Err(error) = marks::disown_left_timelines(&config.data_dir) {
+        tracing::warn!("PostgreSQL may archive a WAL file of a former leader: {error}");
+    }
+    let log = LogPosition::now(&config.data_dir);
     let trigger = config.data_dir.join("promote");
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
     postmaster::signal(pid, Signal::SIGUSR1);
@@ -51,7 +55,10 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     let mut wait = Wait { config, settings, archive, logged: Vec::new(), work: None, progressed: begun };
     loop {
         if !postmaster::is_alive(pid) {
-            return Err(Error::Other("PostgreSQL stopped during the promotion; see its log for the reason".into()));
+            if let Some(bytes) = control::read(config).await.ok().and_then(|read| read.segment_size) {
+                restore::require_size(bytes);
+            }
+            return Err(log.ended_during("the promotion"));
         }
         let state = async { kept::connection(config, settings).await?.rows(STATE).await }.await;
         let Ok([row]) = state.as_deref() else {
@@ -123,8 +130,12 @@ impl Wait<'_> {
             }
             _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
             Archive::ForTimeline(next) => {
-                let is_taken = restore::finds_timeline(self.config, line, next, ARCHIVE).await;
-                self.archive = if is_taken { Archive::Needed } else { Archive::Unneeded };
+                self.log("`restore_command`, to learn whether the archive already has the next timeline");
+                let is_taken = restore::finds_timeline(self.config, line, next, self.settings.retry_timeout).await;
+                if is_taken.is_none() {
+                    tracing::warn!("the archive does not answer: using timeline {next}, which no member has used");
+                }
+                self.archive = if is_taken == Some(true) { Archive::Needed } else { Archive::Unneeded };
             }
             Archive::Unneeded => match restore::interrupt(startup).await {
                 true => self.log("`restore_command`: interrupting it, because this node has all acknowledged commits"),
@@ -136,7 +147,8 @@ impl Wait<'_> {
     async fn stalled_for(&mut self, replayed: &str) -> Duration {
         if self.progressed.elapsed() >= PROGRESS {
             let dir = self.config.data_dir.clone();
-            let bytes = off_the_loop(move || Ok(activity::work(&processes_in(&dir), ["startup", "checkpointer"])));
+            let is_counted = |title: &str| activity::is_a("startup", title) || activity::is_a("checkpointer", title);
+            let bytes = off_the_loop(move || Ok(activity::work(&presence::processes(&dir), is_counted)));
             let work = bytes.await.ok().flatten().map(|bytes| (replayed.to_owned(), bytes));
             if work.is_none() || work != self.work {
                 (self.work, self.progressed) = (work, Instant::now());

@@ -1,10 +1,14 @@
-//! Interrupts `restore_command`.
+//! Keeps `restore_command` from holding up a promotion, or from making it fail.
 //!
 //! A standby asks the archive several times before it is promoted or streams from a new leader, and nothing in PostgreSQL
 //! cancels a call. If a signal ends the command, the whole server stops. So the agent lets the command's shell turn a
 //! signal into the exit code for "not in the archive".
+//!
+//! A standby skips a file in the archive that is too short, but during its promotion the same file is a fatal error. After
+//! such a crash, the command reports an incomplete file as missing.
 
 use std::os::unix::fs::DirBuilderExt;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -18,14 +22,26 @@ const TRAP: &str = "trap 'exit 1' WINCH; ";
 /// PostgreSQL removes files with this prefix when it starts, and its programs do not copy them.
 const PROBE: &str = "base/pgsql_tmp/pgsql_tmp.history";
 
-/// The value of a setting in postgresql.conf. PostgreSQL 13 needs a restart for another `restore_command`, which Patroni
-/// would do when it takes the node back. A standby cluster always needs its archive.
-pub(super) fn interruptible(config: &Config, settings: &Settings, name: &str, value: &str) -> String {
-    let applies = name == "restore_command"
-        && !value.trim().is_empty()
-        && settings.standby_cluster.is_none()
-        && durable::major_version(&config.data_dir) >= Some(14);
-    if applies { format!("{TRAP}{value}") } else { value.to_owned() }
+/// The size of a complete WAL file, once PostgreSQL has ended during a promotion.
+static REQUIRED_SIZE: OnceLock<u64> = OnceLock::new();
+
+/// Applies from the next start on. No WAL is lost by it, since PostgreSQL never reads a file of another size.
+pub(super) fn require_size(bytes: u64) {
+    let _ = REQUIRED_SIZE.set(bytes);
+}
+
+/// The value of a setting in postgresql.conf.
+pub(super) fn wrapped(config: &Config, settings: &Settings, name: &str, value: &str) -> String {
+    // A standby cluster always needs its archive.
+    if name != "restore_command" || value.trim().is_empty() || settings.standby_cluster.is_some() {
+        return value.to_owned();
+    }
+    let line = REQUIRED_SIZE.get().map_or(value.to_owned(), |bytes| {
+        let quoted = value.replace('\'', "'\\''");
+        format!("sh -c '{quoted}' && case %f in *.history) ;; *) test $(wc -c < %p) -eq {bytes};; esac")
+    });
+    // PostgreSQL 13 needs a restart for another command, which Patroni would do when it takes the node back.
+    if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{line}") } else { line }
 }
 
 pub(super) fn is_interruptible(line: &str) -> bool {
@@ -58,15 +74,17 @@ fn has_trap(pid: i32) -> bool {
         && read("status").lines().any(|line| line.strip_prefix("SigCgt:\t").is_some_and(catches))
 }
 
-/// Whether the command `line` delivers the history of `timeline` within `limit`. Then that number is taken.
-pub(super) async fn finds_timeline(config: &Config, line: &str, timeline: u32, limit: Duration) -> bool {
+/// Whether the command `line` delivers the history of `timeline`. Then that number is taken. `None` if the archive
+/// does not answer within `limit`.
+pub(super) async fn finds_timeline(config: &Config, line: &str, timeline: u32, limit: Duration) -> Option<bool> {
     let file = config.data_dir.join(PROBE);
     let _ = file.parent().map(|dir| std::fs::DirBuilder::new().mode(0o750).create(dir));
     // As in PostgreSQL, this value of `%r` lets the command remove nothing.
     let line = line.split("%%").map(|part| part.replace("%r", &"0".repeat(24))).collect::<Vec<_>>().join("%%");
     let line = archive::expand(&line, &format!("{timeline:08X}.history"), PROBE);
-    let result = tokio::time::timeout(limit, program::shell(&line, &config.data_dir)).await;
-    std::fs::remove_file(file).is_ok() && matches!(result, Ok(Ok(())))
+    let result = tokio::time::timeout(limit, program::shell(&line, &config.data_dir, limit)).await;
+    let is_delivered = std::fs::remove_file(file).is_ok();
+    Some(result.ok()??.is_ok() && is_delivered)
 }
 
 #[cfg(test)]

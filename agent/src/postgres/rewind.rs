@@ -14,14 +14,14 @@ use super::{repair, rewind_user, timeline};
 /// Runs crash recovery in single-user mode. Archiving is set to a command that fails, so that WAL that the leader never
 /// received is not archived or recycled.
 pub async fn crash_recover(config: &Config, settings: &Settings) -> Result<(), Error> {
-    postmaster::wait_for_orphans(&config.data_dir).await;
+    postmaster::wait_for_orphans(&config.data_dir).await?;
     repair::data_directory(config, false).await?;
     // A restarted agent compares them with the sync key.
     let sync_names = super::chores::sync_names_in_file(config);
     conf::write(config, settings, &conf::Wanted { sync_names, ..conf::Wanted::default() }).await?;
     archive::ready(config, settings.ttl).await;
     conf::set_standby_signal(&config.data_dir, false)?;
-    let _ = std::fs::remove_file(config.data_dir.join("postmaster.pid"));
+    postmaster::remove_stale_locks(&config.data_dir)?;
     let mut command = program::command(&config.program("postgres"));
     command.arg("--single").arg("-D").arg(&config.data_dir);
     command.args(["-c", "archive_mode=on", "-c", "archive_command=false"]);
@@ -33,6 +33,10 @@ pub async fn crash_recover(config: &Config, settings: &Settings) -> Result<(), E
 /// pg_rewind may have to copy much data.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
+/// A source whose machine is lost closes no connection. After 15 minutes Linux would also give up on the other side, so no
+/// pg_rewind is ended that could go on.
+const KEEPALIVES: &str = " keepalives_idle=60 keepalives_interval=30 keepalives_count=30";
+
 /// Its session must not wait for a synchronous standby. It needs no JIT: the planner estimates a high cost for the query
 /// with which pg_rewind lists the leader's files, and compiling that takes 0.4 of 0.5 s.
 const SESSION: &str = "-c statement_timeout=0 -c synchronous_commit=local -c jit=off";
@@ -42,6 +46,7 @@ const CHECKPOINT: Duration = Duration::from_secs(600);
 
 /// Runs pg_rewind on the data directory, which must have been stopped cleanly.
 pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Result<(), Error> {
+    postmaster::wait_for_orphans(&config.data_dir).await?;
     repair::data_directory(config, true).await?;
     repair::for_rewind(config).await?;
     pgpass::write(config, from)?;
@@ -53,7 +58,8 @@ pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Re
         request_checkpoint(config, from).await;
     }
     let mut command = program::command(&config.program("pg_rewind"));
-    let source = format!("--source-server={}{}", conninfo::rewind(config, from), timeline::primary_of(from));
+    let source =
+        format!("--source-server={}{}{KEEPALIVES}", conninfo::rewind(config, from), timeline::primary_of(from));
     command.arg("-D").arg(&config.data_dir).arg(source).arg("--no-sync");
     command.envs(pgpass::environment(config, rewind_user(config))).env("PGOPTIONS", SESSION);
     command.envs([datadir::writer_variable(&config.data_dir)]);

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use super::{activity, off_the_loop, postmaster};
-use crate::supervise::processes_in;
+use super::{activity, off_the_loop, postmaster, presence};
 
 /// Each check reads all of /proc, so the pause grows during a long shutdown.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
@@ -35,7 +34,7 @@ pub(super) async fn disconnect(data_dir: &Path, postmaster: i32) -> Infallible {
 /// Their IDs and start times, once the shutdown checkpoint is done. A process has the postmaster's title until its client
 /// has said who it is.
 fn waiting(data_dir: &Path, postmaster: i32) -> Vec<(i32, u64)> {
-    let processes = processes_in(data_dir);
+    let processes = presence::processes(data_dir);
     let is_done = !processes.iter().any(|process| activity::is_a("checkpointer", &process.command));
     let title = processes.iter().find(|process| is_done && process.pid == postmaster).map(|process| &process.command);
     let waiting = processes.iter().filter(|process| process.pid != postmaster && Some(&process.command) == title);

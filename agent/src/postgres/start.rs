@@ -7,7 +7,8 @@ use crate::decide::StartAs;
 
 use super::conf::{self, Wanted};
 use super::postmaster::{self, Postmaster, Readiness};
-use super::{Error, control, kept, login, repair};
+use super::server_log::LogPosition;
+use super::{Error, control, kept, login, marks, repair};
 
 /// The interval of checks whether PostgreSQL has started.
 const LOOK: Duration = Duration::from_millis(15);
@@ -35,6 +36,9 @@ pub async fn wanted(config: &Config, how: &StartAs, sync_names: &str) -> Wanted 
 pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Result<Postmaster, Error> {
     repair::data_directory(config, wanted.standby.is_some()).await?;
     conf::write(config, settings, wanted).await?;
+    if wanted.standby.is_some() {
+        marks::disown_copied(config).await?;
+    }
     repair::for_clients(config, settings).await;
     login::retry_all();
     // After a custom bootstrap, the required signal files already exist.
@@ -45,11 +49,17 @@ pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Res
 }
 
 /// Waits until the postmaster accepts connections or, as a standby, only waits for WAL.
-pub async fn ready(config: &Config, settings: &Settings, wanted: &Wanted, pid: i32) -> Result<(), Error> {
+pub async fn ready(
+    config: &Config,
+    settings: &Settings,
+    wanted: &Wanted,
+    pid: i32,
+    log: &LogPosition,
+) -> Result<(), Error> {
     let begun = Instant::now();
     loop {
         if !postmaster::is_alive(pid) {
-            return Err(Error::Other("PostgreSQL stopped during startup; see its log for the reason".into()));
+            return Err(log.ended_during("startup"));
         }
         match postmaster::readiness(&config.data_dir) {
             // The agent takes its connection before the clients have taken all of them.

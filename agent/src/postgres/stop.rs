@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
 
-use super::consumers::{self, Afterwards};
+use super::consumers::{self, Successors};
 use super::{chores, pidfd, postmaster, program, silent_clients};
 
 /// The time limit for a checkpoint before the shutdown.
@@ -20,7 +20,7 @@ const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Stops the postmaster and returns when it has ended. If `limit` is exceeded, the shutdown becomes an immediate one.
 pub async fn stop(config: &Config, settings: &Settings, pid: i32, mode: StopMode, limit: Option<Duration>) {
-    stop_when(config, settings, pid, mode, limit, Afterwards::Here, std::future::ready(())).await;
+    stop_when(config, settings, pid, mode, limit, &[], std::future::ready(())).await;
 }
 
 /// The same, but a fast shutdown awaits `ready` as the last step before it disconnects the clients. Its result is dropped
@@ -31,7 +31,7 @@ pub async fn stop_when<T>(
     pid: i32,
     mode: StopMode,
     limit: Option<Duration>,
-    afterwards: Afterwards,
+    successors: &Successors,
     ready: impl Future<Output = T>,
 ) {
     let is_planned = mode == StopMode::Fast { checkpoint: true };
@@ -42,8 +42,9 @@ pub async fn stop_when<T>(
     }
     if let StopMode::Fast { .. } = mode {
         before_stop(settings).await;
+        let slots = if is_planned { consumers::surviving_slots(config, successors).await } else { Vec::new() };
         let ready = ready.await;
-        let consumers = if is_planned { consumers::find(config, settings, afterwards).await } else { Vec::new() };
+        let consumers = consumers::of(config, &slots).await;
         postmaster::signal(pid, Signal::SIGINT);
         drop(ready);
         let is_stopped = tokio::select! {
@@ -63,6 +64,7 @@ pub async fn stop_when<T>(
         }
     }
     tracing::warn!("PostgreSQL does not respond; killing it");
+    postmaster::kill_hidden(pid);
     postmaster::signal(pid, Signal::SIGKILL);
     let dir = config.data_dir.canonicalize().unwrap_or_else(|_| config.data_dir.clone());
     // Processes that the postmaster started in the meantime are killed in the next round.

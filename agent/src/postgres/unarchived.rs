@@ -79,9 +79,12 @@ pub fn rescue(config: &Config, postmaster: i32) {
             return;
         }
         keep(&config).await;
+        // A file can fail for ever, for example if the archive has half of it. That must not hold the later ones back.
         while is_due() {
-            if !archive::next(&config, ONE_FILE).await {
-                tokio::time::sleep(AGAIN).await;
+            for name in archive::waiting(dir) {
+                if is_due() && !archive::one(&config, &name, ONE_FILE).await {
+                    tokio::time::sleep(AGAIN).await;
+                }
             }
         }
     });

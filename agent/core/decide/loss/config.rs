@@ -65,6 +65,8 @@ impl KnownConfig {
         if key.value != self.value && self.is_from_store {
             // A lower version alone proves nothing: an operator may have filled a new store with new settings.
             let is_outdated = key.version < self.version && self.replaced.contains(&hash(&key.value));
+            // They may also have returned to earlier ones, and a leader may rely on these.
+            let is_outdated = is_outdated && !has_other_safeguards(&key.value, &self.value);
             let is_garbage = key.value.0.is_empty();
             self.damage = is_garbage.then_some(Damage::Garbage).or(is_outdated.then_some(Damage::Outdated));
             if let Some(damage) = self.damage {
@@ -93,6 +95,12 @@ impl KnownConfig {
         };
         is_needed.then(|| Write::Config { json: self.value.to_json(), version })
     }
+}
+
+/// Whether `stored` has a mode switched on that limits who may lead, and `known` has not.
+fn has_other_safeguards(stored: &DynamicConfig, known: &DynamicConfig) -> bool {
+    let is_on = |config: &DynamicConfig, mode| config.get(mode).is_some_and(|value| flag(Some(value)) != Some(false));
+    ["failsafe_mode", "synchronous_mode"].into_iter().any(|mode| is_on(stored, mode) && !is_on(known, mode))
 }
 
 fn hash(config: &DynamicConfig) -> u64 {

@@ -1,15 +1,15 @@
-//! Synchronous mode without a leader and without a sync key: finds a node that has all acknowledged commits.
+//! The election after the store has lost the keys that say who may lead. Patroni then lets any node lead.
 //!
-//! Patroni then lets any node lead. Here the most advanced member is chosen, but only if it has everything that the nodes
-//! in the last known key have. It is written into a new sync key, so that the usual leader race follows, also on nodes
-//! that know nothing about the loss.
+//! In synchronous mode, the most advanced member is chosen, but only if it has everything that the nodes in the last known
+//! sync key have. It is written into a new sync key, so that the usual leader race follows, also on nodes that know nothing
+//! about the loss. A node that may have missed changes of these keys needs an answer from every member first.
 
 use std::time::Duration;
 
 use super::{Lost, version};
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Lsn, MemberData, Sync};
-use crate::decide::{Action, Decision, Peer, Server, View, Write, failsafe};
+use crate::cluster::{Cluster, Lsn, MemberData, MemberRole, Sync};
+use crate::decide::{Action, Decision, Peer, Peers, Server, View, Write, failover, failsafe};
 
 /// How long the answers of the other members are used. A member that does not answer takes 2 s of this time.
 const ANSWERS_VALID: Duration = Duration::from_secs(3);
@@ -24,11 +24,48 @@ struct Contender<'a> {
     priority: i64,
 }
 
+/// While this node was away, any member may have become the leader and removed it from the failsafe key or the sync key.
+/// That member could still accept writes, or be the only one with some commits. `None` if that is ruled out, or if a user
+/// has chosen this node.
+pub(super) fn hear_all_members(view: &View, cluster: &Cluster, now: Moment) -> Option<Decision> {
+    let loss = &view.facts.loss;
+    let relies_on_keys = view.settings.failsafe_mode || loss.sync.is_some();
+    let was_away = loss.old_lease.is_some_and(|old| old.was_away) && view.settings.standby_cluster.is_none();
+    let others = others(view, cluster);
+    if !was_away || !relies_on_keys || others.is_empty() || failover::is_forced(cluster, &view.me.name) {
+        return None;
+    }
+    let has_no_data =
+        |name: &str| cluster.members.get(name).is_some_and(|it| it.data.role == MemberRole::Uninitialized.as_str());
+    let objection = others.iter().find_map(|(name, _)| match view.peers.as_ref()?.answers.get(name)? {
+        Some(peer) if peer.is_primary => Some(format!("{name} is still a primary")),
+        Some(peer) if peer.position.is_some() || loss.sync.is_none() || has_no_data(name) => None,
+        _ => Some(format!(
+            "{name} does not answer, and may have led meanwhile. Start it, or make sure that it is down and choose a node \
+             with `patronictl failover`"
+        )),
+    });
+    let why = objection.as_deref().unwrap_or("asking all members");
+    let wait = Decision::wait(format!("no leader, and the store has lost keys while this node was away: {why}"));
+    match answers_of(view, &others, now) {
+        Some(_) => objection.is_some().then(|| wait.recheck(RETRY_AFTER)),
+        None => Some(wait.recheck(RETRY_AFTER).then(Action::AskPeers(others))),
+    }
+}
+
+/// The last answers, if all of `others` were asked recently and after the leader disappeared.
+fn answers_of<'a>(view: &'a View, others: &[(String, String)], now: Moment) -> Option<&'a Peers> {
+    let since = view.facts.leaderless_since.unwrap_or_default();
+    view.peers.as_ref().filter(|peers| {
+        let is_complete = others.iter().all(|(name, _)| peers.answers.contains_key(name));
+        is_complete && peers.asked >= since && now.since(peers.asked) < ANSWERS_VALID
+    })
+}
+
 /// `None` if the sync key is intact, or if a user has chosen this node.
 pub(super) fn name_the_next_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Option<Decision> {
     let lost = view.facts.loss.sync.as_ref()?;
-    let request = cluster.failover().filter(|request| request.leader.is_none());
-    if request.is_some_and(|request| request.candidate.as_ref() == Some(&view.me.name)) {
+    if failover::is_forced(cluster, &view.me.name) {
         return None;
     }
     let wait = |why: &str| Decision::wait(format!("no leader, and the sync key was lost: {why}")).recheck(RETRY_AFTER);
@@ -40,10 +77,7 @@ pub(super) fn name_the_next_leader(view: &View, cluster: &Cluster, server: &Serv
         return Some(wait("querying our own WAL position").recheck(Duration::ZERO));
     }
     let others = others(view, cluster);
-    let answers = view.peers.as_ref().filter(|peers| {
-        let is_complete = others.iter().all(|(name, _)| peers.answers.contains_key(name));
-        is_complete && peers.asked >= since && now.since(peers.asked) < ANSWERS_VALID
-    });
+    let answers = answers_of(view, &others, now);
     if answers.is_none() && !others.is_empty() {
         return Some(wait("querying the WAL positions of all members").then(Action::AskPeers(others)));
     }
@@ -60,6 +94,9 @@ pub(super) fn name_the_next_leader(view: &View, cluster: &Cluster, server: &Serv
         contenders.extend(progress.map(|progress| Contender { name, progress, may_lead, priority: peer.priority }));
     }
     let best = contenders.iter().filter(|one| one.may_lead).max_by_key(|one| (one.progress, one.priority));
+    // Commits may have waited for a standby that the known key does not name.
+    let was_away = view.facts.loss.old_lease.is_some_and(|old| old.was_away);
+    let best = best.filter(|best| !was_away || contenders.iter().all(|one| one.progress <= best.progress));
     Some(match best.filter(|best| has_all_commits(best, &contenders, lost)) {
         Some(best) => Decision::act(
             format!("no leader, and the sync key was lost: writing it again for {}, which is ahead", best.name),

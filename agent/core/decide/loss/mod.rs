@@ -4,6 +4,9 @@
 //! key names the nodes that have all commits. After a loss, neither is true. Each agent therefore compares a snapshot with
 //! the one before it, remembers what is missing, and writes it back ([`repair`], [`election`]).
 //!
+//! A store that was created again also has lower versions, although its keys are newer. A node cannot tell it from a backup,
+//! so what it remembers may only add limits to the race, and never lifts one that the store has.
+//!
 //! Versions never decrease otherwise. etcd's reads are linearizable, and a ZooKeeper server has applied all earlier
 //! writes when it confirms a new session.
 
@@ -40,6 +43,8 @@ pub struct Loss {
     members: Vec<(String, String)>,
     /// The cluster that all this belongs to.
     system_identifier: Option<u64>,
+    /// Until when this node's member key was certain to exist, according to the last snapshot.
+    member_until: Option<Moment>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -52,6 +57,8 @@ pub struct OldLease {
     names_another: bool,
     /// Since when the store has been available and has accepted writes.
     works_since: Moment,
+    /// This node's member key may have expired before the loss. A leader may then have gone on without this node.
+    pub was_away: bool,
 }
 
 /// A key's last good value, and what the store has instead.
@@ -70,11 +77,13 @@ impl View {
         let is_mine = cluster.leader.as_ref().is_some_and(|key| self.is_mine(key));
         let (before, facts) = (self.dcs.cluster.as_ref(), &mut self.facts);
         let loss = &mut facts.loss;
+        let was_away = loss.member_until.replace(self.dcs.session_until).is_some_and(|until| now >= until);
         let known = before.and_then(system_identifier).or(loss.system_identifier);
         loss.system_identifier = system_identifier(cluster).or(known);
         if known.is_some() && known != loss.system_identifier {
             // The cluster was replaced on purpose, for example in an upgrade.
-            *loss = Loss { system_identifier: loss.system_identifier, stray_key, ..Loss::default() };
+            let Loss { system_identifier, member_until, .. } = *loss;
+            *loss = Loss { system_identifier, member_until, stray_key, ..Loss::default() };
             return None;
         }
         let emptied = facts.config.is_from_store && is_empty(cluster) && before.is_none_or(|before| !is_empty(before));
@@ -96,7 +105,8 @@ impl View {
             let names = cluster.leader_name().zip(facts.last_leader.as_deref());
             let names_another =
                 names.is_some_and(|(found, last)| found != last) || loss.old_lease.is_some_and(|old| old.names_another);
-            loss.old_lease = Some(OldLease { noticed: now, was_empty, names_another, works_since: now });
+            let was_away = (was_away && (emptied || restored)) || loss.old_lease.is_some_and(|old| old.was_away);
+            loss.old_lease = Some(OldLease { noticed: now, was_empty, names_another, works_since: now, was_away });
         } else if let Some(old) = loss.old_lease.as_mut().filter(|_| cluster.leader.is_some()) {
             // A leader key from a backup expires or is deleted, if the store works. If it stays, or if its holder writes,
             // there is a leader again.
@@ -227,4 +237,5 @@ fn has_leader_acted(before: &Cluster, found: &Cluster) -> bool {
     before.leader != found.leader
         || version(&before.status) != version(&found.status)
         || version(&before.sync) != version(&found.sync)
+        || version(&before.failsafe) != version(&found.failsafe)
 }

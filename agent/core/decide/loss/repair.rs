@@ -100,6 +100,9 @@ pub(in crate::decide) fn before_race(view: &View, cluster: &Cluster, server: &Se
         let status = "the store is empty, and this standby streams from a node that is not a member: start its agent";
         return Some(Decision::wait(status).recheck(Duration::from_secs(1)));
     }
+    if let Some(decision) = election::hear_all_members(view, cluster, now) {
+        return Some(decision);
+    }
     // They contain the limits for the lag and the timeline of a new leader, and the members that may lead.
     let writes = known_keys(view, cluster);
     if writes.is_empty() {
@@ -159,13 +162,16 @@ fn streams_from_a_stranger(view: &View, cluster: &Cluster, server: &Server) -> b
         && !cluster.members.values().any(|member| upstream(member) == server.upstream)
 }
 
-/// The writes that restore the status, history and failsafe keys.
+/// The writes that restore the status, history and failsafe keys. None of them lets a node lead that the store excludes.
 fn known_keys(view: &View, cluster: &Cluster) -> Vec<Write> {
     let loss = &view.facts.loss;
     if loss.system_identifier != view.pg.data.system_identifier() {
         return Vec::new();
     }
-    let (status, history, failsafe) = (loss.status.as_ref(), loss.history.as_ref(), loss.failsafe.as_ref());
+    let status = loss.status.as_ref().filter(|lost| lost.known.optime >= cluster.optime());
+    // A leader that is alone in the stored key goes on without the store, and asks nobody.
+    let failsafe = loss.failsafe.as_ref().filter(|_| cluster.failsafe.as_ref().is_none_or(|key| key.value.is_empty()));
+    let history = loss.history.as_ref();
     let writes = [
         failsafe.map(|lost| Write::Failsafe { members: lost.known.clone(), version: version(&cluster.failsafe) }),
         history.map(|lost| Write::History { history: lost.known.clone(), version: version(&cluster.history) }),

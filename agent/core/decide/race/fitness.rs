@@ -12,12 +12,8 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
     if !view.may_lead() && server.in_recovery {
         return Some("following a different leader because I am not allowed to promote".into());
     }
-    let failed = view.facts.failure.as_ref().filter(|failure| failure.kind == JobKind::Promote);
-    // The leader does not know about the failure, and has stopped for a request that came after it.
-    let failed = failed.filter(|failure| handover.is_none() || view.facts.failover_changed <= failure.at);
-    if failed.is_some_and(|failure| now.since(failure.at) < view.settings.ttl) {
-        let what = "backoff: skip leader race after pre_promote script failure and releasing the lock voluntarily";
-        return Some(what.into());
+    if let Some(reason) = after_failed_promotion(view, cluster, now) {
+        return Some(reason);
     }
     if handover.is_some_and(|failover| failover.leader.as_deref() == Some(&view.me.name)) {
         return Some("a switchover from this node to another one is in progress".into());
@@ -57,6 +53,20 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
         ));
     }
     None
+}
+
+/// A node whose promotion has failed leaves the lease to the others for `ttl`.
+pub(in super::super) fn after_failed_promotion(view: &View, cluster: &Cluster, now: Moment) -> Option<String> {
+    // The leader does not know about the failure, and has stopped for a request that came after it.
+    let is_requested = |at| failover::in_a_race(view, cluster, now).is_some() && view.facts.failover_changed > at;
+    let applies = |at: Moment| now.since(at) < view.settings.ttl && !is_requested(at);
+    if view.facts.failure.as_ref().is_some_and(|failure| failure.kind == JobKind::Promote && applies(failure.at)) {
+        let what = "backoff: skip leader race after pre_promote script failure and releasing the lock voluntarily";
+        return Some(what.into());
+    }
+    let what = "its promotion keeps failing; correct the reason in the log above, or choose another node with \
+                `patronictl failover`";
+    view.facts.failed_promotions.repeated_at().is_some_and(applies).then(|| what.into())
 }
 
 /// In pause mode, a primary can run without the lease and without a guard. It acquires the lease when its agent learns

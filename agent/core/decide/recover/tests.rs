@@ -315,3 +315,33 @@ fn on_sigterm_in_pause_mode_postgresql_keeps_running_and_requested_jobs_are_comp
         assert_eq!(busy(kind), [], "{kind:?}");
     }
 }
+
+#[test]
+fn a_node_whose_promotion_fails_twice_releases_the_lease_and_waits_for_ttl() {
+    let mut view = replica();
+    let server = view.pg.server.take().map(|server| Server { wal_receiver: None, ..server });
+    lead_by(&mut view, "pg1");
+    (view.pg.process, view.pg.standby_signal) = (Process::Down, true);
+    view.learn_job_failed(&Job::Promote, "it crashed".into(), false, NOW);
+    assert_eq!(first(&view), Job::Start(StartAs::Standby(None)).into());
+    view.learn_job_failed(&Job::Promote, "it crashed".into(), false, NOW);
+    assert_eq!(first(&view), Write::ReleaseLeader.into());
+    view.learn_job_succeeded(&Job::Start(StartAs::Standby(None)), NOW);
+    (view.pg.process, view.pg.server) = (Process::Up, server);
+    view.dcs.cluster.as_mut().unwrap().leader = None;
+    assert!(decide(&view, NOW).status.contains("its promotion keeps failing"));
+    view.dcs.session_until = NOW + view.settings.ttl * 2;
+    assert!(!decide(&view, NOW + view.settings.ttl).status.contains("keeps failing"));
+}
+
+#[test]
+fn the_lease_is_kept_and_nothing_is_started_while_an_unknown_server_may_run() {
+    let mut view = primary();
+    view.learn_down();
+    fail(&mut view, JobKind::StartPrimary);
+    assert_eq!(first(&view), Write::ReleaseLeader.into());
+    view.pg.unknown_server = Some("process 7 is hidden".into());
+    assert_eq!(wanted(&view), []);
+    view.stopping = true;
+    assert!(matches!(first(&view), Action::Exit { .. }) && leaves_keys(&view));
+}

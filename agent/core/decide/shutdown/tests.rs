@@ -195,3 +195,29 @@ fn a_former_leader_is_published_as_demoted_once_it_has_written_its_checkpoint() 
         assert_eq!(member(&view).role, role);
     }
 }
+
+#[test]
+fn a_switchover_is_called_off_rather_than_cut_off_a_consumer() {
+    let waiting = |seconds| {
+        let mut view = switchover(ControlState::Unclean, seconds);
+        view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Consumers);
+        view.pg.server.as_mut().unwrap().slots.push(Slot { logical: true, ..Slot::default() });
+        answer(&mut view, "pg2", POSITION);
+        view
+    };
+    assert_eq!(wanted(&waiting(23)), []);
+    assert!(matches!(first(&waiting(26)), Action::Write(Write::Failover { .. })));
+    assert!(decide(&waiting(26), NOW).status.contains("List the slot under `slots`"));
+}
+
+#[test]
+fn a_candidate_that_still_receives_wal_is_waited_for() {
+    let mut view = switchover(ControlState::ShutDown, 26);
+    answer(&mut view, "pg2", POSITION - 2);
+    let before = view.peers.clone();
+    assert!(matches!(first(&view), Action::Write(Write::Failover { .. })));
+    answer(&mut view, "pg2", POSITION - 1);
+    let later = std::mem::replace(&mut view.peers, before).unwrap();
+    view.learn_peers(later, NOW);
+    assert_eq!(wanted(&view), []);
+}

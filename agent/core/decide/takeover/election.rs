@@ -17,7 +17,11 @@ const DETACHING: Duration = Duration::from_millis(100);
 /// Another node is the leader: follows it, or takes over if it has been silent for too long.
 pub(in crate::decide) fn other_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Decision {
     let Some((promise, duration)) = promise::in_force(view).filter(|_| server.in_recovery) else {
-        return follow::other_leader(view, cluster, server, now);
+        let mut decision = follow::other_leader(view, cluster, server, now);
+        if let Some(reason) = promise::obstacle(view, now) {
+            decision.status += &format!("; no early takeover for now: {reason}");
+        }
+        return decision;
     };
     let leader = &promise.request.leader;
     let mut decision = match promise::must_be_detached(view) {
@@ -25,7 +29,11 @@ pub(in crate::decide) fn other_leader(view: &View, cluster: &Cluster, server: &S
         false => follow::other_leader(view, cluster, server, now),
     };
     let ended = ends_at(promise.at, duration);
-    if now < ended || !may_take_over(view, cluster, server, now) {
+    if now < ended {
+        return decision;
+    }
+    if let Some(reason) = why_unfit(view, cluster, server, now) {
+        decision.status = format!("{leader} does not respond any more; this node does not take over early: {reason}");
         return decision;
     }
     let peers = peers(view, cluster, promise, now);
@@ -56,9 +64,14 @@ fn detach(leader: &str, server: &Server) -> Decision {
     }
 }
 
-fn may_take_over(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> bool {
-    let is_named = view.settings.sync_mode == SyncMode::Off || cluster.sync().has_standby(&view.me.name);
-    is_named && failover::in_a_race(view, cluster, now).is_none() && race::unfit(view, cluster, server, now).is_none()
+fn why_unfit(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Option<String> {
+    if view.settings.sync_mode != SyncMode::Off && !cluster.sync().has_standby(&view.me.name) {
+        return Some("not a synchronous standby".into());
+    }
+    if failover::in_a_race(view, cluster, now).is_some() {
+        return Some("a switchover or failover is requested".into());
+    }
+    promise::obstacle(view, now).or_else(|| race::unfit(view, cluster, server, now))
 }
 
 /// The members whose WAL positions count. In asynchronous mode these are all standbys, because a takeover loses what

@@ -6,7 +6,7 @@ use super::{Origin, Readiness, Request, Versions, duration};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
 use crate::config::SyncMode;
-use crate::decide::{Process, View};
+use crate::decide::{Process, View, failsafe, race};
 
 /// The last binding request that this standby has agreed to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct Silence {
 
 /// The answer of this node to the leader's request. It also agrees if it knows newer versions than the leader, whose
 /// connection to the store may be down: with the old ones, nobody can take over anyway.
-pub fn answer(view: &View, request: &Request) -> Readiness {
+pub fn answer(view: &View, request: &Request, now: Moment) -> Readiness {
     let leader = view.dcs.cluster.as_ref().and_then(Cluster::leader_name);
     let takes_part = leader == Some(&request.leader) && !view.stopping && (request.binding || duration(view).is_some());
     // A transaction to take over with these versions may still arrive, even if it seems to have failed.
@@ -35,10 +35,18 @@ pub fn answer(view: &View, request: &Request) -> Readiness {
         return Readiness::Refused;
     }
     let is_standby = view.pg.process == Process::Up && view.pg.server.as_ref().is_some_and(|server| server.in_recovery);
-    match is_standby && view.may_lead() && !view.watchdog.unusable {
+    match is_standby && view.may_lead() && !view.watchdog.unusable && obstacle(view, now).is_none() {
         true => Readiness::Candidate,
         false => Readiness::Witness,
     }
+}
+
+/// Why this standby would not take over early for the time being, whatever its WAL position is.
+pub(super) fn obstacle(view: &View, now: Moment) -> Option<String> {
+    let cluster = view.dcs.cluster.as_ref().filter(|_| duration(view).is_some())?;
+    let promised = failsafe::binding_promise(view, cluster, now);
+    let promised = promised.map(|_| "a promise that this node gave in failsafe mode has not expired yet".to_owned());
+    promised.or_else(|| race::after_failed_promotion(view, cluster, now))
 }
 
 /// The promise and `takeover_after`, if the leader has not freed itself as far as this node knows.

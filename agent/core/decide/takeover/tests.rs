@@ -289,9 +289,9 @@ fn the_mode_determines_whose_position_counts() {
 fn a_voter_receives_no_wal_until_the_keys_change() {
     let mut view = standby(QUORUM, 1280, &["pg3"]);
     learn_silence(&mut view, ago(1));
-    assert_eq!((wanted(&view), answer(&view, &request(&[]))), (vec![], Candidate));
+    assert_eq!((wanted(&view), answer(&view, &request(&[]), NOW)), (vec![], Candidate));
     learn_silence(&mut view, NOW);
-    assert_eq!((wanted(&view), answer(&view, &request(&[]))), (vec![Chore::Follow(None).into()], Refused));
+    assert_eq!((wanted(&view), answer(&view, &request(&[]), NOW)), (vec![Chore::Follow(None).into()], Refused));
     view.pg.server.as_mut().unwrap().upstream = None;
     assert_eq!(silence(&view, NOW).unwrap().detached, None);
     view.pg.server.as_mut().unwrap().wal_receiver = None;
@@ -337,9 +337,9 @@ fn a_standby_waits_even_if_it_cannot_lead_but_not_after_an_attempt_to_take_over(
     let mut view = standby(SYNCHRONOUS, 2000, &[]);
     view.learn_write_begins(&Write::TakeOver { leader: 1, sync: 0, config: 0, is_synchronous: true });
     let with = |sync, config| Request { sync, config, ..request(&[]) };
-    assert_eq!([with(0, 0), with(1, 0), with(0, 1)].map(|it| answer(&view, &it)), [Refused, Candidate, Candidate]);
+    assert_eq!([with(0, 0), with(1, 0), with(0, 1)].map(|it| answer(&view, &it, NOW)), [Refused, Candidate, Candidate]);
     (view.pg.process, view.pg.server) = (Process::Down, None);
-    assert_eq!(answer(&view, &with(1, 0)), Witness);
+    assert_eq!(answer(&view, &with(1, 0), NOW), Witness);
 }
 
 #[test]
@@ -354,4 +354,27 @@ fn an_early_takeover_is_named_in_the_history() {
     assert_eq!(reason(&view), "early takeover");
     view.learn_written(&Write::acquire(&Cluster::default()), None, NOW);
     assert_eq!(reason(&view), "no target");
+}
+
+#[test]
+fn a_promise_of_failsafe_mode_delays_only_a_takeover_from_another_leader() {
+    let with_promise = |name: &str, silent| {
+        let mut view = standby(SYNCHRONOUS, silent, &[]);
+        view.settings.failsafe_mode = true;
+        let leader = failsafe::Call { name: name.into(), ..failsafe::Call::default() };
+        view.learn_promise(failsafe::FailsafePromise { at: ago(5000), leader });
+        view
+    };
+    let mut free = with_promise("pg2", 2000);
+    let Action::Write(write @ Write::TakeOver { .. }) = first(&free) else { panic!("{:?}", decide(&free, NOW)) };
+    free.facts.last_leader = Some("pg2".into());
+    free.learn_written(&write, None, NOW);
+    assert_eq!(free.facts.failsafe_promise, None);
+
+    assert_eq!(answer(&with_promise("pg2", 0), &request(&[]), NOW), Candidate);
+    let mut bound = with_promise("pg4", 2000);
+    assert_eq!((wanted(&bound), answer(&bound, &request(&[]), NOW)), (vec![], Witness));
+    assert!(decide(&bound, NOW).status.contains("has not expired yet"));
+    bound.facts.takeover_promise = None;
+    assert!(decide(&bound, NOW).status.contains("has not expired yet"));
 }

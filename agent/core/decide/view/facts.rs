@@ -34,6 +34,7 @@ pub struct Facts {
     /// The last job that failed, until one of its kind succeeds.
     pub failure: Option<JobFailure>,
     pub crashes: Crashes,
+    pub failed_promotions: FailedPromotions,
     /// Whether crash recovery in single-user mode was run since PostgreSQL last ran.
     pub crash_recovered: bool,
     /// The leader's timelines, as read from the leader.
@@ -125,6 +126,24 @@ impl Crashes {
     pub fn note(&mut self, now: Moment) {
         self.count = if now.since(self.last) < Crashes::IN_A_ROW { self.count.saturating_add(1) } else { 1 };
         self.last = now;
+    }
+}
+
+/// Promotions that have failed since this node last was a primary or streamed from one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct FailedPromotions {
+    count: u32,
+    last: Moment,
+}
+
+impl FailedPromotions {
+    pub fn note(&mut self, now: Moment) {
+        (self.count, self.last) = (self.count.saturating_add(1), now);
+    }
+
+    /// When the last one failed, if starting PostgreSQL again has not helped.
+    pub fn repeated_at(self) -> Option<Moment> {
+        (self.count >= 2).then_some(self.last)
     }
 }
 

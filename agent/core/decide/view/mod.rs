@@ -12,7 +12,7 @@ use crate::clock::Moment;
 use crate::cluster::{Cluster, LeaderKey, Lsn, Member};
 use crate::config::Settings;
 
-pub use facts::{Crashes, Facts, JobFailure, LeaderTimeline, SyncSetting};
+pub use facts::{Crashes, Facts, FailedPromotions, JobFailure, LeaderTimeline, SyncSetting};
 pub use pg::{
     Control, ControlState, DataDir, ParameterChange, Pg, Phase, Process, Role, Server, Slot, Upstream, WalReceiver,
     WalSender,

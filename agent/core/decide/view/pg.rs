@@ -11,6 +11,8 @@ use crate::cluster::{History, Lsn};
 pub struct Pg {
     pub data: DataDir,
     pub process: Process,
+    /// A process that may be a PostgreSQL of this data directory, although the agent cannot tell, with what to do about it.
+    pub unknown_server: Option<String>,
     /// The result of the last SQL query; `None` while there is no answer.
     pub server: Option<Server>,
     /// When the query for `server` was sent.

@@ -135,6 +135,7 @@ impl World {
         let data = &self.nodes[node].data;
         let control = data.control(&self.wal).filter(|_| !data.is_damaged).map(|control| (control, true));
         Inspection {
+            unknown_server: None,
             data: data.as_data_dir(),
             control,
             standby_signal: data.standby_signal,

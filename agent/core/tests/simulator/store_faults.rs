@@ -1,7 +1,7 @@
 //! Faults of the store itself: it is emptied, restored from a backup, rejects writes, or a key is overwritten or deleted.
 //!
 //! Agents can only repair what they have seen. So keys are lost only when all agents know them, and no agent but the
-//! leader's is restarted until the cluster has recovered.
+//! leader's is restarted until the cluster has recovered. `scenarios/absences.rs` has agents that miss the loss.
 
 use labrun_agent_core::cluster::{Cluster, MemberData, Versioned};
 use serde_json::json;

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use super::marker::Marker;
 use super::places::real;
-use crate::postgres::{Error, durable};
+use crate::postgres::{Error, durable, presence};
+use crate::supervise::all_pids;
 
 /// The folder of fsck at the top of a mounted disk.
 pub(super) const LOST_AND_FOUND: &str = "lost+found";
@@ -68,8 +69,10 @@ pub(super) fn is_separate(dir: &Path, data_dir: &Path) -> bool {
     if ours.starts_with(&dir) || dir.starts_with(&ours) {
         return false;
     }
-    let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    let mut others: Vec<_> = processes.filter_map(|entry| entry.path().join("cwd").read_link().ok()).collect();
+    // A server whose data directory is unknown may use any directory.
+    let hidden: Option<Vec<_>> = presence::hidden_postmasters().into_iter().map(|(_, dir)| dir).collect();
+    let Some(mut others) = hidden else { return false };
+    others.extend(all_pids().filter_map(|pid| std::fs::read_link(format!("/proc/{pid}/cwd")).ok()));
     others.sort();
     others.dedup();
     let uses = |other: &PathBuf| dir.starts_with(other) || Part::linked(other).iter().any(|part| part.target == dir);

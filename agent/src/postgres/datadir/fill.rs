@@ -107,7 +107,7 @@ fn set_permissions(data_dir: &Path) -> Result<(), Error> {
 /// Ends the programs of an earlier job, and a PostgreSQL that one of them has started.
 async fn end_writers(config: &Config) -> Result<(), Error> {
     if blocking(config, |config| writers::end(&config.data_dir)).await? {
-        postmaster::wait_for_orphans(&config.data_dir).await;
+        postmaster::wait_for_orphans(&config.data_dir).await?;
     }
     Ok(())
 }
@@ -149,7 +149,7 @@ pub async fn take_over(config: &Config) -> Result<(), Error> {
         }
     });
     if ended.await? {
-        postmaster::wait_for_orphans(&config.data_dir).await;
+        postmaster::wait_for_orphans(&config.data_dir).await?;
     }
     Ok(())
 }

@@ -104,6 +104,12 @@ impl Marker {
         texts.filter_map(|text| serde_json::from_slice(&text).ok()).collect()
     }
 
+    /// A marker that cannot be read may say that the data must not be started.
+    pub(super) fn check_readable(config: &Config) -> Result<(), Error> {
+        let mut present = files(config).into_iter().filter(|file| file.exists());
+        present.try_for_each(|file| std::fs::read(&file).map(drop).map_err(Error::file("read the marker", file)))
+    }
+
     /// Writes the marker again if a program has created or replaced the directory.
     pub(super) fn keep_up(&mut self, config: &Config) -> Result<(), Error> {
         if self.identity == Identity::of(&config.data_dir) { Ok(()) } else { self.write(config) }

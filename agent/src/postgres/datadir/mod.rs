@@ -101,6 +101,7 @@ pub async fn inspect(config: &Config) -> (DataDir, Option<control::Read>) {
     let found = off_the_loop(move || {
         let (dir, state) = (&ours.data_dir, Marker::read(&ours).map(|marker| marker.state));
         super::own_files::withdraw(dir);
+        Marker::check_readable(&ours)?;
         Ok((contents::is_empty(dir)?, state, dir.join("PG_VERSION").is_file()))
     });
     let state = match found.await {

@@ -11,7 +11,7 @@ use tokio::fs;
 use tokio::net::UnixStream;
 
 use crate::postgres::datadir::with_suffix;
-use crate::postgres::postmaster;
+use crate::postgres::presence::{self, Presence};
 
 /// A server that is just starting fills its lock file within this time.
 const FILLING: Duration = Duration::from_millis(500);
@@ -31,7 +31,7 @@ pub(super) async fn unlock(socket: &Path, data_dir: &Path) {
         Some(pid) => {
             let is_ours =
                 lines.next().is_some_and(|dir| Path::new(dir).canonicalize().ok() == data_dir.canonicalize().ok());
-            if !is_ours || kill(Pid::from_raw(pid), None).is_err() || postmaster::running(data_dir).is_some() {
+            if !is_ours || kill(Pid::from_raw(pid), None).is_err() || presence::of(data_dir) != Presence::Absent {
                 return;
             }
             "the lock was left by a PostgreSQL of this node that has ended"

@@ -1,3 +1,4 @@
+mod away;
 mod restore;
 
 use std::time::Duration;

@@ -197,6 +197,12 @@ pub enum Mutation {
     ForgetsTheHistory,
     /// Does not write the failsafe key back.
     ForgetsTheFailsafeKey,
+    /// Prefers the failsafe key that it remembers to the stored one.
+    TrustsItsOldFailsafeKey,
+    /// A node that was away when the store lost its keys competes without the answers of all members.
+    OverlooksItsAbsence,
+    /// The same in synchronous mode.
+    TrustsItsOldSyncKey,
     /// Ignores these keys while it waits to repeat their writes.
     RacesBeforeTheKeysAreBack,
     /// An agent that starts in an empty store does not wait for the other nodes.

@@ -37,6 +37,14 @@ impl Mutation {
             Mutation::ForgetsTheStatus => facts.loss.status = None,
             Mutation::ForgetsTheHistory => facts.loss.history = None,
             Mutation::ForgetsTheFailsafeKey => facts.loss.failsafe = None,
+            Mutation::TrustsItsOldFailsafeKey => {
+                if let (Some(key), Some(lost)) = (&mut cluster.failsafe, &facts.loss.failsafe) {
+                    key.value.clone_from(&lost.known);
+                }
+            }
+            Mutation::OverlooksItsAbsence | Mutation::TrustsItsOldSyncKey => {
+                facts.loss.old_lease.iter_mut().for_each(|old| old.was_away = false);
+            }
             Mutation::RacesBeforeTheKeysAreBack if facts.failed_writes.holds_back(&status, now) => {
                 (facts.loss.status, facts.loss.history, facts.loss.failsafe) = (None, None, None);
             }

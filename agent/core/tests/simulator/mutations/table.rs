@@ -2,7 +2,7 @@
 
 use super::Mutation;
 use crate::focus::Focus;
-use crate::scenarios::{data, others, requests, restarts, restores, standby, stragglers, takeovers};
+use crate::scenarios::{absences, data, others, requests, restarts, restores, standby, stragglers, takeovers};
 
 impl Mutation {
     /// The focus without which the mutation would rarely matter.
@@ -66,6 +66,9 @@ impl Mutation {
             Mutation::ForgetsTheStatus | Mutation::RacesBeforeTheKeysAreBack => {
                 Focus::Scenario(&stragglers::LOST_STATUS)
             }
+            Mutation::TrustsItsOldFailsafeKey => Focus::Scenario(&absences::MISSED_NEW_STORE),
+            Mutation::OverlooksItsAbsence => Focus::Scenario(&absences::MISSED_BY_BOTH),
+            Mutation::TrustsItsOldSyncKey => Focus::Scenario(&absences::MISSED_NEW_SYNC_KEY),
             Mutation::ForgetsTheHistory => Focus::Scenario(&stragglers::LOST_HISTORY),
             Mutation::ForgetsTheFailsafeKey => Focus::Scenario(&stragglers::LOST_FAILSAFE_KEY),
             Mutation::ElectsAtOnceAfterARestart | Mutation::ForgetsTheSavedConfig => {
@@ -225,6 +228,9 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (IgnoresAStranger, "beside a primary without an agent", 0),
         (JoinsAnotherCluster, "gives up its data", 0),
         (AdoptsTheConfigOfAnotherCluster, "overwrites a setting of the operator", 0),
+        (TrustsItsOldFailsafeKey, "leads by what it remembers", 19),
+        (OverlooksItsAbsence, "leads by what it remembers", 0),
+        (TrustsItsOldSyncKey, "but it lacks the commit acknowledged", 0),
         (UsesAKeyThatItCannotDelete, "the commit acknowledged", 0),
         (ConfirmsARestoredSyncKey, "but it lacks the commit acknowledged", 1),
         (TrustsKeysAfterAnOutage, "the commit acknowledged", 0),

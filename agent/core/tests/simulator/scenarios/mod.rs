@@ -2,6 +2,7 @@
 //! determines the other settings, the kind of store and all timing. All invariants apply, and a scenario adds what must
 //! or must not happen in its situation.
 
+pub mod absences;
 pub mod data;
 pub mod others;
 pub mod requests;
@@ -38,9 +39,19 @@ struct Cast {
 }
 
 pub fn all() -> impl Iterator<Item = &'static Scenario> {
-    [stragglers::ALL, restarts::ALL, restores::ALL, requests::ALL, others::ALL, data::ALL, standby::ALL, takeovers::ALL]
-        .into_iter()
-        .flatten()
+    [
+        absences::ALL,
+        stragglers::ALL,
+        restarts::ALL,
+        restores::ALL,
+        requests::ALL,
+        others::ALL,
+        data::ALL,
+        standby::ALL,
+        takeovers::ALL,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 impl Scenario {
