@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use serde_json::json;
 use tokio::time::{sleep_until, timeout};
 
-use crate::harness::obstacles::{Obstacle, SLOT};
+use crate::harness::obstacles::{self, Obstacle, SLOT};
 use crate::harness::rest::Ask;
 use crate::harness::writer::Writer;
 use crate::harness::{Cast, Stage, process, until, wait};
@@ -24,8 +24,7 @@ impl Fault {
     pub async fn prepare(self, stage: &Stage, lab: &Lab) {
         match self.table() {
             Table::Modes => enter_mode(lab, self.mode(), stage.cast == Cast::Labrun).await,
-            Table::Faults => self.change_settings(lab, true).await,
-            Table::Obstacles => {}
+            Table::Faults | Table::Obstacles => self.change_settings(lab, true).await,
         }
     }
 
@@ -59,6 +58,15 @@ impl Fault {
         if self == Fault::FrozenAgentAsync {
             lab.cluster.edit_config(json!({"synchronous_mode": !on})).await;
             lab.leader_confirms(&format!("select (current_setting('synchronous_standby_names') = '') = {on}")).await;
+        }
+        if self == Fault::Consumer {
+            lab.cluster.edit_config(obstacles::permanent_slot(on)).await;
+            let slots = format!("select count(*) from pg_replication_slots where slot_name = '{SLOT}'");
+            for node in 0..lab.cluster.nodes.len() {
+                lab.cluster.shows(node, &slots, if on { "1" } else { "0" }).await;
+            }
+            // The standby was restarted for its copy.
+            lab.whole(Mode::Synchronous).await;
         }
         if self.is_for_labrun() {
             lab.cluster.edit_config(json!({"takeover_after": on.then_some(TAKEOVER_AFTER)})).await;

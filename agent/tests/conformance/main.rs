@@ -57,6 +57,7 @@ scenarios! {
     replication::slots_on_replicas;
     replication::late_member;
     jobs::slow_copy;
+    jobs::source_of_a_copy_is_lost (labrun, network, root);
     sync::synchronous_mode;
     sync::synchronous_node_count;
     sync::synchronous_mode_changes;
@@ -80,8 +81,14 @@ scenarios! {
     archive::rewind_archives_first;
     archive::rewind_restores_from_the_archive (labrun_first);
     archive::clusters_change_roles_by_an_archive;
+    shared_archive::rewound_standby_archives_nothing_of_the_leader (labrun);
+    shared_archive::promoted_standby_archives_no_former_timeline (labrun);
+    shared_archive::half_a_file_in_the_archive (labrun);
     swap::swap_in_place (mixed);
     swap::adopt_running_leader;
+    hidden_server::server_of_another_group (labrun, root);
+    hidden_server::hidden_session_outlives_its_postmaster (labrun, root);
+    hidden_server::server_that_cannot_be_identified (labrun, root);
     ctl::ctl_reads (ctl);
     ctl::ctl_edit_config (ctl);
     ctl::ctl_switchover (ctl);
@@ -164,6 +171,8 @@ scenarios! {
     custom::create_replica_methods;
     custom::basebackup_options;
     custom::callbacks_are_called;
+    role_changes::primary_with_damaged_data (labrun);
+    role_changes::roles_changed_by_hand (labrun);
     custom::pre_promote;
     custom::before_stop;
     data_directories::separate_wal_and_tablespace (labrun);
@@ -207,6 +216,8 @@ scenarios! {
     store_loss::sync_key_lost_with_the_leader (labrun);
     store_loss::store_restored_with_early_takeover (labrun);
     store_loss::store_restored_after_a_switchover (labrun);
+    store_loss::store_created_again_unseen (labrun, network, root);
+    store_loss::store_created_again_unseen_by_both (labrun, network, root);
     store_refusals::store_rejects_writes (labrun);
     watchdog::watchdog;
     watchdog::watchdog_required;
@@ -240,6 +251,7 @@ scenarios! {
     waits::quorum_switchover_with_a_lost_standby (labrun);
     waits::switchover_is_called_off (labrun);
     waits::consumer_does_not_confirm (labrun);
+    waits::consumer_would_lose_its_slot (labrun);
     waits::consumer_stalls_a_shutdown (labrun);
     waits::switchover_with_blocked_replay (labrun);
     waits::takeover_with_blocked_replay (labrun);
@@ -247,6 +259,15 @@ scenarios! {
     waits::hung_archive_in_asynchronous_mode (labrun);
     waits::slow_archive_has_the_next_timeline (labrun);
     waits::failing_archive_loses_no_wal (labrun);
+    slow_waits::subscriber_inside_a_large_transaction (labrun);
+    slow_waits::slow_session (labrun);
+    slow_waits::slow_checkpoint (labrun);
+    slow_waits::slow_candidate_of_a_switchover (labrun);
+    slow_waits::slow_candidate_of_a_leader_that_ends (labrun);
+    slow_waits::slow_standby_in_a_restart (labrun);
+    slow_waits::slow_archive_command (labrun);
+    slow_waits::slow_restore_command (labrun);
+    slow_waits::slow_replay (labrun);
     shutdown::archiver_hangs (labrun);
     shutdown::shutdown_waits_for_a_frozen_standby (labrun);
     shutdown::shutdown_stalls (labrun);
@@ -264,6 +285,7 @@ scenarios! {
     restart::no_position_before_own_wal_is_read (labrun);
     promotion::switchover_by_the_failover_key (labrun);
     promotion::promotion_without_retry_interval (labrun);
+    promotion::promotion_keeps_failing (labrun);
     setup::config_dir (labrun);
     setup::foreign_folder_without_cluster (labrun);
     setup::wrong_superuser_password (labrun);
@@ -275,6 +297,8 @@ scenarios! {
     takeover::no_takeover_from_a_live_leader (labrun);
     takeover::asynchronous_takeover (labrun);
     takeover::quorum_takeover_without_fencing (labrun);
+    takeover::takeover_right_after_failsafe_mode (labrun);
+    takeover::expired_promise_is_removed (labrun);
     route::route_without_health_checks (labrun);
     route::route_agrees_with_a_twin (labrun);
     route::route_beside_other_servers (labrun);

@@ -34,7 +34,7 @@ pub fn outages(figures: &Figures, table: Table) -> Vec<Row> {
 fn obstacles() -> Vec<Row> {
     let direct = |fault, title: &str| row(Part::Fault(fault), "direct", title);
     vec![
-        direct(Fault::Consumer, "a logical consumer confirms nothing"),
+        direct(Fault::Consumer, "the consumer of a permanent slot confirms nothing"),
         direct(Fault::BlockedReplay, "a transaction blocks the standby's replay"),
         direct(Fault::SlowArchive, &format!("each call of the archive takes {} s", SLOW_ARCHIVE.as_secs())),
     ]

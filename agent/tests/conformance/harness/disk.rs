@@ -47,7 +47,7 @@ impl Drop for Disk {
     }
 }
 
-/// A disk whose flushes can be held up, for a node's agent and all its programs.
+/// A disk whose flushes can be held up and whose writes can be slow, for a node's agent and all its programs.
 pub struct SlowDisk(PathBuf);
 
 impl SlowDisk {
@@ -58,7 +58,12 @@ impl SlowDisk {
         run(Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library)).unwrap();
         node.environment("LD_PRELOAD", library.to_str().unwrap());
         node.environment("LABRUN_DISK_STALLS", sign.to_str().unwrap());
+        node.environment("LABRUN_DISK_DELAY", sign.with_extension("delay").to_str().unwrap());
         SlowDisk(sign)
+    }
+
+    pub fn delay_writes(&self, milliseconds: u32) {
+        std::fs::write(self.0.with_extension("delay"), milliseconds.to_string()).unwrap();
     }
 
     pub fn stall(&self) {

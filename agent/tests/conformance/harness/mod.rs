@@ -5,6 +5,7 @@
 //! this folder, so that they can be found and killed, and so that leftover processes are detected.
 
 pub mod address;
+pub mod archive;
 pub mod authority;
 pub mod cast;
 pub mod cluster;
@@ -25,6 +26,8 @@ mod shared_memory;
 pub mod sql;
 pub mod stage;
 pub mod store;
+pub mod subscriber;
+pub mod virtual_ip;
 pub mod wait;
 pub mod watchdog;
 pub mod writer;

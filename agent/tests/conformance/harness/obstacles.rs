@@ -16,8 +16,10 @@ pub const SLOT: &str = "feed";
 
 /// The dynamic configuration that the obstacles need. All nodes share the folder [`archive`].
 pub fn settings() -> Value {
-    let delay =
-        |file| format!("i=0; while test -e ../{file} && test $i -lt $(cat ../{file}); do sleep 1; i=$((i+1)); done");
+    // It writes nothing while it waits, not even to a pipe.
+    let delay = |file| {
+        format!("i=0; while test -e ../{file} && read n <../{file} && test $i -lt $n; do sleep 1; i=$((i+1)); done")
+    };
     let store = "mkdir -p ../../archive && cp %p ../new && mv ../new ../../archive/%f";
     json!({
         "ignore_slots": [{"name": SLOT}],
@@ -32,6 +34,12 @@ pub fn settings() -> Value {
             "recovery_conf": {"restore_command": format!("{}; cp ../../archive/%f %p 2>/dev/null", delay("restore_command"))},
         },
     })
+}
+
+/// The change of [`settings`] with which all nodes have the consumer's slot, or none has.
+pub fn permanent_slot(is_wanted: bool) -> Value {
+    let slots = json!({SLOT: {"type": "logical", "database": "postgres", "plugin": "test_decoding"}});
+    json!({"ignore_slots": null, "slots": is_wanted.then_some(slots)})
 }
 
 pub fn archive(cluster: &Cluster) -> PathBuf {
@@ -98,7 +106,7 @@ impl Obstacle {
     /// Each call of these commands takes `delay`, on all nodes.
     pub fn slow(cluster: &Cluster, commands: &[&str], delay: Duration) -> Obstacle {
         let files = cluster.nodes.iter().flat_map(|node| commands.iter().map(|command| node.dir.join(command)));
-        Obstacle::Files(files.inspect(|file| std::fs::write(file, delay.as_secs().to_string()).unwrap()).collect())
+        Obstacle::Files(files.inspect(|file| std::fs::write(file, format!("{}\n", delay.as_secs())).unwrap()).collect())
     }
 }
 

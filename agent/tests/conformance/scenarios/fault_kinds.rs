@@ -21,6 +21,8 @@ pub enum Fault {
     KillAgent,
     /// SIGKILL only to the postmaster.
     Crash,
+    /// The same, and the control file is missing until the end of the fault.
+    Damage,
     /// SIGSTOP only to the agent.
     FreezeAgent,
     /// SIGSTOP to all PostgreSQL processes.
@@ -88,7 +90,8 @@ impl Display for Fault {
 
 use Fault::*;
 
-const FAULTS: [Fault; 9] = [Stop, Kill, KillAgent, Crash, FreezeAgent, FreezePostgres, Pause, StoreHangs, StoreAway];
+const FAULTS: [Fault; 10] =
+    [Stop, Kill, KillAgent, Crash, Damage, FreezeAgent, FreezePostgres, Pause, StoreHangs, StoreAway];
 
 impl Fault {
     /// Without a network no packets can be dropped. With `has_machines`, each node has a server of the store beside it.
@@ -130,6 +133,13 @@ pub async fn happen(
             node.start();
         }
         Crash => node.signal_postmaster(Signal::SIGKILL),
+        Damage => {
+            let (control, aside) = (node.data().join("global/pg_control"), node.dir.join("pg_control"));
+            std::fs::rename(&control, &aside).unwrap();
+            node.signal_postmaster(Signal::SIGKILL);
+            wait().await;
+            std::fs::rename(&aside, &control).unwrap();
+        }
         FreezeAgent => {
             node.signal(Signal::SIGSTOP);
             wait().await;

@@ -2,6 +2,9 @@
 //! must never answer without the latest acknowledged write, and after each fault all three nodes must become healthy
 //! again. No acknowledged write may be lost, except in asynchronous mode, where the losses are counted.
 //!
+//! The archive must continue, the subscriber must get every row, and only the leader may have the virtual IP
+//! (`fault_surroundings.rs`).
+//!
 //! On etcd, the store has three servers, and a fault of the store concerns one of them or all. Each server shares a
 //! machine with a node, and some faults concern a whole machine.
 //!
@@ -20,15 +23,17 @@ use serde_json::json;
 
 use super::fault_kinds::Fault::{self, Pause, StoreAway, StoreHangs};
 use super::fault_kinds::happen;
+use super::fault_surroundings::{Surroundings, all_have_the_slot};
 use super::modes::{Mode, successor};
 use super::random::{Random, number};
+use crate::harness::archive::Archive;
 use crate::harness::network::{self, Network, Party};
 use crate::harness::reader::Reader;
 use crate::harness::store::Kind;
 use crate::harness::wait::{attempt, ensure};
 use crate::harness::watchdog::Watchdog;
 use crate::harness::writer::{self, Target, Writer};
-use crate::harness::{Cluster, Node, Stage, sql, until};
+use crate::harness::{Cluster, Node, Stage, sql, subscriber, until, virtual_ip};
 
 /// The default number.
 const FEW: u64 = 4;
@@ -72,13 +77,18 @@ pub async fn random_faults(stage: &Stage) {
     };
     let servers = if several.is_empty() { std::slice::from_ref(&stage.store) } else { &several };
     let plan = stage.cluster(3).dcs(mode.settings(after)).with_store(servers).with_network(network.as_ref());
-    let cluster = plan.prepared();
+    let archive = Archive::new(stage);
+    let plan = plan.with(archive.settings()).with(virtual_ip::settings(stage)).dcs(subscriber::permanent_slot());
+    // A large transaction must not exclude all standbys.
+    let plan = plan.dcs(json!({"maximum_lag_on_failover": 16 << 20}));
+    let cluster = plan.dcs(json!({"postgresql": {"parameters": {"archive_timeout": 3}}})).prepared();
     let mut account = Account::default();
     if number("LABRUN_FAULTS_WATCHDOG") == Some(1) {
         account.watchdogs = cluster.nodes.iter().map(Watchdog::attach).collect();
     }
     cluster.start().await;
     let mut leader = healthy(&cluster, mode, after.is_some(), &mut account).await;
+    let mut surroundings = Surroundings::start(stage, &cluster, leader, archive, seed).await;
     let writer = slow_writer(&cluster, leader).await;
     let reader = Reader::start(&cluster.nodes, &writer.latest());
     for turn in 1..=count {
@@ -100,18 +110,24 @@ pub async fn random_faults(stage: &Stage) {
             _ => (servers, format!("{} ({whose})", cluster[index].name)),
         };
         eprintln!("seed {seed}, {turn} of {count}: {fault} for {span:.1?}, {whom}");
+        surroundings.prepare(&cluster, leader, turn).await;
         let start = Instant::now();
         account.starts.push(start);
         *account.faults.entry(fault.to_string()).or_default() += 1;
-        happen(&cluster, index, affected, network.as_ref(), fault, span).await;
+        tokio::select! {
+            () = happen(&cluster, index, affected, network.as_ref(), fault, span) => {}
+            never = Surroundings::watch(&cluster) => match never {},
+        }
         if fault == Pause && account.watchdogs.is_empty() {
             account.paused.push((cluster[index].name.clone(), start..Instant::now() + AWAKE));
         }
         leader = healthy(&cluster, mode, after.is_some(), &mut account).await;
         acknowledges(|| writer.count()).await;
         eprintln!("    healthy {:.1?} after its start, {} is the leader", start.elapsed(), cluster[leader].name);
+        surroundings.check(&cluster, leader).await;
     }
     eprintln!("summary of seed {seed}, {mode:?}: {count} faults");
+    surroundings.print();
     account.judge(&cluster, mode, leader, writer, reader).await;
 }
 
@@ -184,6 +200,8 @@ async fn acknowledges(count: impl Fn() -> usize) {
 async fn healthy(cluster: &Cluster, mode: Mode, early: bool, account: &mut Account) -> usize {
     until("the cluster is healthy", async || {
         account.start_after_resets(cluster);
+        // A standby is restarted for its copy.
+        all_have_the_slot(cluster).await?;
         let leader = mode.is_healthy(cluster).await?;
         if !early || successor(cluster, leader).await.is_ok() {
             return Ok(leader);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use crate::harness::network::{self, Network};
 use crate::harness::wait::{ensure, holds};
 use crate::harness::{Stage, until};
 
@@ -32,4 +33,21 @@ pub async fn slow_copy(stage: &Stage) {
     holds(Duration::from_secs(8), "the node reports that it is creating a replica", creating).await;
     cluster[1].stop().await;
     cluster.leads(0).await;
+}
+
+/// The leader's machine is lost during a copy, and closes no connection. The copy ends, and is made from the next leader.
+pub async fn source_of_a_copy_is_lost(stage: &Stage) {
+    let network = Network::new().unwrap();
+    let slow = serde_json::json!({"postgresql": {"basebackup": [{"max-rate": "2M"}]}});
+    let cluster = stage.cluster(3).node(2, slow).with_network(Some(&network)).prepared();
+    cluster[0].start();
+    cluster.leads(0).await;
+    cluster[1].start();
+    cluster.streams(1).await;
+    cluster[2].start();
+    cluster.shows(0, "select count(*) from pg_stat_progress_basebackup where backup_streamed > 0", "1").await;
+    network.cut(&network::between(&[cluster[0].party()], &[cluster[2].party()]));
+    cluster.lose_leader(0).await;
+    cluster[2].logs("copying the data of pg2", 1).await;
+    cluster.streams(2).await;
 }

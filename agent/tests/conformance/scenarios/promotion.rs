@@ -61,3 +61,21 @@ pub async fn promotion_without_retry_interval(stage: &Stage) {
     promoted.expect("the startup process does not sleep").unwrap();
     standby.is_primary().await.unwrap();
 }
+
+/// No other node may lead in its place, but it does not keep the lease, says what it needs, and tries again later.
+pub async fn promotion_keeps_failing(stage: &Stage) {
+    let crash = json!({"postgresql": {
+        "pre_promote": "cp broken crashes",
+        "recovery_conf": {"restore_command": "if test -s ../crashes; then rm ../crashes; exit 127; fi; false"},
+    }});
+    let cluster = stage.cluster(2).node(1, crash).dcs(json!({"synchronous_mode": true})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let node = &cluster[1];
+    std::fs::write(node.dir.join("broken"), "yes").unwrap();
+    cluster.lose_leader(0).await;
+    node.logs("its promotion keeps failing", 1).await;
+    until("the lease is free", async || ensure(cluster.leader().await.is_err(), String::new)).await;
+    assert!(node.log().contains("during the promotion: FATAL:  could not restore file"));
+    std::fs::write(node.dir.join("broken"), "").unwrap();
+    cluster.leads(1).await;
+}

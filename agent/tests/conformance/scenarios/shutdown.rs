@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio_postgres::Client;
 
 use crate::harness::wait::{LIMIT, ensure};
-use crate::harness::{Cluster, Node, Stage, sql, until};
+use crate::harness::{Cluster, Node, Stage, sql, until, virtual_ip};
 
 const ROWS: &str = "select count(*) from ledger";
 
@@ -48,12 +48,13 @@ async fn switch_over_to_pg2(cluster: &Cluster) {
 
 /// A leader hands over while its archiver hangs, in a switchover and when its agent is stopped. The archiver may finish.
 pub async fn archiver_hangs(stage: &Stage) {
-    let cluster = stage.cluster(2).dcs(archiving()).started().await;
+    let cluster = stage.cluster(2).dcs(archiving()).with(virtual_ip::settings(stage)).started().await;
     let (hang, file) = hang_archiver(&cluster[0]).await;
     let postmaster = cluster[0].postmaster().unwrap();
     switch_over_to_pg2(&cluster).await;
     assert_eq!(cluster[1].value(ROWS).await.unwrap(), "1");
     cluster[0].logs("has shut down, and waits for `archive_command`", 1).await;
+    virtual_ip::moves_to(&cluster, 1).await;
     assert!(is_alive(postmaster) && cluster[0].log().contains("stopping PostgreSQL to hand over"));
     assert_eq!((cluster[0].code("/primary").await, cluster[0].code("/replica").await), (Ok(503), Ok(503)));
     std::fs::remove_file(hang).unwrap();

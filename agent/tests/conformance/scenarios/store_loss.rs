@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::harness::wait::ensure;
+use crate::harness::network::{self, Network};
+use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Stage, until};
 
 fn data(stage: &Stage) -> PathBuf {
@@ -157,7 +159,8 @@ pub async fn sync_key_lost_with_the_leader(stage: &Stage) {
 
 /// The leader was bound to its successor by versions that the restored store has never had.
 pub async fn store_restored_with_early_takeover(stage: &Stage) {
-    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true, "takeover_after": 3})).started().await;
+    let cluster =
+        stage.cluster(2).dcs(json!({"ttl": 40, "synchronous_mode": true, "takeover_after": 3})).started().await;
     cluster.synchronous(0, &[1]).await;
     let backup = back_up(stage);
     let sync = cluster.dcs.get("sync").await.unwrap();
@@ -195,4 +198,61 @@ pub async fn store_restored_after_a_switchover(stage: &Stage) {
     let leader = is_whole(&cluster, &config).await;
     writer.progresses().await;
     cluster.nothing_lost(writer, leader).await;
+}
+
+/// The leader is alone in the failsafe key of the new store, and goes on without it. The standby was cut off meanwhile, and
+/// takes the lower versions for a backup.
+pub async fn store_created_again_unseen(stage: &Stage) {
+    leader_goes_on_alone(stage, true).await;
+}
+
+/// The same if the leader had removed the standby before, and never sees the new store.
+pub async fn store_created_again_unseen_by_both(stage: &Stage) {
+    leader_goes_on_alone(stage, false).await;
+}
+
+async fn leader_goes_on_alone(stage: &Stage, fills_new_store: bool) {
+    let network = Network::new().unwrap();
+    let cluster = stage.cluster(2).dcs(json!({"failsafe_mode": true})).with_network(Some(&network)).started().await;
+    let (leader, standby, store) = (cluster[0].party(), cluster[1].party(), stage.store.party());
+    let names = async |count: usize| {
+        let is_written = async || {
+            let key = cluster.dcs.json("failsafe").await?;
+            ensure(key.as_object().is_some_and(|members| members.len() == count), || key.to_string())
+        };
+        until("the leader has written the failsafe key", is_written).await;
+    };
+    names(2).await;
+    // Versions that the new store does not reach.
+    let config = cluster.dcs.get("config").await.unwrap().data;
+    for _ in 0..200 {
+        cluster.dcs.put("config", &config).await;
+    }
+    let writer = cluster.writer(0).await;
+    cluster.edit_config(json!({"postgresql": {"parameters": {"work_mem": "7MB"}}})).await;
+    cluster.shows(1, "show work_mem", "7MB").await;
+    let mut cuts = network::between(&[standby], &[store]);
+    network.cut(&cuts);
+    if !fills_new_store {
+        names(1).await;
+        holds(Duration::from_secs(3), "the leader reads its key", async || cluster[0].is_primary().await).await;
+        cuts.extend(network::between(&[leader], &[store]));
+        network.cut(&cuts);
+    }
+    stage.store.stop();
+    replace_store(stage, None).await;
+    if fills_new_store {
+        names(1).await;
+        holds(Duration::from_secs(3), "the leader reads its key", async || cluster[0].is_primary().await).await;
+    }
+    network.cut(&network::between(&[leader], &[store, standby]));
+    cluster[1].logs("waiting until the former leader's lease has ended", 1).await;
+    let is_standby = async || ensure(cluster[1].is_primary().await.is_err(), || "pg2 is a primary".to_owned());
+    holds(Duration::from_secs(30), "pg2 stays a standby", is_standby).await;
+    let reasons = ["the failsafe key does not name this node", "pg1 does not answer, and may have led meanwhile"];
+    assert!(reasons.iter().any(|reason| cluster[1].log().contains(reason)));
+    writer.progresses().await;
+    network.cut(&[]);
+    assert_eq!(cluster.ready().await, 0);
+    cluster.nothing_lost(writer, 0).await;
 }

@@ -1,5 +1,6 @@
 //! Early takeover: a standby replaces a leader that no longer responds, before the leader's session expires.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -105,4 +106,46 @@ pub async fn quorum_takeover_without_fencing(stage: &Stage) {
     writer.progresses().await;
     assert!(has_taken_over_early(&cluster, leader).await);
     cluster.nothing_lost(writer, leader).await;
+}
+
+/// A cluster whose store was away until pg2 had given a promise in failsafe mode, and the file with that promise.
+async fn after_failsafe_mode(stage: &Stage, ttl: u64) -> (Cluster, PathBuf) {
+    let dcs = json!({"ttl": ttl, "synchronous_mode": true, "failsafe_mode": true, "takeover_after": 2.0 * AFTER.as_secs_f64()});
+    let cluster = stage.cluster(2).dcs(dcs).started().await;
+    cluster[0].logs(READY, 1).await;
+    let promise = cluster[1].dir.join(".data.labrun-failsafe");
+    stage.store.freeze();
+    until("the promise is stored", async || ensure(promise.exists(), String::new)).await;
+    stage.store.thaw();
+    until("the leader is back in the store", async || {
+        let status = cluster[0].status().await?;
+        let log = cluster[0].log();
+        let is_back = log.rfind("the leader with the lock") > log.rfind("failsafe mode");
+        ensure(is_back && status["successor"] == "pg2", || status.to_string())
+    })
+    .await;
+    (cluster, promise)
+}
+
+/// The leader has its key again, so the promise does not hold up an early takeover.
+pub async fn takeover_right_after_failsafe_mode(stage: &Stage) {
+    let (cluster, promise) = after_failsafe_mode(stage, 40).await;
+    let given = promise.metadata().unwrap().modified().unwrap();
+    process::signal_all(&cluster[0].dir, Signal::SIGSTOP);
+    cluster.leads(1).await;
+    assert!(given.elapsed().unwrap() < Duration::from_secs(40), "pg2 has waited for the end of its promise");
+    assert!(has_taken_over_early(&cluster, 1).await);
+}
+
+/// After a reboot, the promise would apply again.
+pub async fn expired_promise_is_removed(stage: &Stage) {
+    let (_cluster, promise) = after_failsafe_mode(stage, 20).await;
+    let mut given = promise.metadata().unwrap().modified().unwrap();
+    until("the promise is removed", async || {
+        let Ok(file) = promise.metadata() else { return Ok(()) };
+        given = file.modified().unwrap();
+        Err("it is still there".to_owned())
+    })
+    .await;
+    assert!(given.elapsed().unwrap() > Duration::from_secs(19), "it was removed before it had expired");
 }

@@ -13,19 +13,25 @@ use crate::harness::{Cluster, Stage, process, sql, until};
 
 const FOREVER: Duration = Duration::from_secs(3600);
 
-async fn started(stage: &Stage, nodes: usize, mode: Mode, dcs: Value) -> Cluster {
+pub(super) async fn started(stage: &Stage, nodes: usize, mode: Mode, dcs: Value) -> Cluster {
     let cluster = stage.cluster(nodes).dcs(obstacles::settings()).dcs(mode.settings(None)).dcs(dcs).started().await;
     until("the cluster is healthy", async || mode.is_healthy(&cluster).await).await;
     cluster
 }
 
-async fn request(cluster: &Cluster, from: usize, to: usize) {
+pub(super) async fn request(cluster: &Cluster, from: usize, to: usize) {
     cluster.dcs.put("failover", &json!({"leader": cluster[from].name, "member": cluster[to].name}).to_string()).await;
 }
 
-async fn switch_over(cluster: &Cluster, from: usize, to: usize) {
+pub(super) async fn switch_over(cluster: &Cluster, from: usize, to: usize) {
     request(cluster, from, to).await;
     cluster.leads(to).await;
+}
+
+async fn make_slot_permanent(cluster: &Cluster) {
+    cluster.edit_config(obstacles::permanent_slot(true)).await;
+    cluster.shows(1, "select slot_name from pg_replication_slots where slot_type = 'logical'", SLOT).await;
+    until("the cluster is healthy", async || Mode::Asynchronous.is_healthy(cluster).await).await;
 }
 
 async fn allow_takeovers(cluster: &Cluster, leader: usize) {
@@ -33,7 +39,7 @@ async fn allow_takeovers(cluster: &Cluster, leader: usize) {
     until("an early takeover is possible", async || successor(cluster, leader).await).await;
 }
 
-async fn is_archived(cluster: &Cluster, file: &str) {
+pub(super) async fn is_archived(cluster: &Cluster, file: &str) {
     let path = obstacles::archive(cluster).join(file);
     until("the file is archived", async || ensure(path.exists(), || format!("{file} is missing"))).await;
 }
@@ -72,10 +78,8 @@ pub async fn switchover_is_called_off(stage: &Stage) {
 
 /// A restart and a switchover stay clean, and the new leader has the changes that the consumer has not confirmed.
 pub async fn consumer_does_not_confirm(stage: &Stage) {
-    let slots = json!({SLOT: {"type": "logical", "database": "postgres", "plugin": "test_decoding"}});
-    let cluster = started(stage, 2, Mode::Asynchronous, json!({"ignore_slots": null})).await;
-    cluster.edit_config(json!({"slots": slots})).await;
-    cluster.shows(1, "select slot_name from pg_replication_slots where slot_type = 'logical'", SLOT).await;
+    let cluster = started(stage, 2, Mode::Asynchronous, json!({})).await;
+    make_slot_permanent(&cluster).await;
     let writer = cluster.writer(0).await;
     let _consumer = Obstacle::consumer(&cluster, 0).await;
     cluster[0].execute("create table unconfirmed as select 1 as n").await;
@@ -92,6 +96,19 @@ pub async fn consumer_does_not_confirm(stage: &Stage) {
     let changes = format!("pg_logical_slot_peek_changes('{SLOT}', null, null)");
     cluster.shows(1, &format!("select count(*) from {changes} where data ~ 'unconfirmed'"), "1").await;
     cluster.nothing_lost(writer, 1).await;
+}
+
+/// The candidate lacks the slot, so the leader returns with the changes that the consumer has not confirmed.
+pub async fn consumer_would_lose_its_slot(stage: &Stage) {
+    let cluster = started(stage, 2, Mode::Asynchronous, json!({})).await;
+    let _consumer = Obstacle::consumer(&cluster, 0).await;
+    cluster[0].execute("create table unconfirmed as select 1 as n").await;
+    request(&cluster, 0, 1).await;
+    cluster[0].logs("List the slot under `slots`", 1).await;
+    let changes = format!("pg_logical_slot_peek_changes('{SLOT}', null, null)");
+    cluster.shows(0, &format!("select count(*) from {changes} where data ~ 'unconfirmed'"), "1").await;
+    assert_eq!(cluster.ready().await, 0);
+    assert!(cluster[0].log().contains("because pg2 has no readable copy of it"));
 }
 
 /// The agent does not know the consumers of a shutdown that it has not begun, but sees that they make no progress.
@@ -158,6 +175,7 @@ pub async fn takeover_with_a_hung_archive(stage: &Stage) {
 pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     let dcs = json!({"maximum_lag_on_failover": 1 << 30, "primary_start_timeout": 20});
     let cluster = started(stage, 2, Mode::Asynchronous, dcs).await;
+    make_slot_permanent(&cluster).await;
     let writer = cluster.writer(0).await;
     let hung = Obstacle::slow(&cluster, &["restore_command", "archive_command"], FOREVER);
     let last = cluster[0].value("select pg_walfile_name(pg_current_wal_lsn())").await.unwrap();
@@ -195,8 +213,8 @@ pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
 
 /// A promotion waits for a slow archive that has the next timeline already, and takes another number.
 pub async fn slow_archive_has_the_next_timeline(stage: &Stage) {
-    let command = "case %f in *.history) ;; *) while test -e ../restore_command; do sleep 1; done;; esac; cp ../%f %p";
-    let dcs = json!({"postgresql": {"recovery_conf": {"restore_command": command}}});
+    let command = "case %f in *.history) test ! -e ../restore_command || sleep 2;; *) while test -e ../restore_command; do sleep 1; done;; esac; cp ../%f %p";
+    let dcs = json!({"retry_timeout": 9, "postgresql": {"recovery_conf": {"restore_command": command}}});
     let cluster = started(stage, 2, Mode::Synchronous, dcs).await;
     std::fs::write(cluster[1].dir.join("00000002.history"), "1\t0/1000000\ta restored copy\n").unwrap();
     let hung = Obstacle::slow(&cluster, &["restore_command"], FOREVER);
