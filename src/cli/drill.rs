@@ -125,7 +125,7 @@ impl Args {
                 failures(&verified.run, lang, globals.colors_err()).lines().for_each(|line| output::message!("{line}"));
                 output::json(&result_as_json(drill, &verified, &written, not_restored.as_deref()))
             }
-            false => output::paragraphs(&summary(&verified.run, lang, globals.colors_out()))
+            false => output::paragraphs(&summary(&verified.run, not_restored.is_none(), lang, globals.colors_out()))
                 .and_then(|()| report::print_paths(globals, &written)),
         };
         // A closed pipe does not change the result.
@@ -202,7 +202,7 @@ fn changes(facts: &ClusterFacts, lang: Lang) -> Vec<String> {
 }
 
 /// The result of each fault, the outages, the failures, and the verdict. A drill has no points.
-fn summary(run: &Run, lang: Lang, colours: bool) -> String {
+fn summary(run: &Run, is_restored: bool, lang: Lang, colours: bool) -> String {
     let word = |verdict: Verdict| if lang == Lang::Ru { texts::verdict_ru(verdict) } else { verdict.word() };
     let rows: Vec<_> = run.parts.iter().map(|part| vec![part.id.clone(), word(part.verdict).to_owned()]).collect();
     let header = [localized!("сбой", "fault"), localized!("итог", "verdict")];
@@ -228,20 +228,36 @@ fn summary(run: &Run, lang: Lang, colours: bool) -> String {
     lines.extend(run.notes.iter().map(|note| note.get(lang).to_owned()));
     lines.extend(run.drill.iter().flat_map(|facts| changes(facts, lang)));
     lines.extend(failures(run, lang, colours).lines().map(str::to_owned));
-    lines.push(match run.drill.as_ref().is_some_and(ClusterFacts::needs_action) {
-        true => localized!(
-            "итог: {}; кластер не вернулся в исходное состояние",
-            "verdict: {}; the cluster was not restored",
-            word(run.verdict)
-        ),
-        false => localized!("итог: {}", "verdict: {}", word(run.verdict)),
-    });
+    lines.push(last_line(run.verdict, word(run.verdict), is_restored));
     lines.join("\n")
+}
+
+/// A script or a hurried reader sees only this line, so it says "pass" only if there is nothing to do.
+fn last_line(verdict: Verdict, word: &str, is_restored: bool) -> String {
+    if is_restored {
+        return localized!("итог: {word}", "verdict: {word}");
+    }
+    let word = if verdict == Verdict::Pass {
+        localized!("нужно вмешаться", "needs action")
+    } else {
+        word.to_owned()
+    };
+    localized!(
+        "итог: {word}; кластер не вернулся в исходное состояние",
+        "verdict: {word}; the cluster was not restored"
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_line_does_not_say_pass_about_a_cluster_that_was_not_restored() {
+        assert_eq!(last_line(Verdict::Pass, "pass", true), "verdict: pass");
+        assert_eq!(last_line(Verdict::Pass, "pass", false), "verdict: needs action; the cluster was not restored");
+        assert_eq!(last_line(Verdict::Fail, "fail", false), "verdict: fail; the cluster was not restored");
+    }
 
     #[test]
     fn only_the_whole_word_confirms() {

@@ -103,8 +103,10 @@ fn slots(before: &Inventory, after: &Inventory) -> Vec<Difference> {
         if !after.has_slot(member, name) {
             all.push(damage("slot", || {
                 localized!(
-                    "Слот {name} на {member} исчез или стал недействительным.",
-                    "The slot {name} on {member} is gone or was invalidated."
+                    "Слот {name} на {member} исчез или стал недействительным. Создайте его заново в разделе `slots` \
+                     конфигурации кластера; потребителю может понадобиться новая копия данных.",
+                    "The slot {name} on {member} is gone or was invalidated. Create it again under `slots` in the \
+                     cluster's configuration; its consumer may need a new copy of the data."
                 )
             }));
         } else if slot.active && !after.slots().any(|(_, now)| now.slot_name == *name && now.active) {

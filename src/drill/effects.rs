@@ -6,6 +6,7 @@ use labrun_lab::localized;
 
 use super::inventory::Inventory;
 use super::lab::{DrillFault, TABLE};
+use super::slots::{changes_leader, is_on_all_candidates};
 
 /// The most names in one sentence.
 const LISTED: usize = 8;
@@ -70,14 +71,10 @@ pub(crate) fn of_faults(found: &Inventory, faults: &[DrillFault], delayed: &[(St
     all.extend(about(delayed.iter().map(|(name, seconds)| localized!("{name} ({seconds} с)", "{name} ({seconds} s)")), |names| localized!(
         "Отложенные реплики могут не получать WAL, пока не пройдёт их задержка, и labrun их не ждёт: {names}.",
         "Delayed standbys can stop streaming for as long as their delay, and labrun does not wait for them: {names}.")));
-    // A clean restart keeps the leader, with its slots and unlogged tables.
-    if faults.iter().all(|fault| *fault == DrillFault::Restart) {
+    if !changes_leader(faults) {
         return all;
     }
-    let is_everywhere = |name: &str| {
-        found.cluster.members.iter().all(|member| member.priority() == 0 || found.has_slot(&member.name, name))
-    };
-    all.extend(about(found.slots().map(|(_, slot)| &slot.slot_name).filter(|name| !is_everywhere(name)), |names| localized!(
+    all.extend(about(found.slots().map(|(_, slot)| &slot.slot_name).filter(|name| !is_on_all_candidates(found, name)), |names| localized!(
         "Эти слоты есть не на всех кандидатах, поэтому при смене лидера могут пропасть вместе с позицией: {names}.",
         "These slots are not on every candidate, so a change of the leader can lose them and their positions: {names}.")));
     all.extend(about(found.unlogged.iter().filter(|(_, bytes)| **bytes > 0).map(|(name, _)| name), |names| {

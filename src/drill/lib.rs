@@ -19,6 +19,7 @@ mod refusal;
 mod request;
 mod rest;
 mod restore;
+mod slots;
 mod source;
 mod standby_names;
 

@@ -15,7 +15,7 @@ use super::discover::{BASE, Discovery, plain_name};
 use super::inventory::Inventory;
 use super::lab::{DrillFault, SpecialNodes, lab};
 use super::rest::{Api, LIMIT, ask_members};
-use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, standby_names};
+use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, slots, standby_names};
 
 /// A drill whose checks have passed. Nothing has been changed yet.
 #[derive(Debug)]
@@ -100,6 +100,9 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
     health::check(&any_lab, &nodes, &observer).await?;
     if faults.contains(&DrillFault::Switchover) {
         check_standbys(&inventory, &candidate, &delayed)?;
+    }
+    if !request.allow_slot_loss {
+        slots::check_consumers(&inventory, &faults)?;
     }
     found.cluster.mode = inventory.cluster.mode;
     let evading = entries.iter().filter(|entry| entry.evades_isolation && faults.contains(&DrillFault::Isolate));

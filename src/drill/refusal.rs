@@ -73,6 +73,20 @@ pub enum Refusal {
         "in the database {}, the publication {} would include the table labrun_drill, which would stop its subscribers; \
          choose another --database", .0, .1))]
     Published(String, String),
+    /// A slot in use, and the setting that makes it permanent.
+    #[error("{}", localized!(
+        "слот {slot} используется, и учения уничтожили бы его вместе с позицией потребителя. Сделайте слот постоянным \
+         (patronictl edit-config -s {setting}) и дождитесь, пока он появится на всех репликах, или разрешите потерю: \
+         --allow-slot-loss",
+        "the slot {slot} is in use, and a drill would destroy it with its consumer's position. Make it permanent \
+         (patronictl edit-config -s {setting}) and wait until all standbys have it, or accept the loss with \
+         --allow-slot-loss"))]
+    LosesSlot {
+        /// Its name.
+        slot: String,
+        /// As a word of the shell.
+        setting: String,
+    },
     /// The owner of the table that an earlier drill left.
     #[error("{}", localized!("от прошлых учений осталась таблица labrun_drill пользователя {}; удалите её или укажите его в --user",
         "an earlier drill left the table labrun_drill, which belongs to {}; drop it, or give that --user", .0))]

@@ -30,6 +30,9 @@ pub struct Request {
     /// Fail if a fault loses more acknowledged writes than this.
     #[arg(long, value_name = "N")]
     pub max_lost: Option<u64>,
+    /// Go on even if the faults destroy a replication slot that is in use.
+    #[arg(long)]
+    pub allow_slot_loss: bool,
     /// Refuse any cluster with another scope.
     #[arg(long, value_name = "NAME")]
     pub scope: Option<String>,

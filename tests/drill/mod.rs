@@ -18,7 +18,7 @@ use std::process::Command;
 use cluster::Agent::{Labrun, Patroni};
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 17] = [
+const TESTS: [(&str, fn()); 18] = [
     ("advice::only_what_was_observed", advice::only_what_was_observed),
     ("switchover::asynchronous_with_patroni", || switchover::measured("async", Patroni)),
     ("switchover::synchronous_with_patroni", || switchover::measured("sync", Patroni)),
@@ -31,6 +31,7 @@ const TESTS: [(&str, fn()); 17] = [
     ("faults::the_cluster_recovers_if_labrun_is_killed_at_any_moment", faults::killed_at_any_moment),
     ("faults::the_cluster_recovers_if_labrun_is_killed_during_a_fault", faults::killed_during_each),
     ("surroundings::nothing_else_changes_unannounced", surroundings::announced),
+    ("surroundings::a_slot_in_use_is_not_destroyed", surroundings::plain_slot),
     ("shapes::delayed_and_manually_synchronous_standbys_pass", shapes::delayed_and_synchronous),
     ("shapes::a_cascade_on_patroni_3_0_passes", shapes::old_cascade),
     ("unfinished::slow_refused_and_interrupted_switchovers", unfinished::switchovers),

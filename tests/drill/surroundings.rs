@@ -39,7 +39,10 @@ pub fn announced() {
         "SELECT state FROM pg_stat_replication WHERE application_name = 'pg_recvlogical'",
         "streaming",
     );
-    assert_says(&cluster.drill(&drill).ends(0).out, &["avoids that): changes.", "positions: changes."]);
+    let refusal = cluster.drill(&format!("{drill} --yes")).ends(4).err;
+    assert_says(&refusal, &["LR0890", "the slot changes is in use"]);
+    let plan = cluster.drill(&format!("{drill} --allow-slot-loss")).ends(0).out;
+    assert_says(&plan, &["avoids that): changes.", "positions: changes."]);
     let result = cluster.drill(&format!("{drill} --faults restart --json --yes")).ends(4).json();
     assert!(result["verdict"] == "pass" && result["not_restored"].is_string(), "{result:#}");
     let (page, differences) = cluster.last_result();
@@ -48,6 +51,28 @@ pub fn announced() {
         &["The cluster was not restored", "The slot changes on db1 is no longer read", "pg_recvlogical"],
     );
     assert_eq!(differences, ["slot!", "consumer!"]);
+}
+
+/// The slot that `CREATE SUBSCRIPTION` makes is refused, also in another database, and the advice in the message works.
+pub fn plain_slot() {
+    let cluster = Cluster::quick("async");
+    subscribe(&cluster);
+    cluster.patronictl("edit-config --force -s slots=null");
+    for host in ["db2", "db3"] {
+        cluster.until_sql(host, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'feed'", "0");
+    }
+    let drill = format!("https://{{db1}}:8008 {OWN_LOGINS} --yes");
+    let refusal = cluster.drill(&drill).ends(4).err;
+    let advice = r#"edit-config -s 'slots.feed={"type":"logical","database":"postgres","plugin":"pgoutput"}'"#;
+    assert_says(&refusal, &["LR0890", "the slot feed is in use", advice]);
+    cluster.patronictl(&format!("{advice} --force"));
+    for host in ["db2", "db3"] {
+        cluster.until_sql(host, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'feed'", "1");
+    }
+    cluster.leader_when_healthy();
+    assert_says(&cluster.drill(&drill).ends(0).out, &["verdict: pass"]);
+    cluster.sql("db1", "postgres", "INSERT INTO orders VALUES (1)");
+    cluster.until_sql("proxy", "SELECT count(*) FROM orders", "1");
 }
 
 /// Starts a program on `proxy` that connects to `db1`, as a unit with its name.
