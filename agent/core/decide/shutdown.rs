@@ -216,8 +216,7 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     let longest_stall = patience(view).max(view.settings.ttl * 3 / 4) * PATIENCE_WITH_CANDIDATES;
     let is_hopeless = !must_lose_nothing && stalled >= longest_stall;
     // Those whose slots the candidates have were disconnected long ago.
-    let may_have_consumers = view.pg.server.as_ref().is_none_or(|server| server.slots.iter().any(|slot| slot.logical));
-    let awaits_consumer = shutdown.awaited == Some(Awaited::Consumers) && may_have_consumers;
+    let awaits_consumer = shutdown.awaited == Some(Awaited::Consumers);
     match shutdown.checkpoint {
         Some(_) if shutdown.awaited == Some(Awaited::Archiver) => {
             return release("PostgreSQL has shut down and only archives WAL: releasing the lease");

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use super::{control, off_the_loop, postmaster, presence, progress};
+use super::{control, off_the_loop, postmaster, presence, progress, slots};
 use crate::config::Config;
 use crate::decide::{Awaited, ControlState, ShutdownReport};
 use crate::supervise::{Process, descendants};
@@ -51,7 +51,7 @@ pub(super) async fn shutdown(config: &Config) -> Option<ShutdownReport> {
     let dir = config.data_dir.clone();
     let look = off_the_loop(move || {
         let processes = presence::processes(&dir);
-        let awaited = read.as_ref().and_then(|read| awaited(&processes, read));
+        let awaited = read.as_ref().and_then(|read| awaited(&dir, &processes, read));
         let senders = || of("walsender", &processes);
         // A sender that waits for its logical consumer reads without end. All of these have ended before the checkpoint.
         let sends = matches!(awaited, Some(Awaited::Standbys | Awaited::StandbysAndArchiver));
@@ -68,7 +68,7 @@ pub(super) async fn shutdown(config: &Config) -> Option<ShutdownReport> {
     Some(look.await.unwrap_or(ShutdownReport { postmaster, ..ShutdownReport::default() }))
 }
 
-fn awaited(processes: &[Process], read: &control::Read) -> Option<Awaited> {
+fn awaited(data_dir: &Path, processes: &[Process], read: &control::Read) -> Option<Awaited> {
     let runs = |kind| of(kind, processes).next().is_some();
     Some(match read.control.state {
         ControlState::ShutDown | ControlState::ShutDownInRecovery => match (runs("walsender"), runs("archiver")) {
@@ -79,7 +79,9 @@ fn awaited(processes: &[Process], read: &control::Read) -> Option<Awaited> {
         },
         _ if processes.iter().any(|process| is_session(&process.command)) => Awaited::Sessions,
         _ if runs("startup") => Awaited::Replay,
-        ControlState::Unclean if !read.is_shutting_down && runs("walsender") => Awaited::Consumers,
+        ControlState::Unclean if !read.is_shutting_down && runs("walsender") && slots::may_have_logical(data_dir) => {
+            Awaited::Consumers
+        }
         _ => Awaited::Checkpoint,
     })
 }

@@ -165,6 +165,17 @@ pub(super) fn from_hex(text: &str) -> Option<Vec<u8>> {
     pairs.map(|pair| u8::from_str_radix(pair?, 16).ok()).collect()
 }
 
+/// False only if the files show that there is no logical slot. A server that is shutting down cannot be asked, and its last
+/// answer can be older than a slot.
+pub(super) fn may_have_logical(data_dir: &Path) -> bool {
+    // The database follows a header of 16 bytes and a name of 64. A physical slot has none.
+    let is_physical = |slot: std::io::Result<std::fs::DirEntry>| {
+        let state = slot.and_then(|slot| std::fs::read(slot.path().join("state")));
+        state.is_ok_and(|state| state.get(80..84) == Some(&[0; 4]))
+    };
+    !std::fs::read_dir(data_dir.join("pg_replslot")).is_ok_and(|mut slots| slots.all(is_physical))
+}
+
 /// Writes the state files. PostgreSQL must be stopped. Each slot is created atomically.
 pub fn put(data_dir: &Path, states: &[State]) -> Result<(), Error> {
     let slots = data_dir.join("pg_replslot");
@@ -214,6 +225,18 @@ mod tests {
         assert_eq!(std::fs::read(slots.join("s/state")).unwrap(), [1, 2]);
         assert!(!slots.join("s/old").exists() && !slots.join("s.tmp").exists());
         assert_eq!(std::fs::metadata(slots.join("s/state")).unwrap().mode() & 0o777, 0o600);
+    }
+
+    #[test]
+    fn a_slot_that_cannot_be_read_may_be_a_logical_one() {
+        let dir = tempfile::tempdir().unwrap();
+        assert!(may_have_logical(dir.path()));
+        std::fs::create_dir_all(dir.path().join("pg_replslot/s")).unwrap();
+        let with_database = |database: &[u8]| {
+            std::fs::write(dir.path().join("pg_replslot/s/state"), [&[7; 80], database].concat()).unwrap();
+            may_have_logical(dir.path())
+        };
+        assert_eq!([with_database(&[0; 4]), with_database(&[5, 0, 0, 0]), with_database(&[])], [false, true, true]);
     }
 
     #[test]

@@ -201,7 +201,8 @@ fn a_switchover_is_called_off_rather_than_cut_off_a_consumer() {
     let waiting = |seconds| {
         let mut view = switchover(ControlState::Unclean, seconds);
         view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Consumers);
-        view.pg.server.as_mut().unwrap().slots.push(Slot { logical: true, ..Slot::default() });
+        // The slot can be newer than the last answer of PostgreSQL.
+        assert!(view.pg.server.as_ref().unwrap().slots.is_empty());
         answer(&mut view, "pg2", POSITION);
         view
     };
