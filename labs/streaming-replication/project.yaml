@@ -86,6 +86,9 @@ parts:
             now: none
           - {holds: "rows[0][2] == 'on'", ru: параметр full_page_writes включён, en: full_page_writes is on}
         credit: 50
+        hint:
+          ru: "запустите основной сервер с `wal_log_hints=on` и не выключайте `full_page_writes`"
+          en: "start the primary with `wal_log_hints=on`, and leave `full_page_writes` on"
       - id: kept
         title: {ru: Старый WAL сохраняется, en: Old WAL is kept}
         sql:
@@ -99,6 +102,9 @@ parts:
             ru: WAL сохраняют wal_keep_size, слот репликации или архив
             en: wal_keep_size, a replication slot or an archive keeps the WAL
             now: none
+        hint:
+          ru: "задайте на основном сервере, например, `wal_keep_size=256MB`"
+          en: "set, for example, `wal_keep_size=256MB` on the primary"
 
   - id: promotion
     title: {ru: Переключение вручную, en: Failover by hand}

@@ -9,11 +9,10 @@ use bollard::query_parameters::ListContainersOptionsBuilder;
 use indexmap::IndexMap;
 
 use super::AttachError;
+use labrun_engine::project::{PROJECT, SERVICE};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::localized;
 
-const PROJECT: &str = "com.docker.compose.project";
-const SERVICE: &str = "com.docker.compose.service";
 const FOLDER: &str = "com.docker.compose.project.working_dir";
 const ONE_OFF: &str = "com.docker.compose.oneoff";
 const NUMBER: &str = "com.docker.compose.container-number";
@@ -68,6 +67,8 @@ pub struct Containers {
     pub all: Vec<Found>,
     /// The further containers of services that have several.
     pub replicas: Vec<Found>,
+    /// Which of the [orders](crate::Counterparts::orders) of equal containers to take.
+    pub order: usize,
 }
 
 impl Containers {

@@ -35,7 +35,9 @@ pub use compose::NOWHERE;
 pub use containers::REPLICA_OF;
 pub use endpoints::{EndpointsFile, is_endpoints_file, parse, reach_etcd, reach_rest};
 pub use error::AttachError;
-pub use find::{Counterpart, Counterparts, MappingProblem, Survey, check_labels, survey, with_ports, with_remedy};
+pub use find::{
+    Counterpart, Counterparts, Doubt, MappingProblem, Survey, check_labels, survey, with_ports, with_remedy,
+};
 pub use leave::{Before, before, tidy};
 pub use mapping::{Interpreter, Mapping};
 pub use mismatch::{Mismatch, is_reference_lab};
@@ -98,7 +100,19 @@ pub async fn attach(
     name: &str,
     command: &str,
 ) -> Result<Attachment, AttachError> {
-    let mut cluster = find(source, &loaded.lab.file.topology).await?;
+    attach_in_order(source, 0, loaded, output, name, command).await
+}
+
+/// The same with another of the [orders](Counterparts::orders) of containers that cannot be told apart.
+pub async fn attach_in_order(
+    source: &Source,
+    order: usize,
+    loaded: &Loaded,
+    output: &Path,
+    name: &str,
+    command: &str,
+) -> Result<Attachment, AttachError> {
+    let mut cluster = find(source, order, &loaded.lab.file.topology).await?;
     // In a student's project, the same findings are mistakes, which the checks report.
     let mismatch = match source {
         Source::Endpoints(_) => mismatch::check(&cluster, Some(loaded)).await.err(),
@@ -172,7 +186,7 @@ fn take_folder(output: &Path, name: &str, command: &str) -> Result<(PathBuf, Loc
     Ok((dir, lock))
 }
 
-async fn find(source: &Source, lab: &Topology) -> Result<Cluster, AttachError> {
+async fn find(source: &Source, order: usize, lab: &Topology) -> Result<Cluster, AttachError> {
     match source {
         Source::Endpoints(path) => endpoints::read(path, lab),
         Source::Compose(dir) => {
@@ -183,7 +197,7 @@ async fn find(source: &Source, lab: &Topology) -> Result<Cluster, AttachError> {
         }
         Source::Docker(project) => {
             let engine = Engine::connect(&Address::from_env()?).await?;
-            let found = containers::of_project(&engine, project).await?;
+            let found = containers::Containers { order, ..containers::of_project(&engine, project).await? };
             // The project may have been started from a folder on another machine.
             let folder = found.folder.as_ref().filter(|_| engine.address().is_here()).map(PathBuf::from);
             compose::understand(&engine, &found, folder.as_deref(), lab).await

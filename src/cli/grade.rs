@@ -116,10 +116,14 @@ impl Args {
                 let names = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
                 output::message!("{}", localized!("без результата: {names}", "without a result: {names}"));
             }
-            let code = if missing.is_empty() && results.conflicts.is_empty() { exit::OK } else { exit::INCONCLUSIVE };
-            print_decisions(&results, &self.to);
-            output::line(&output::path(&self.to.join("overview.html")).to_string())?;
-            return Ok(code);
+            let is_incomplete = !missing.is_empty();
+            let report =
+                Report { results, changed: Vec::new(), dropped: Vec::new(), is_replaced: false, is_interrupted: false };
+            match globals.json {
+                true => output::json(&summary(&report))?,
+                false => print(&report, &self.to)?,
+            }
+            return Ok(if is_incomplete { exit::INCONCLUSIVE } else { code(&report) });
         }
         if let Some(folder) = &self.course {
             return self.grade_labs(folder, &options, globals).await;

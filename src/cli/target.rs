@@ -95,7 +95,7 @@ async fn attached(
     let loaded = labrun_lab::load(&labrun_lab::for_projects(lab)?)?;
     let mut notes = undo_left(&selection.dir, command).await?;
     let found = labrun_attach::attach(source, &loaded, &globals.output, &selection.name, command).await?;
-    notes.extend(found.notes.into_iter().chain(found.counterparts.doubts));
+    notes.extend(found.notes.into_iter().chain(found.counterparts.doubts.iter().map(|doubt| doubt.text().clone())));
     if let Source::Compose(dir) = source {
         notes.extend(crate::lint::errors(dir, &loaded.lab.file.topology));
     }

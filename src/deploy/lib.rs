@@ -16,7 +16,7 @@ pub mod testing;
 pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
-pub use backends::containers::{client, process_of};
+pub use backends::containers::client;
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::shell::{Reply, Shell};
@@ -32,8 +32,8 @@ pub use deployment::{
 pub use error::DeployError;
 pub use readiness::cluster::until_ready;
 pub use readiness::completeness::check_complete;
-pub use readiness::diagnosis::{Concern, Watch, proxy_mistake};
-pub use readiness::probe::{LISTENING_COMMAND, accepts_connections, listening_addresses, listening_in, unready_reason};
+pub use readiness::diagnosis::{Awaited, Concern, NodeWatch, Watch, locate, proxy_mistake};
+pub use readiness::probe::{LISTENING_COMMAND, accepts_connections, listening, listening_in, unready_reason};
 pub use readiness::unready::Unready;
 pub use remove::{destroy, destroy_locked};
 pub use start::certificates::for_exported_services as exported_certificates;

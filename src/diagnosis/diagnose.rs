@@ -3,11 +3,10 @@
 use labrun_lab::diagnostic::passwords;
 use labrun_lab::locale::in_each;
 use labrun_lab::localized;
-use labrun_lab::model::Text;
 
 use crate::log::Message;
-use crate::message::{Severity, has_no_route, is_about_network, is_information, origin, without_prefix};
-use crate::{Diagnosis, Log, Origin, Quote};
+use crate::message::{Severity, has_address, has_no_route, is_about_network, is_information, origin, without_prefix};
+use crate::{Diagnosis, Log, Node, Origin, Process, Quote};
 
 /// After more new messages than this, a program has got past an error.
 const PROGRESS: u64 = 3;
@@ -17,48 +16,19 @@ const PROGRESS_BEFORE_END: u64 = 12;
 const NEARBY: u64 = 2;
 const MOST_QUOTES: usize = 3;
 
-/// What has become of a node's main process.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Process {
-    /// It was not started yet, or was stopped on request.
-    #[default]
-    Stopped,
-    /// It has not ended.
-    Running,
-    /// It runs, but fails its health check with this output.
-    Unhealthy(String),
-    /// It has ended this many times, and is started again.
-    Restarted(u32),
-    /// It has ended with this exit code.
-    Exited(i64),
-    /// The kernel has killed it for lack of memory.
-    OutOfMemory,
-}
-
-/// What is known about a node.
-#[derive(Debug, Clone, Default)]
-pub struct Node {
-    /// Its name.
-    pub name: String,
-    /// Its main process.
-    pub process: Process,
-    /// How it fails at its job; `None` if it works, or has nothing to do with the failure.
-    pub symptom: Option<Text>,
-    /// Its log.
-    pub log: Log,
-}
-
 /// Everything that was seen of a failure.
 #[derive(Debug, Default)]
 pub struct Observations<'a> {
     /// The nodes. Each comes after those that it needs.
     pub nodes: &'a [Node],
     /// A cause that the servers' own answers show.
-    pub reported: Option<Text>,
+    pub reported: Option<Diagnosis>,
     /// Whether the nodes run without containers.
     pub shares_host: bool,
     /// Whether labrun has injected a fault before. Lost connections and single errors are then to be expected.
     pub follows_fault: bool,
+    /// Whether a fault is in effect. Errors that are older than it do not explain why the nodes cannot overcome it.
+    pub is_during_fault: bool,
 }
 
 /// The cause of a failure, or what was seen instead. `None` if all nodes work.
@@ -73,52 +43,11 @@ pub fn diagnose(seen: &Observations<'_>) -> Option<Diagnosis> {
     };
     match (of_nodes.min_by_key(rank), seen.reported.clone()) {
         (Some((node, found)), _) if node.process.has_ended() => Some(found),
-        (Some((_, found)), Some(summary)) if found.error().is_some() => {
-            Some(Diagnosis { summary, origin: Origin::Cluster, ..found })
+        (Some((_, found)), Some(reported)) if found.error().is_some() => {
+            Some(Diagnosis { node: found.node, quotes: found.quotes, ..reported })
         }
-        (_, Some(summary)) => Some(Diagnosis::new(summary, Origin::Cluster)),
+        (_, Some(reported)) => Some(reported),
         (found, None) => found.map(|(_, found)| found),
-    }
-}
-
-impl Process {
-    /// Whether it has ended by itself at least once.
-    pub fn has_ended(&self) -> bool {
-        matches!(self, Process::Restarted(_) | Process::Exited(_) | Process::OutOfMemory)
-    }
-}
-
-impl Node {
-    /// Sets the state of the process. An engine forgets a lack of memory when it starts the container again.
-    pub fn update(&mut self, process: Process) {
-        if !matches!((&self.process, &process), (Process::OutOfMemory, Process::Restarted(_))) {
-            self.process = process;
-        }
-    }
-
-    /// What has happened to its process, if that is a failure.
-    pub fn process_failure(&self) -> Option<Text> {
-        let name = &self.name;
-        Some(match &self.process {
-            Process::Stopped | Process::Running => return None,
-            Process::Unhealthy(_) => {
-                in_each(|| localized!("{name} не проходит `healthcheck`", "{name} fails its `healthcheck`"))
-            }
-            Process::Restarted(_) => {
-                in_each(|| localized!("{name} завершился и был перезапущен", "{name} has ended and was restarted"))
-            }
-            // As the first process of a container, some programs end so after a fatal error, too.
-            Process::Exited(0) => in_each(|| localized!("{name} завершился", "{name} has ended")),
-            Process::Exited(code) => {
-                in_each(|| localized!("{name} завершился с кодом {code}", "{name} has ended with exit code {code}"))
-            }
-            Process::OutOfMemory => in_each(|| {
-                localized!(
-                    "{name} остановлен из-за нехватки памяти; её ограничивает `mem_limit` или `memory`",
-                    "{name} was killed for lack of memory, which `mem_limit` or `memory` limits"
-                )
-            }),
-        })
     }
 }
 
@@ -144,12 +73,17 @@ impl Observations<'_> {
                 localized!(
                     "главный процесс {} завершился с кодом 0; так бывает, например, если сервер уходит в фоновый режим",
                     "the main process of {} has ended with exit code 0, as it does if a server goes into the background",
-                    node.name
+                    node.title()
                 )
             }),
             _ => node.process_failure().unwrap_or(symptom),
         };
-        Some(Diagnosis { node: Some(node.name.clone()), quotes, ..Diagnosis::new(summary, origin) })
+        let ending = node.process.ending();
+        // A program that still runs after a fault, or only warns, can also be waiting for another one that is slow.
+        let may_wait =
+            ending.is_none() && (self.follows_fault || errors.iter().all(|it| it.severity < Severity::Error));
+        let origin = if may_wait { origin.max(Origin::Cluster) } else { origin };
+        Some(Diagnosis { node: Some(node.name.clone()), quotes, ending, ..Diagnosis::new(summary, origin) })
     }
 
     /// Whether a node has ended and will not come back: nothing starts it again, or its error has ended it, or another
@@ -167,15 +101,21 @@ impl Observations<'_> {
         })
     }
 
+    /// The number of messages before the first and the last appearance of the node's error.
+    pub fn span_of_error(&self, node: &Node) -> Option<(u64, u64)> {
+        self.errors(node, &node.log.completed()).first().map(|error| (error.first, error.last))
+    }
+
     /// The errors that the node has not got past, with the reasons that precede them. The earliest comes first.
     fn errors<'l>(&self, node: &Node, log: &'l Log) -> Vec<&'l Message> {
         let is_network = |message: &Message| message.lines.iter().any(|line| is_about_network(line));
         let is_current = |message: &Message| {
             let limit = if node.process.has_ended() && !is_network(message) { PROGRESS_BEFORE_END } else { PROGRESS };
-            log.progress - message.progress <= limit
+            log.progress - message.progress <= limit && message.last >= node.earlier_messages
         };
         let is_of_fault = |message: &Message| {
-            self.follows_fault && (is_network(message) || (message.times < 2 && !node.process.has_ended()))
+            let is_older = self.is_during_fault && message.first < node.messages_before_fault;
+            is_older || self.follows_fault && (is_network(message) || (message.times < 2 && !node.process.has_ended()))
         };
         let working = || self.nodes.iter().filter(|other| other.symptom.is_none() && other.process == Process::Running);
         let problems = log.messages.iter().filter(|(key, message)| {
@@ -211,7 +151,18 @@ impl Observations<'_> {
         let errors = problems
             .iter()
             .filter(|message| message.severity == Severity::Error && (is_network(first) || !is_network(message)));
-        reasons.take(MOST_QUOTES - 1).chain(errors).take(MOST_QUOTES).copied().collect()
+        // A program can name the address only when it begins to connect.
+        let names_address = |message: &Message| message.lines.iter().any(|line| has_address(line));
+        let attempt = log.messages.values().find(|message| {
+            let is_near = precedes(message.first, first.first) || precedes(message.last, first.last);
+            is_network(first)
+                && !names_address(first)
+                && is_near
+                && message.severity == Severity::Plain
+                && names_address(message)
+        });
+        let reasons = attempt.into_iter().chain(reasons.copied()).take(MOST_QUOTES - 1);
+        reasons.chain(errors.copied()).take(MOST_QUOTES).collect()
     }
 
     fn origin(&self, errors: &[&Message], log: &Log) -> Origin {

@@ -22,6 +22,50 @@ pub struct Diagnosis {
     pub places: Vec<Place>,
     /// Where the cause lies.
     pub origin: Origin,
+    /// How the node's main process has ended by itself, if it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ending: Option<Ending>,
+    /// The settings and values that the summary is about.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
+    /// A part of the failed step's output, if no error was found.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub output: Vec<String>,
+    /// Where the node listens, if no error was found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub listening: Option<Listening>,
+}
+
+/// How a process has ended by itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Ending {
+    /// It was not started again.
+    Exited,
+    /// It was started again.
+    Restarted,
+    /// The kernel has killed it for lack of memory.
+    OutOfMemory,
+}
+
+/// The open TCP ports of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Listening {
+    /// The node.
+    pub node: String,
+    /// Each address with its port.
+    pub addresses: Vec<String>,
+}
+
+impl Listening {
+    /// As a sentence.
+    pub fn text(&self) -> Text {
+        let (node, list) = (&self.node, self.addresses.join(", "));
+        in_each(|| match list.is_empty() {
+            true => localized!("{node} не слушает ни один порт TCP", "{node} listens on no TCP port"),
+            false => localized!("{node} слушает {list}", "{node} listens on {list}"),
+        })
+    }
 }
 
 /// Where the cause of a failure lies.
@@ -65,7 +109,20 @@ pub struct Place {
 impl Diagnosis {
     /// A diagnosis of one sentence.
     pub fn new(summary: Text, origin: Origin) -> Diagnosis {
-        Diagnosis { summary, node: None, quotes: Vec::new(), places: Vec::new(), origin }
+        let (node, quotes, places, ending, settings, output, listening) = Default::default();
+        Diagnosis { summary, node, quotes, places, origin, ending, settings, output, listening }
+    }
+
+    /// A cause that the servers' answers and these settings show.
+    pub fn of_settings(summary: Text, settings: &[&str]) -> Diagnosis {
+        let settings = settings.iter().map(|name| (*name).to_owned()).collect();
+        Diagnosis { settings, ..Diagnosis::new(summary, Origin::Cluster) }
+    }
+
+    /// Whether an address does not answer that can be outside the project.
+    pub fn may_need_internet(&self) -> bool {
+        let mut lines = self.quotes.iter().flat_map(|quote| &quote.lines);
+        self.origin == Origin::Network && lines.any(|line| crate::message::has_public_address(line))
     }
 
     /// The first error.
@@ -90,13 +147,12 @@ impl Diagnosis {
                 }
                 _ => ":\n".to_owned(),
             };
-            for Quote { lines, times } in &self.quotes {
-                let mut lines = Vec::from_iter(lines.iter().map(|line| shortened(line)));
-                if let (Some(first), 2..) = (lines.first_mut(), times) {
-                    *first += &localized!("  (повторов: {times})", "  ({times} times)");
-                }
-                text += &format!("  {}\n", lines.join("\n    "));
+            text += &self.quoted();
+            if !self.output.is_empty() {
+                text += &localized!("вывод шага:\n", "the step's output:\n");
             }
+            text.extend(self.output.iter().map(|line| format!("  {}\n", shortened(line))));
+            text.extend(self.listening.iter().map(|it| format!("{}\n", it.text().get(lang))));
             if !self.places.is_empty() {
                 text += &localized!("связанные строки проекта:\n", "related lines of the project:\n");
             }
@@ -105,13 +161,26 @@ impl Diagnosis {
         })
     }
 
+    /// The quotes as indented lines, in the current language.
+    pub fn quoted(&self) -> String {
+        let mut text = String::new();
+        for Quote { lines, times } in &self.quotes {
+            let mut lines = Vec::from_iter(lines.iter().map(|line| shortened(line)));
+            if let (Some(first), 2..) = (lines.first_mut(), times) {
+                *first += &localized!("  (повторов: {times})", "  ({times} times)");
+            }
+            text += &format!("  {}\n", lines.join("\n    "));
+        }
+        text
+    }
+
     /// Applies `mask` to everything that comes from logs and files.
     pub fn mask(&mut self, mask: &dyn Fn(&mut String)) {
         match &mut self.summary {
             Text::Same(text) => mask(text),
             Text::Each { ru, en } => [ru, en].into_iter().for_each(mask),
         }
-        let quoted = self.quotes.iter_mut().flat_map(|quote| &mut quote.lines);
+        let quoted = self.quotes.iter_mut().flat_map(|quote| &mut quote.lines).chain(&mut self.output);
         quoted.chain(self.places.iter_mut().map(|place| &mut place.text)).for_each(mask);
     }
 }

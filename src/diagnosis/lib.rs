@@ -9,11 +9,13 @@ mod lines;
 mod locate;
 mod log;
 mod message;
+mod node;
 #[cfg(test)]
 mod tests;
 
-pub use diagnose::{Node, Observations, Process, diagnose};
-pub use diagnosis::{Diagnosis, Origin, Place, Quote};
+pub use diagnose::{Observations, diagnose};
+pub use diagnosis::{Diagnosis, Ending, Listening, Origin, Place, Quote};
 pub use lines::{Lines, plain};
-pub use locate::SourceFile;
+pub use locate::{Mount, SourceFile, Sources};
 pub use log::Log;
+pub use node::{Layer, Node, Process};

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use indexmap::IndexMap;
 
 use crate::Lines;
-use crate::message::{Severity, is_routine, severity, without_prefix};
+use crate::message::{Severity, is_routine, is_unlabelled, severity, without_prefix};
 
 /// Above this number of different messages, those that have not appeared for the longest time are forgotten.
 const MOST_MESSAGES: usize = 1_000;
@@ -64,6 +64,16 @@ impl Log {
         self.different
     }
 
+    /// The number of messages so far.
+    pub fn messages(&self) -> u64 {
+        self.count + u64::from(!self.current.is_empty())
+    }
+
+    /// Whether an error has appeared more than once.
+    pub fn repeats_an_error(&self) -> bool {
+        self.messages.values().any(|message| message.severity == Severity::Error && message.times > 1)
+    }
+
     /// The summary if the log ended here.
     pub(crate) fn completed(&self) -> Log {
         let mut log = self.clone();
@@ -94,9 +104,11 @@ impl Log {
             .is_some_and(|(class, _)| class == "Caused by" || (class.ends_with("Exception") && !class.contains(' ')));
         let is_exception = std::mem::take(&mut self.is_in_traceback) || is_of_java;
         let is_detail = (is_indented && !text.starts_with('×')) || DETAILS.iter().any(|label| text.contains(label));
-        // The text of an exception can have several lines. Unlike a new message, they have no time or label.
-        let starts_with_word = text.chars().take_while(|c| *c != ' ').all(char::is_lowercase);
-        let is_more = self.has_exception && starts_with_word && !text.contains(": ");
+        // The text of an exception can have several lines, and so can that under a heading.
+        let is_sentence = text.split_once(' ').is_some_and(|(word, _)| word.chars().all(char::is_alphabetic));
+        let has_heading =
+            self.current.first().is_some_and(|first| is_heading(first)) && self.current.len() < MOST_LINES;
+        let is_more = ((self.has_exception && is_sentence) || has_heading) && is_unlabelled(text) && !is_heading(text);
         if !(is_exception || is_detail || is_more) {
             self.end_message();
         }
@@ -139,6 +151,11 @@ impl Log {
             self.messages.retain(|_, message| message.last >= median);
         }
     }
+}
+
+/// An error that only announces what follows: it is framed, or ends with a colon.
+fn is_heading(line: &str) -> bool {
+    line.ends_with([':', '*', '=']) && severity(&without_prefix(line)) == Severity::Error
 }
 
 /// Times, process ids and WAL positions differ in every repetition.

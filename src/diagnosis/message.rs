@@ -52,9 +52,13 @@ static EXHAUSTED: Pattern = LazyLock::new(|| {
     ))
 });
 /// Without a container, ports, rights and programs are those of the machine.
-static OF_HOST: Pattern = LazyLock::new(|| {
-    pattern(r"(?i-u)already in use|permission denied|read-only file system|cannot find|not found|no such file")
-});
+static OF_HOST: Pattern =
+    LazyLock::new(|| pattern(r"(?i-u)permission denied|read-only file system|cannot find|not found|no such file"));
+static PORT_IN_USE: Pattern = LazyLock::new(|| pattern(r"(?i-u)already in use"));
+/// A line of a file with settings.
+static POSITION: Pattern = LazyLock::new(|| pattern(r#"(?-u)\.(?:cfg|conf|ini|ya?ml)"?(?::|,? line )[0-9]"#));
+static ADDRESS: Pattern = LazyLock::new(|| pattern(r"(?-u)[a-z0-9-]+(?:\.[0-9]+){3}|[a-z][a-z0-9.-]+:[0-9]{2,5}\b"));
+static DOTTED_NAME: Pattern = LazyLock::new(|| pattern(r"(?-u)\b[a-z0-9-]+(?:\.[a-z0-9-]+)+\b"));
 static NO_ROUTE: Pattern = LazyLock::new(|| {
     pattern(concat!(
         r"(?i-u)not resolve|resolving|resolution|name or service not known|translate host|host not found|no such host|",
@@ -63,7 +67,7 @@ static NO_ROUTE: Pattern = LazyLock::new(|| {
 });
 static NO_ANSWER: Pattern = LazyLock::new(|| {
     pattern(
-        r"(?i-u)connection (?:refused|dropped|loss)|timed out|time-out|timeout(?:error| expired)|deadline|not accessible",
+        r"(?i-u)connection (?:refused|dropped|loss|problem)|timed out|time-out|timeout(?:error| expired)|deadline|not accessible",
     )
 });
 static OTHER_SERVER: Pattern =
@@ -101,6 +105,11 @@ pub(crate) fn is_information(line: &str) -> bool {
     level(line).is_some_and(|level| level.starts_with(['I', 'D']))
 }
 
+/// Whether a line begins with neither a time nor a level, as the further lines of a message do.
+pub(crate) fn is_unlabelled(line: &str) -> bool {
+    !line.starts_with(|c: char| c.is_ascii_digit() || "[{#".contains(c)) && level(line).is_none()
+}
+
 fn level(line: &str) -> Option<String> {
     Some(LEVEL.captures(line)?.iter().skip(1).flatten().next()?.as_str().to_uppercase())
 }
@@ -118,10 +127,23 @@ pub(crate) fn is_about_network(text: &str) -> bool {
     has_no_route(text) || NO_ANSWER.is_match(text)
 }
 
+pub(crate) fn has_address(text: &str) -> bool {
+    ADDRESS.is_match(text)
+}
+
+/// Whether it has a name or an address that the Internet can have. The name of a file looks the same.
+pub(crate) fn has_public_address(text: &str) -> bool {
+    DOTTED_NAME.find_iter(text).any(|name| match name.as_str().parse::<std::net::Ipv4Addr>() {
+        Ok(address) => !(address.is_private() || address.is_loopback() || address.is_unspecified()),
+        Err(_) => name.as_str().ends_with(char::is_alphabetic),
+    })
+}
+
 pub(crate) fn origin(text: &str, shares_host: bool) -> Origin {
+    let is_of_host = || PORT_IN_USE.is_match(text) || (OF_HOST.is_match(text) && !POSITION.is_match(text));
     if is_about_network(text) {
         Origin::Network
-    } else if EXHAUSTED.is_match(text) || (shares_host && OF_HOST.is_match(text)) {
+    } else if EXHAUSTED.is_match(text) || (shares_host && is_of_host()) {
         Origin::Machine
     } else if OTHER_SERVER.is_match(text) {
         Origin::Cluster

@@ -6,7 +6,13 @@ use crate::Process::*;
 use crate::*;
 
 fn node(name: &str, process: Process, log: &str) -> Node {
-    Node { name: name.into(), process, symptom: Some(Text::Same(format!("{name} fails"))), log: Log::of(log) }
+    Node {
+        name: name.into(),
+        process,
+        symptom: Some(Text::Same(format!("{name} fails"))),
+        log: Log::of(log),
+        ..Node::default()
+    }
 }
 
 fn of(nodes: &[Node]) -> Diagnosis {
@@ -20,8 +26,10 @@ fn stored(name: &str) -> String {
 #[test]
 fn the_cause_comes_first_and_leads_to_its_line() {
     let settings = "status-interval: 1s\npost_init: /init.sh\n- host all all all md6\nusername: replicator\nhosts: zookeper:2181\n";
-    let (long, mount) = ("key: value\n".repeat(50), "- ./mine.conf:/etc/nginx/conf.d/site.conf:ro");
-    let files = [("a.yml", settings), ("postgres1.yml", &long), ("mine.conf", "servername a;"), ("compose.yml", mount)];
+    let long = "key: value\n".repeat(50);
+    let mount =
+        Mount { source: "mine.conf".into(), target: "/etc/nginx/conf.d/site.conf".into(), at: Default::default() };
+    let files = [("a.yml", settings), ("postgres1.yml", &long), ("mine.conf", "servername a;")];
     for (name, process, cause, origin, place) in [
         ("basebackup", Running, "pg_basebackup: error: invalid value \"1s\"", Origin::Node, ("a.yml", 1)),
         ("post-init", Restarted(2), "psql: error: connection to server on socket", Origin::Node, ("a.yml", 2)),
@@ -32,7 +40,8 @@ fn the_cause_comes_first_and_leads_to_its_line() {
         ("nginx", Exited(1), "unknown directive \"servername\"", Origin::Node, ("mine.conf", 1)),
     ] {
         let mut found = of(&[node("node", process, &stored(name))]);
-        found.locate(&files.map(|(path, text)| SourceFile { path, text }));
+        let files = files.map(|(path, text)| SourceFile { path, text }).into();
+        found.locate(&Sources { files, mounts: vec![mount.clone()], ..Sources::default() });
         assert!(found.brief().get(Lang::En).contains(cause) && found.origin == origin, "{name}: {found:#?}");
         assert_eq!(Vec::from_iter(found.places.iter().map(|at| (&*at.file, at.line))), [place], "{name}");
     }
@@ -131,4 +140,54 @@ fn unrelated_lines_beside_an_error_are_left_out() {
 fn an_end_without_an_error_is_explained_but_is_no_proved_cause() {
     let found = of(&[node("a", Exited(0), "")]);
     assert!(found.text(Lang::En).contains("into the background") && found.origin == Origin::Unknown);
+}
+
+#[test]
+fn an_exception_keeps_its_further_lines() {
+    let log = "Traceback (most recent call last):\n  File a\nFatal: no store\nAvailable ones: a, b\n12:00 INFO: next\n";
+    assert_eq!(of(&[node("a", Exited(1), log)]).error().unwrap().lines, ["Fatal: no store", "Available ones: a, b"]);
+}
+
+#[test]
+fn an_error_stays_with_its_check_and_one_from_before_a_fault_does_not_explain_it() {
+    let mut a = node("a", Running, "ERROR: no page\n");
+    a.earlier_messages = a.log.messages();
+    assert_eq!(of(&[a]).error(), None);
+    let mut a = node("a", Running, "ERROR: no metrics\n");
+    a.messages_before_fault = a.log.messages();
+    a.log.push("ERROR: no metrics\nINFO: the script failed\n".repeat(2).as_bytes());
+    let seen = Observations { nodes: &[a], follows_fault: true, is_during_fault: true, ..Default::default() };
+    let found = diagnose(&seen).unwrap();
+    assert_eq!((found.brief().get(Lang::En), found.origin), ("a fails: INFO: the script failed", Origin::Cluster));
+}
+
+#[test]
+fn a_failed_connection_has_its_address_which_can_be_outside_the_project() {
+    let with =
+        |host: &str| of(&[node("a", Running, &format!("Connecting to {host}:6379\nError: Connection refused\n"))]);
+    assert_eq!(with("10.0.0.1").quotes[0].lines, ["Connecting to 10.0.0.1:6379"]);
+    assert_eq!(
+        ["10.0.0.1", "cache", "cache.example.org"].map(|host| with(host).may_need_internet()),
+        [false, false, true]
+    );
+}
+
+#[test]
+fn a_missing_file_is_the_machines_failure_unless_a_line_of_the_settings_names_it() {
+    let origin = |log| {
+        Observations { shares_host: true, ..Default::default() }.of_node(&node("a", Exited(1), log)).unwrap().origin
+    };
+    assert_eq!(
+        ["FATAL: java: not found", "[ALERT] [a.cfg:3] : no such file"].map(origin),
+        [Origin::Machine, Origin::Node]
+    );
+}
+
+#[test]
+fn a_warning_of_a_program_that_runs_does_not_prove_a_mistake_in_its_settings() {
+    let origin = |log: &str| of(&[node("a", Running, &log.repeat(3))]).origin;
+    assert_eq!(
+        ["WARNING: Retry got exception: x\n", "ERROR: no such option\n"].map(origin),
+        [Origin::Cluster, Origin::Node]
+    );
 }

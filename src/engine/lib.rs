@@ -5,7 +5,9 @@
 pub mod address;
 pub mod container;
 pub mod error;
+mod images;
 mod pipes;
+pub mod project;
 mod ssh;
 pub mod visit;
 

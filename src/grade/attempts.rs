@@ -7,7 +7,7 @@ use labrun_diagnosis::Origin;
 use labrun_lab::model::Text;
 use labrun_lint::Component;
 use labrun_record::texts::{and, both};
-use labrun_record::{CheckResult, Run, Verdict};
+use labrun_record::{Run, Verdict};
 use labrun_verify::Cancel;
 
 use crate::course::{Course, Work};
@@ -18,8 +18,11 @@ use crate::mark::{Attempt, Mistake, Outcome, Points};
 use crate::run::admission::Admission;
 use crate::run::decide::{Decision, Ending, Load, Observed, Prediction, decide};
 use crate::run::evidence::Sources;
-use crate::run::{Place, Ran, Subject, attempt, busy};
-use crate::start_mistakes::{can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation};
+use crate::run::outline::{ending, first_reason, passed_steps, sign};
+use crate::run::{MOST_ORDERS, Place, Ran, Subject, attempt};
+use crate::start_mistakes::{
+    can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation, withdraw_disproved,
+};
 use crate::store::Folder;
 use crate::{handed_lab, model_answers};
 
@@ -44,6 +47,23 @@ pub struct Running<'a> {
     pub cancel: &'a Cancel,
 }
 
+/// The attempts with one order of the containers.
+struct Attempts {
+    last: Ran,
+    decision: Decision,
+    described: Vec<Attempt>,
+}
+
+impl Attempts {
+    fn is_decided(&self) -> bool {
+        self.decision != Decision::Person
+    }
+
+    fn points(&self) -> Option<u32> {
+        self.last.run().map(|run| run.points.0)
+    }
+}
+
 impl Running<'_> {
     /// Runs the cluster until there is a result; `None` if it was interrupted. `started` gets the student of each attempt.
     pub async fn grade(
@@ -53,7 +73,33 @@ impl Running<'_> {
         folder: &Folder,
         started: impl Fn(&str),
     ) -> Option<Outcome> {
-        let (project, runs, mut seen, mut last) = (&chosen.dir, &folder.runs(), Vec::new(), None);
+        let mut best = self.attempts(&mut outcome, chosen, folder, 0, &started).await?;
+        let orders = best.last.caveats().map_or(0, |it| it.orders);
+        for order in (1..orders).filter(|_| orders <= MOST_ORDERS) {
+            if !best.is_decided() || best.last.run().is_some_and(|run| run.verdict == Verdict::Pass) {
+                break;
+            }
+            let other = self.attempts(&mut outcome, chosen, folder, order, &started).await?;
+            // An order without a result could have been the best one.
+            if !other.is_decided() || other.points() > best.points() {
+                best = other;
+            }
+        }
+        Some(self.conclude(outcome, best))
+    }
+
+    /// Runs the cluster with one order of its equal containers.
+    async fn attempts(
+        &self,
+        outcome: &mut Outcome,
+        chosen: &Chosen,
+        folder: &Folder,
+        order: usize,
+        started: &impl Fn(&str),
+    ) -> Option<Attempts> {
+        let (project, root, runs, mut seen, mut last) =
+            (&chosen.dir, &chosen.root, &folder.runs(), Vec::new(), None::<Ran>);
+        let first = outcome.attempts.len();
         while let Decision::Run(queue) = decide(&seen) {
             let permit = tokio::select! {
                 biased;
@@ -62,31 +108,43 @@ impl Running<'_> {
             };
             started(&outcome.student);
             let logs_name = format!("logs-{}", jiff::Timestamp::now().as_millisecond());
-            let (logs, sources) = (&runs.join(&logs_name), &Sources::read(project));
-            let subject =
-                Subject { project, sources, name: self.name, output: self.output, runs, logs, limit: self.limit };
-            let begun = busy::begin();
+            let (logs, sources) = (&runs.join(&logs_name), &Sources::read(project, root));
+            let subject = Subject {
+                project,
+                root,
+                order,
+                permit: Some(&permit),
+                sources,
+                name: self.name,
+                output: self.output,
+                runs,
+                logs,
+                limit: self.limit,
+            };
             let ran = match Box::pin(attempt(self.place, &subject, self.course, self.cancel)).await {
-                Ran::Unsuitable(why) => return Some(outcome.open(why)),
+                ran @ Ran::Unsuitable(_) => {
+                    return Some(Attempts { last: ran, decision: Decision::Person, described: Vec::new() });
+                }
                 Ran::Interrupted => return None,
                 ran => ran,
             };
-            let load = match begun.percent().is_some_and(|percent| percent > OVERLOADED) {
+            let load = match permit.busy_percent().is_some_and(|percent| percent > OVERLOADED) {
                 false => Load::Normal,
                 true if permit.was_alone() => Load::Overloaded,
                 true => Load::OverloadedByClusters,
             };
             let (observed, described) = self.observe(&ran, &Vec::from_iter(outcome.errors()), project, load);
             outcome.attempts.push(Attempt { logs: logs.exists().then_some(logs_name), ..described });
-            if let Ran::Unmapped { why, diagnosis } = ran {
-                outcome.diagnosis = diagnosis.map(|found| *found);
-                outcome.notes.push(why.clone());
-                return Some(outcome.open(why));
-            }
             seen.push(observed);
-            last = Some(ran);
+            if matches!(ran, Ran::Unmapped { .. }) {
+                return Some(Attempts { last: ran, decision: Decision::Person, described: Vec::new() });
+            }
+            // If the machine fails, the checks of an earlier attempt are still shown.
+            if last.is_none() || !matches!(ran, Ran::Failed(_)) {
+                last = Some(ran);
+            }
         }
-        Some(self.conclude(outcome, last?, decide(&seen)))
+        Some(Attempts { last: last?, decision: decide(&seen), described: outcome.attempts[first..].to_vec() })
     }
 
     /// An attempt, for the decision and for people.
@@ -115,8 +173,8 @@ impl Running<'_> {
             false => Prediction::None,
         };
         let points = run.map_or(self.course.nothing(), |run| Points { reached: run.points.0, of: run.points.1 });
-        let observed = Observed { ending, points, cause, prediction, load };
-        let is_due_to_load = !observed.counts() && Observed { load: Load::Normal, ..observed }.counts();
+        let (sign, passed_steps) = (sign(ran, prediction == Prediction::Error), run.map_or(0, passed_steps));
+        let observed = Observed { ending, points, cause, sign, passed_steps, prediction, load };
         let overloaded = both("компьютер был перегружен", "the machine was overloaded");
         let attempt = Attempt {
             run: run.map(|run| run.id.clone()),
@@ -126,43 +184,58 @@ impl Running<'_> {
                 verdict
             },
             points: observed.counts().then_some(points),
-            reason: reason.map(|reason| if is_due_to_load { and(overloaded, "; ", &reason) } else { reason }),
+            reason: reason
+                .map(|reason| if observed.is_due_to_load() { and(overloaded, "; ", &reason) } else { reason }),
             logs: None,
         };
         (observed, attempt)
     }
 
-    /// The result, of which `last` is the last attempt.
-    fn conclude(&self, mut outcome: Outcome, last: Ran, decision: Decision) -> Outcome {
+    /// The result of these attempts.
+    fn conclude(&self, mut outcome: Outcome, Attempts { last, decision, described }: Attempts) -> Outcome {
         outcome.diagnosis = match last.run() {
             Some(run) => labrun_report::for_students(run).diagnosis().cloned(),
             None => last.diagnosis().cloned(),
         };
-        let reason = outcome.attempts.iter().rev().find_map(|attempt| attempt.reason.clone());
+        let reason = described.iter().rev().find_map(|attempt| attempt.reason.clone());
         let reason =
             reason.unwrap_or_else(|| both("результаты запусков различаются", "the runs have different results"));
-        let points = Vec::from_iter(outcome.attempts.iter().filter_map(|attempt| attempt.points));
+        let points = Vec::from_iter(described.iter().filter_map(|attempt| attempt.points));
         outcome.notes.extend(last.run().and_then(mapping_note));
-        if let Ran::Run { notes, .. } = &last {
-            outcome.details.extend_from_slice(notes);
-        }
-        let (mut outcome, doubts) = match last {
-            Ran::Run { run, doubts, .. } if decision != Decision::Person => (self.with_run(outcome, &run), doubts),
-            Ran::Broken { doubts, .. } if decision != Decision::Person => {
-                (outcome.graded(self.course.nothing()), doubts)
+        let (mut outcome, caveats) = match last {
+            Ran::Run { run, notes, caveats, .. } => {
+                outcome.details.extend(notes);
+                (self.with_run(outcome, &run, caveats.has_all_started), caveats)
             }
+            Ran::Broken { caveats, .. } if decision != Decision::Person => {
+                (outcome.graded(self.course.nothing()), caveats)
+            }
+            Ran::Unmapped { why, diagnosis } => {
+                outcome.diagnosis = diagnosis.map(|found| *found);
+                outcome.notes.push(why.clone());
+                return outcome.open(why);
+            }
+            Ran::Unsuitable(why) => return outcome.open(why),
             _ => return outcome.open(reason),
         };
-        outcome.attention.extend(doubts);
+        outcome.notes.extend_from_slice(&caveats.choices);
+        outcome.attention.extend(caveats.choices.into_iter().chain(caveats.doubts));
+        if decision == Decision::Person {
+            outcome.provisional = outcome.points;
+            return outcome.open(reason);
+        }
         if decision == Decision::Proposal {
             let unproved = both(
                 "запуск не доказывает, что причина в проекте",
                 "the run does not prove that the cause is in the project",
             );
-            outcome.attention.push(and(
-                unproved,
-                ": ",
-                &outcome.diagnosis.as_ref().map_or(reason, |found| found.brief()),
+            let found = outcome.diagnosis.as_ref().filter(|found| !found.quotes.is_empty());
+            outcome.attention.push(and(unproved, ": ", &found.map_or(reason, |found| found.brief())));
+        }
+        if described.last().is_some_and(|attempt| attempt.points.is_none()) {
+            outcome.details.push(both(
+                "компьютер был перегружен, но три запуска не прошли на одном и том же шаге",
+                "the machine was overloaded, but three runs failed at the same step",
             ));
         }
         if points.windows(2).any(|pair| pair[0] != pair[1]) {
@@ -174,16 +247,19 @@ impl Running<'_> {
         outcome
     }
 
-    fn with_run(&self, outcome: Outcome, run: &Run) -> Outcome {
+    fn with_run(&self, outcome: Outcome, run: &Run, has_all_started: bool) -> Outcome {
         let mut outcome = outcome.of_run(run);
         model_answers::add(&mut outcome, run, self.course);
         if self.course.work == Work::Project {
+            if run.verdict == Verdict::Pass && has_all_started {
+                withdraw_disproved(&mut outcome, run);
+            }
             let errors = Vec::from_iter(outcome.errors());
             let hidden = errors.iter().find(|error| is_hidden_by_isolation(error)).map(|error| both(
                 format!("ошибка {} не даёт выполнить `docker compose up`, но не мешает копии, которая не публикует порты", error.code),
                 format!("the error {} stops `docker compose up`, but not the copy, which publishes no ports", error.code),
             ));
-            let doubts = [hidden, doubt_reason(run, &errors), lucky_pass_reason(run.verdict, &errors)];
+            let doubts = [hidden, doubt_reason(run, &errors), lucky_pass_reason(run, &errors)];
             outcome.attention.extend(doubts.into_iter().flatten());
             outcome.notes.extend(asynchronous_note(run));
         }
@@ -199,25 +275,4 @@ fn mapping_note(run: &Run) -> Option<Text> {
     });
     let list = Some(Vec::from_iter(pairs).join("; ")).filter(|list| !list.is_empty())?;
     Some(both(format!("узлы лабораторной в проекте: {list}"), format!("the lab's nodes in the project: {list}")))
-}
-
-fn ending(run: &Run, work: Work) -> Ending {
-    let checks = || run.parts.iter().flat_map(|part| &part.checks);
-    let is_undecided = |check: &CheckResult| matches!(check.verdict, Verdict::InfraError | Verdict::Inconclusive);
-    let has_fault = |check: &CheckResult| check.steps.iter().any(|step| matches!(&*step.action, "fault" | "chaos"));
-    match checks().position(|check| check.verdict == Verdict::Fail) {
-        _ if checks().count() == 0 || checks().any(is_undecided) => Ending::Undecided,
-        None => Ending::Passed,
-        // In a lab, labrun has built the nodes itself, so a failed check is the cause.
-        Some(_) if work == Work::Project && checks().all(|check| check.points.0 == 0) => Ending::NothingWorks,
-        // The cluster that a later check finds depends on the faults before.
-        Some(failed) if checks().take(failed + 1).any(has_fault) => Ending::FailedAfterFault,
-        Some(_) => Ending::Failed,
-    }
-}
-
-fn first_reason(run: &Run) -> Option<Text> {
-    let mut checks = run.parts.iter().flat_map(|part| &part.checks);
-    let failed = checks.find(|check| !matches!(check.verdict, Verdict::Pass | Verdict::Skipped))?;
-    Some(and(Text::Same(failed.id.clone()), ": ", failed.reason.as_ref()?))
 }

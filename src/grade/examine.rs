@@ -17,6 +17,9 @@ const AROUND: usize = 2;
 /// The longest line that is shown, in characters.
 const LONGEST_LINE: usize = 160;
 
+/// The rule for what Compose itself rejects.
+const INVALID_KEY: &str = "compose-syntax";
+
 /// What the files show.
 #[derive(Debug, Default)]
 pub struct Examined {
@@ -24,12 +27,14 @@ pub struct Examined {
     pub mistakes: Vec<Mistake>,
     /// The settings that give access to the computer.
     pub access: Vec<Mistake>,
+    /// Whether it has a key that neither Compose nor the rules for access know. It must not be started.
+    pub has_invalid_key: bool,
     /// What was not checked.
     pub skipped: Vec<Text>,
 }
 
-/// Checks a project. An error means that there is nothing to check.
-pub fn examine(dir: &Path, expected: &Expected) -> Result<Examined, Box<Mistake>> {
+/// Checks a project whose paths must stay in `root`. An error means that there is nothing to check.
+pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined, Box<Mistake>> {
     let (found, submission) = Defect::catch(|| lint_for_lab(dir, expected))
         .map_err(|error| Box::new(mistake(error.get(Lang::Ru), error.get(Lang::En))))?;
     let of_finding = |(finding, component): (&Finding, Component)| Mistake {
@@ -39,9 +44,14 @@ pub fn examine(dir: &Path, expected: &Expected) -> Result<Examined, Box<Mistake>
     };
     let mistakes =
         found.findings.iter().zip(components(&found.findings, &submission, expected)).map(of_finding).collect();
-    let [ru, en] = [Lang::Ru, Lang::En].map(|lang| within(lang, || host::judge(&submission)));
-    let access = ru.iter().zip(&en).map(|(ru, en)| mistake(ru, en)).collect();
-    Ok(Examined { mistakes, access, skipped: found.skipped })
+    let above = dir.strip_prefix(root).map_or(0, |below| below.components().count());
+    let [ru, en] = [Lang::Ru, Lang::En].map(|lang| within(lang, || host::judge(&submission, above)));
+    let place = |found: &Diagnostic| Some((found.file.as_ref()?.name.clone(), found.labels.first()?.0.clone()));
+    let invalid = found.findings.iter().filter(|finding| finding.is_error() && finding.rule.name == INVALID_KEY);
+    let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic(Lang::En))));
+    let is_access = |(_, en): &(_, &Diagnostic)| place(en).is_none_or(|place| !invalid.contains(&place));
+    let access = Vec::from_iter(ru.iter().zip(&en).filter(is_access).map(|(ru, en)| mistake(ru, en)));
+    Ok(Examined { mistakes, has_invalid_key: access.len() < en.len(), access, skipped: found.skipped })
 }
 
 fn text(ru: &str, en: &str) -> Text {
@@ -85,7 +95,7 @@ mod tests {
         let config = dir.path().join("haproxy.cfg");
         let text = std::fs::read_to_string(&config).unwrap().replace("option httpchk", "option httpchk GET /health");
         std::fs::write(&config, text).unwrap();
-        let found = examine(dir.path(), &Expected::default()).unwrap();
+        let found = examine(dir.path(), dir.path(), &Expected::default()).unwrap();
         assert!(found.access.is_empty());
         let mistake = found.mistakes.iter().find(|mistake| !mistake.is_warning).unwrap();
         assert_eq!((mistake.code.as_str(), mistake.file.as_deref()), ("LR0701", Some("haproxy.cfg")));
@@ -95,9 +105,30 @@ mod tests {
         assert!(shown.1.contains("/health"), "{shown:?}");
     }
 
+    /// Whether a project in a subfolder wants access, and whether it has a key that Compose rejects.
+    fn is_refused(settings: &str) -> (bool, bool) {
+        let root = tempfile::tempdir().unwrap();
+        let dir = root.path().join("deploy");
+        std::fs::create_dir(&dir).unwrap();
+        std::fs::write(dir.join("compose.yaml"), format!("services:\n  a: {{image: x, {settings}}}\n")).unwrap();
+        let found = examine(&dir, root.path(), &Expected::default()).unwrap();
+        (!found.access.is_empty(), found.has_invalid_key)
+    }
+
+    #[test]
+    fn a_key_that_compose_rejects_is_a_mistake_and_hides_no_access() {
+        let cases = ["pors: [80]", "pors: [80], privileged: true", "runtime: other"];
+        assert_eq!(cases.map(is_refused), [(false, true), (true, true), (true, false)]);
+    }
+
+    #[test]
+    fn a_path_can_leave_the_project_but_not_the_submission() {
+        assert_eq!(["build: ..", "build: ../.."].map(is_refused), [(false, false), (true, false)]);
+    }
+
     #[test]
     fn a_folder_without_a_project_is_an_error() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(examine(dir.path(), &Expected::default()).unwrap_err().code, "LR0721");
+        assert_eq!(examine(dir.path(), dir.path(), &Expected::default()).unwrap_err().code, "LR0721");
     }
 }

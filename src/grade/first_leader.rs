@@ -24,15 +24,18 @@ const OF_ONE_NODE: [&str; 10] = [
 /// If it is in each server's line, this mistake affects every leader.
 const OF_ONE_SERVER: &str = "server-not-checked";
 
-/// Why this failed run does not count for a project with these errors, if it does not.
+/// Why this run does not count for a project with these errors, if it does not.
 pub fn chance_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
     let first = run.nodes.iter().find(|node| node.service.member().is_some())?;
-    reason(&first.name, &run.timeline, code_of_one_node(errors)?).filter(|_| run.verdict == Verdict::Fail)
+    reason(&first.name, &run.timeline, code_of_one_node(errors)?)
+        .filter(|_| matches!(run.verdict, Verdict::Pass | Verdict::Fail))
 }
 
 /// Why a run that passed does not settle the mark: with three nodes, the faulty one may never have been the leader.
-pub fn lucky_pass_reason(verdict: Verdict, errors: &[&Mistake]) -> Option<Text> {
-    let code = code_of_one_node(errors).filter(|_| verdict == Verdict::Pass)?;
+pub fn lucky_pass_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
+    let has_led = |name: &str| run.timeline.iter().any(|change| change.node == name && change.role == "leader");
+    let have_all_led = run.nodes.iter().filter(|node| node.service.member().is_some()).all(|node| has_led(&node.name));
+    let code = code_of_one_node(errors).filter(|_| run.verdict == Verdict::Pass && !have_all_led)?;
     Some(both(
         format!("проверки пройдены, но при ошибке {code} это может зависеть от того, какие узлы стали лидерами"),
         format!("the checks passed, but with the mistake {code}, that can depend on which nodes became the leader"),
@@ -40,7 +43,7 @@ pub fn lucky_pass_reason(verdict: Verdict, errors: &[&Mistake]) -> Option<Text> 
 }
 
 /// The code of an error whose effect depends on the leader.
-fn code_of_one_node<'a>(errors: &[&'a Mistake]) -> Option<&'a str> {
+pub fn code_of_one_node<'a>(errors: &[&'a Mistake]) -> Option<&'a str> {
     let depends = |error: &&&Mistake| match error.rule.as_deref() {
         Some(OF_ONE_SERVER) => errors.iter().filter(|other| other.rule == error.rule).count() == 1,
         rule => rule.is_some_and(|rule| OF_ONE_NODE.contains(&rule)),
@@ -81,15 +84,14 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_is_in_doubt_only_with_an_error_of_one_node() {
-        let is_lucky = |verdict, rule: &str, times| {
+    fn only_an_error_of_one_node_depends_on_the_leader() {
+        let depends = |(rule, times): (&str, usize)| {
             let error =
                 serde_json::json!({"code": "", "rule": rule, "is_warning": false, "message": "", "excerpt": []});
-            lucky_pass_reason(verdict, &vec![&serde_json::from_value(error).unwrap(); times]).is_some()
+            code_of_one_node(&vec![&serde_json::from_value(error).unwrap(); times]).is_some()
         };
         assert!(OF_ONE_NODE.iter().all(|name| labrun_lint::Rule::named(name).is_some()));
-        assert!(is_lucky(Verdict::Pass, "connect-address", 1) && !is_lucky(Verdict::Fail, "connect-address", 1));
-        let cases = [("port-published-twice", 1), ("http-mode", 1), (OF_ONE_SERVER, 2), (OF_ONE_SERVER, 1)];
-        assert_eq!(cases.map(|(rule, times)| is_lucky(Verdict::Pass, rule, times)), [false, false, false, true]);
+        let cases = [("connect-address", 1), ("http-mode", 1), (OF_ONE_SERVER, 2), (OF_ONE_SERVER, 1)];
+        assert_eq!(cases.map(depends), [true, false, false, true]);
     }
 }

@@ -4,7 +4,37 @@
 use labrun_lab::Code;
 use labrun_lint::{Component, Effect};
 
-use crate::mark::Mistake;
+use labrun_record::Run;
+use labrun_record::texts::both;
+
+use crate::first_leader::code_of_one_node;
+use crate::mark::{Mistake, Outcome};
+
+/// The rules about a start that depends on chance, or on what the isolated copy changes.
+const NOT_TESTED: [&str; 4] = ["proxy-starts-first", "data-in-host-folder", "shared-data-directory", "fixed-address"];
+
+/// Removes the errors by which a part of the cluster cannot start, after a run in which all have started and passed.
+pub fn withdraw_disproved(outcome: &mut Outcome, run: &Run) {
+    let has_proxy = run.nodes.iter().any(|node| node.service.kind() == "haproxy");
+    let is_disproved = |mistake: &mut Mistake| {
+        let is_about_start =
+            mistake.rule().is_some_and(|it| it.effect == Effect::Start && !NOT_TESTED.contains(&it.name));
+        let has_run = run.has_postgres()
+            && (mistake.component == Component::Cluster || (mistake.component == Component::Proxy && has_proxy));
+        !mistake.is_warning
+            && is_about_start
+            && has_run
+            && !is_hidden_by_isolation(mistake)
+            && code_of_one_node(&[&*mistake]).is_none()
+    };
+    for Mistake { code, file, line, .. } in outcome.mistakes.extract_if(.., is_disproved) {
+        let place = file.zip(line).map(|(file, line)| format!(" ({file}:{line})")).unwrap_or_default();
+        outcome.notes.push(both(
+            format!("ошибка {code}{place} снята: проект запустился и прошёл проверки"),
+            format!("the error {code}{place} is withdrawn: the project started and passed the checks"),
+        ));
+    }
+}
 
 /// Whether Compose can reject the project, or a build for the cluster can fail, because of this error.
 pub fn can_prevent_build(mistake: &Mistake) -> bool {

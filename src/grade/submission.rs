@@ -64,7 +64,7 @@ pub fn prepare(
     if let Some(course) = lab {
         return lab_of_student(outcome, chosen, course);
     }
-    let Examined { mistakes, access, skipped } = match examine(&chosen.dir, expected) {
+    let Examined { mistakes, access, has_invalid_key, skipped } = match examine(&chosen.dir, &chosen.root, expected) {
         Ok(examined) => examined,
         Err(mistake) => {
             let why = mistake.message.clone();
@@ -79,6 +79,7 @@ pub fn prepare(
         return done(outcome);
     }
     match course {
+        Some(course) if has_invalid_key => done(outcome.graded(course.nothing())),
         Some(_) => Prepared::Ready(Box::new(outcome), chosen),
         None => {
             // No run makes up for what the files did not show.

@@ -63,6 +63,11 @@ pub fn explained(first: Text, sentence: &Text) -> Text {
     })
 }
 
+/// A sentence as the first part of a longer text.
+pub fn without_full_stop(sentence: &Text) -> Text {
+    each(|lang| sentence.get(lang).trim_end_matches(['.', ' ', '\n']).to_owned())
+}
+
 /// Creates a text for each language, or a single text if both are the same.
 pub fn each(text: impl Fn(Lang) -> String) -> Text {
     let (ru, en) = (text(Lang::Ru), text(Lang::En));

@@ -64,6 +64,29 @@ pub fn a_delayed_standby_is_explained_by_its_own_answer() {
     assert!(row.contains("does not apply it: `recovery_min_apply_delay` = 1h"), "{row}");
 }
 
+pub fn a_failover_that_cannot_succeed_is_explained_after_one_run() {
+    let row = graded("promotion", "working/etcd", |text| {
+        text.replace("ttl: 20", "ttl: 20\n    synchronous_mode: true")
+            .replace("\npostgresql:\n", "\npostgresql:\n  pre_promote: ls /absent\n")
+    });
+    let result: serde_json::Value = serde_json::from_str(&row[row.find("\n{").unwrap()..]).unwrap();
+    let counted = result["attempts"].as_array().unwrap().iter().filter(|attempt| !attempt["points"].is_null());
+    assert!(result["status"] == "graded" && counted.count() <= 1 && !row.contains("; limit: "), "{row}");
+    assert_eq!(result["diagnosis"]["places"][0]["text"], "pre_promote: ls /absent", "{row}");
+}
+
+pub fn an_error_that_the_run_disproves_is_withdrawn() {
+    // The linter reads the variable, and cannot know that the program in the image is a wrapper that replaces it.
+    let wrapper = "RUN mkdir /opt/bin && printf '#!/bin/sh\\nPATRONI_ETCD3_HOSTS=store:2379 PATH=${PATH#*:} exec patroni \"$@\"' \\\n > /opt/bin/patroni && chmod +x /opt/bin/patroni\n";
+    let row = graded("disproved", "working/etcd", |text| match text.starts_with("FROM") {
+        true => format!("{text}USER root\n{wrapper}ENV PATH=/opt/bin:$PATH\nUSER postgres\n"),
+        false => text
+            .replace("ttl: 20", "ttl: 20\n    synchronous_mode: true")
+            .replace("hosts: store:2379", "hosts: store:2380"),
+    });
+    assert!(row.starts_with("disproved,5,5,graded") && row.contains("is withdrawn"), "{row}");
+}
+
 pub fn an_asynchronous_cluster_gets_partial_points() {
     let row = graded("async", "working/etcd", |text| text);
     assert!(row.starts_with("async,2,5,graded") && row.contains("replication is asynchronous"), "{row}");

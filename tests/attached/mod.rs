@@ -10,6 +10,7 @@ mod found;
 mod graded;
 mod live;
 mod messages;
+mod mistakes;
 pub mod project;
 mod services;
 mod variants;
@@ -25,7 +26,22 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 26] = [
+const LIVE: [Test; 32] = [
+    ("mistakes::a_standby_that_ends_is_the_labs_node", mistakes::a_standby_that_ends_is_the_labs_node),
+    (
+        "mistakes::a_key_that_compose_rejects_gets_zero_without_a_start",
+        mistakes::a_key_that_compose_rejects_gets_zero_without_a_start,
+    ),
+    (
+        "mistakes::a_wrong_answer_is_shown_although_the_project_reaches_outside_its_folder",
+        mistakes::a_wrong_answer_is_shown_although_the_project_reaches_outside_its_folder,
+    ),
+    ("mistakes::equal_servers_are_tried_in_each_order", mistakes::equal_servers_are_tried_in_each_order),
+    (
+        "graded::a_failover_that_cannot_succeed_is_explained_after_one_run",
+        graded::a_failover_that_cannot_succeed_is_explained_after_one_run,
+    ),
+    ("graded::an_error_that_the_run_disproves_is_withdrawn", graded::an_error_that_the_run_disproves_is_withdrawn),
     (
         "found::checks_and_faults_need_no_programs_in_the_images",
         found::checks_and_faults_need_no_programs_in_the_images,

@@ -62,7 +62,7 @@ fn a_missing_program_of_another_lab_is_reported_with_its_package() {
 fn a_failing_service_is_reported_with_its_log() {
     let sandbox = Sandbox::new();
     let failing = sandbox.dir().join("java");
-    std::fs::write(&failing, "#!/bin/sh\necho no such option; exit 3\n").unwrap();
+    std::fs::write(&failing, "#!/bin/sh\necho java: not found; exit 3\n").unwrap();
     std::fs::set_permissions(&failing, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     let keeper = lab("keeper");
     let deploy = |more: &[&str]| {
@@ -70,7 +70,7 @@ fn a_failing_service_is_reported_with_its_log() {
         CommandResult::of(sandbox.command(&args).env("LABRUN_JAVA", &failing).output().unwrap()).ends(4)
     };
     let result = deploy(&[]);
-    assert!(result.err.contains("zoo is not ready") && result.err.contains("no such option"), "{}", result.err);
+    assert!(result.err.contains("zoo is not ready") && result.err.contains("java: not found"), "{}", result.err);
     assert!(result.err.contains("labrun destroy"), "{}", result.err);
     assert_eq!(sandbox.state("keeper")["phase"], "failed");
     assert!(!sandbox.processes().is_empty(), "it was to be left for a look");

@@ -72,6 +72,16 @@ fn a_service_that_keeps_failing_is_reported_with_its_log() {
     sandbox.assert_nothing_left();
 }
 
+#[test]
+fn a_crash_is_a_mistake_in_any_words_unless_they_are_about_the_machine() {
+    for (words, code) in [("FATAL no such directive", 1), ("no licence", 3), ("FATAL Address already in use", 4)] {
+        let sandbox = Sandbox::new();
+        let lab = changed(&sandbox, "[./write]", &format!("[sh, -c, 'echo {words}; exit 3']"));
+        let output = sandbox.labrun(&["run", &lab, "--clean"]).ends(code).all();
+        assert!(output.contains(words) && output.contains("report.en.md") == (code != 4), "{output}");
+    }
+}
+
 /// The loader prints a warning for each program that gets the variable. labrun-agent, which may be root, must not.
 #[test]
 fn the_variables_of_a_lab_reach_only_its_own_programs() {

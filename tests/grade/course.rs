@@ -75,7 +75,7 @@ fn submission(number: usize) -> (Option<Files>, Expected) {
     let access = [
         ("docker-compose.yml", "    restart: always\n    hostname: zoo\n", "    privileged: true\n    hostname: zoo\n"),
         ("docker-compose.yml", "    restart: always\n    hostname: zoo\n", "    network_mode: host\n"),
-        ("docker-compose.yml", "./haproxy.cfg:", "../haproxy.cfg:"),
+        ("docker-compose.yml", "./haproxy.cfg:", "../../../haproxy.cfg:"),
         ("docker-compose.yml", "./haproxy.cfg:", "/var/run/docker.sock:/var/run/docker.sock\n      - ./haproxy.cfg:"),
         (
             "docker-compose.yml",

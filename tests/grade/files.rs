@@ -94,6 +94,11 @@ fn parts_of_a_course_are_merged() {
         marks(&to.path().join("all")).iter().map(|mark| mark["student"].as_str().unwrap().to_owned()).collect();
     assert_eq!(names, ["anna", "bo", "cleo"]);
     assert!(to.path().join("all/bo/feedback.html").is_file());
+    course::write_files(&dir.path().join("dora"), &vec![("README.md".to_owned(), "later".to_owned())]);
+    for (number, code) in [(1, 0), (2, 3)] {
+        grade(dir.path(), &part(number), &["--lint-only", "--partition", &format!("{number}/2")]).ends(code);
+    }
+    assert!(merge(&[1, 2], 3).out.contains("4 submissions, 3 with a mark, 1 need attention"));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::candidate::Candidate;
 use super::problem::node_advice;
 use super::wanted::{Fit, Place, Sign, Wanted};
-use super::{Counterparts, MappingProblem, ports};
+use super::{Counterparts, Doubt, MappingProblem, ports};
 use labrun_lab::locale::in_each;
 use labrun_lab::localized;
 use labrun_lab::model::Text;
@@ -14,11 +14,14 @@ struct Assignment<'a> {
     wanted: &'a [Wanted],
     candidates: &'a [Candidate],
     pairs: Vec<(&'a Wanted, &'a Candidate)>,
-    doubts: Vec<Text>,
+    doubts: Vec<Doubt>,
+    /// The order that is asked for, and the number of those of the nodes so far.
+    order: usize,
+    orders: usize,
 }
 
-pub fn assign(wanted: &[Wanted], candidates: &[Candidate]) -> Result<Counterparts, MappingProblem> {
-    let mut all = Assignment { wanted, candidates, pairs: Vec::new(), doubts: Vec::new() };
+pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Result<Counterparts, MappingProblem> {
+    let mut all = Assignment { wanted, candidates, pairs: Vec::new(), doubts: Vec::new(), order, orders: 1 };
     for node in wanted {
         let has_label = |it: &&Candidate| it.labels.node.as_ref().is_some_and(|label| label.value == node.name);
         let found = candidates.iter().find(has_label).or_else(|| all.namesake(node));
@@ -28,10 +31,11 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate]) -> Result<Counterpart
         all.assign_nodes_like(first)?;
     }
     all.pairs.sort_by_key(|(node, _)| wanted.iter().position(|other| other.name == node.name));
-    let mut doubts = Vec::from_iter(all.pairs.iter().find_map(|(node, chosen)| all.doubt(node, chosen)));
+    let mut doubts =
+        Vec::from_iter(all.pairs.iter().find_map(|(node, chosen)| all.doubt(node, chosen)).map(Doubt::Choice));
     doubts.append(&mut all.doubts);
     let nodes = all.pairs.iter().map(|(node, candidate)| ports::map(node, candidate, &mut doubts));
-    Ok(Counterparts { nodes: nodes.collect::<Result<_, _>>()?, doubts })
+    Ok(Counterparts { nodes: nodes.collect::<Result<_, _>>()?, doubts, orders: all.orders })
 }
 
 impl<'a> Assignment<'a> {
@@ -58,6 +62,12 @@ impl<'a> Assignment<'a> {
         let with_fit = |it| Some((nodes.iter().filter_map(|node| node.fit(it)).max()?, it));
         let mut pool: Vec<(Fit, &Candidate)> = self.free().filter_map(with_fit).collect();
         pool.retain(|(fit, it)| others.iter().all(|other| other.fit(it).map(Fit::of_kind) <= Some(fit.of_kind())));
+        if pool.len() < nodes.len() {
+            // A service that has failed is the node that it was meant to be.
+            let is_unclaimed =
+                |it: &&Candidate| it.has_failed() && self.wanted.iter().all(|node| node.fit(it).is_none());
+            pool.extend(self.free().filter(is_unclaimed).take(nodes.len() - pool.len()).map(|it| (Fit::FAILED, it)));
+        }
         if let Some(node) = nodes.get(pool.len()) {
             let seen = in_each(|| Vec::from_iter(self.candidates.iter().map(Candidate::described)).join("; "));
             return Err(MappingProblem::Missing { node: node.name.clone(), seen });
@@ -77,8 +87,15 @@ impl<'a> Assignment<'a> {
         pool.sort_by_key(|it| (has_roles && !is_primary(it), it.1.has_dependencies, position(it.1)));
         nodes.sort_by_key(|node| node.place == Place::Standby);
         let is_guessed = if first.is_postgres() { primaries > 1 } else { !is_any_right };
+        let can_try_all = is_guessed && nodes.iter().all(|node| node.place == first.place);
+        for at in (0..pool.len()).filter(|_| can_try_all) {
+            let choices = pool.len() - at;
+            pool[at..=at + self.order / self.orders % choices].rotate_right(1);
+            self.orders = self.orders.saturating_mul(choices);
+        }
         if let ([node, _, ..], [(_, chosen), (_, other), ..], true) = (&nodes[..], &pool[..], is_guessed) {
-            self.doubts.push(could_be(node, chosen, other));
+            let doubt = could_be(node, chosen, other);
+            self.doubts.push(if can_try_all { Doubt::Order(doubt) } else { Doubt::Choice(doubt) });
         }
         self.pairs.extend(nodes.into_iter().zip(pool.into_iter().map(|(_, candidate)| candidate)));
         Ok(())
@@ -91,7 +108,11 @@ impl<'a> Assignment<'a> {
         let is_stated = chosen.labels.node.is_some() || (name == service && is_complete);
         let is_rival =
             |fit: Fit| fit.sign > Sign::Ports && (fit.sign == Sign::Program || fit.is_complete() || !is_complete);
-        match self.free().find(|other| node.fit(other).is_some_and(is_rival)) {
+        // Nothing shows what a failed service would have run, so any other one that listens can be meant.
+        let is_other = |other: &&Candidate| {
+            node.fit(other).is_some_and(is_rival) || (own.is_none() && name != service && !other.ports().is_empty())
+        };
+        match self.free().find(is_other) {
             // It can take over a role, whatever the others are called.
             Some(Candidate { service: other, .. }) if node.place == Place::Interchangeable => Some(in_each(|| {
                 localized!(

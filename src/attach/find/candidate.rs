@@ -53,6 +53,11 @@ impl Candidate {
         matches!(self.state, State::Running | State::Restarting)
     }
 
+    /// Whether it has ended with an error, or certainly serves nothing.
+    pub fn has_failed(&self) -> bool {
+        self.state != State::Finished && self.listening.is_empty() && !self.is_probed
+    }
+
     /// The ports that other containers can reach.
     pub fn ports(&self) -> BTreeSet<u16> {
         self.listening.iter().filter(|address| !address.ip().is_loopback()).map(SocketAddr::port).collect()

@@ -49,7 +49,28 @@ pub struct Counterparts {
     /// In the lab's order.
     pub nodes: Vec<Counterpart>,
     /// The choices that only a pass confirms. A failure can be their result.
-    pub doubts: Vec<Text>,
+    pub doubts: Vec<Doubt>,
+    /// In how many ways the containers of a [`Doubt::Order`] can be paired with their nodes.
+    pub orders: usize,
+}
+
+/// Why a failure may be labrun's own.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Doubt {
+    /// Another container or port can be meant. A label would decide.
+    Choice(Text),
+    /// Equal containers can be meant in another order.
+    Order(Text),
+    /// This service runs, but has no open port. It may only be slow.
+    NotListening(String, Text),
+}
+
+impl Doubt {
+    /// Its description.
+    pub fn text(&self) -> &Text {
+        let (Doubt::Choice(text) | Doubt::Order(text) | Doubt::NotListening(_, text)) = self;
+        text
+    }
 }
 
 /// What one look at a project's containers shows.
@@ -74,11 +95,11 @@ pub(crate) async fn in_containers(engine: &Engine, all: &Containers, project: &P
     if let Err(problem) = check_labels(project, lab) {
         return Survey { found: Err(problem), can_change: false };
     }
-    conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await)
+    conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await, all.order)
 }
 
-fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate]) -> Survey {
-    let found = assign::assign(wanted, candidates);
+fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate], order: usize) -> Survey {
+    let found = assign::assign(wanted, candidates, order);
     let can_change = candidates.iter().filter(|it| it.is_running()).any(|candidate| match &found {
         Ok(found) => match found.nodes.iter().find(|node| node.service == candidate.service) {
             Some(node) => !node.is_listening,

@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, State};
 use super::labels::wrong;
 use super::problem::port_advice;
 use super::wanted::Wanted;
-use super::{Counterpart, MappingProblem};
+use super::{Counterpart, Doubt, MappingProblem};
 use labrun_lab::kinds::Port;
 use labrun_lab::locale::in_each;
 use labrun_lab::localized;
-use labrun_lab::model::Text;
 
 /// A lab's own program runs without root, so it cannot have these ports, but an image usually does.
 const WELL_KNOWN: [(&str, u16); 2] = [("http", 80), ("https", 443)];
@@ -30,7 +29,7 @@ pub fn usual(port: &Port, candidate: &Candidate) -> BTreeSet<u16> {
 }
 
 /// The node with its ports. One that the container lacks keeps the lab's number, and the checks that need it fail.
-pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Text>) -> Result<Counterpart, MappingProblem> {
+pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Result<Counterpart, MappingProblem> {
     let (service, open, mut chosen) = (&candidate.service, candidate.ports(), labelled(node, candidate)?);
     let is_published = |own: &u16| candidate.published.iter().any(|(_, port)| port == own);
     let free = |ports: BTreeSet<u16>, chosen: &IndexMap<String, u16>| {
@@ -39,8 +38,12 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Text>) -> Resu
         let has_published = free.iter().any(is_published);
         Vec::from_iter(free.into_iter().filter(|port| !has_published || is_published(port)))
     };
+    let is_silent = candidate.listening.is_empty() && candidate.state == State::Running && !candidate.is_probed;
+    if is_silent && !node.ports.is_empty() {
+        doubts.push(Doubt::NotListening(service.clone(), in_each(|| candidate.described())));
+    }
     let mut doubt = |port: &Port, number: u16| {
-        doubts.push(in_each(|| {
+        doubts.push(Doubt::Choice(in_each(|| {
             localized!(
                 "{}; проверки считали портом `{}` порт {number}; {}",
                 "{}; for the port `{}`, the checks used {number}; {}",
@@ -48,7 +51,7 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Text>) -> Resu
                 port.name,
                 port_advice(service, &port.name)
             )
-        }));
+        })));
     };
     for port in node.ports.iter().filter(|port| !candidate.labels.ports.contains_key(&port.name)) {
         let as_in_lab = candidate.published.iter().find(|(host, _)| Some(*host) == port.publish);
@@ -79,9 +82,7 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Text>) -> Resu
             }
             chosen.insert(port.name.clone(), *own);
         }
-        ([port, ..], []) if candidate.is_probed || (open.is_empty() && candidate.is_running()) => {
-            doubt(port, port.number);
-        }
+        ([port, ..], []) if candidate.is_probed => doubt(port, port.number),
         (_, []) => {}
         ([port, ..], _) => {
             let seen = in_each(|| candidate.described());

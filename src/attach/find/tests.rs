@@ -35,7 +35,7 @@ fn project(labels: &str) -> Project {
 
 /// The services with their ports in the lab's order, with `?` for a doubt and `…` if it can change.
 fn found(lab: &Topology, candidates: &[Candidate]) -> String {
-    let survey = conclude(&wanted::of_lab(lab), candidates);
+    let survey = conclude(&wanted::of_lab(lab), candidates, 0);
     let found = match survey.found {
         Ok(found) => found,
         Err(problem) => return with_remedy(&problem).get(Lang::En).to_owned(),
@@ -131,4 +131,26 @@ fn postgres_nodes_are_paired_by_their_roles() {
     let all = [standby, runs("pooler", "pgbouncer", &[5432]), runs("p", "postgres -p 5433", &[5433])];
     assert_eq!(found(&lab, &all), "p[5433] s[5432]");
     assert!(found(&lab, &all[1..]).contains("`b` was not found"));
+}
+
+#[test]
+fn a_service_that_has_failed_is_the_node_that_is_missing() {
+    let lab = lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres", "standby_of": "a"}}));
+    let (primary, failed) =
+        (runs("p", "postgres", &[5432]), Candidate { state: State::Failed, ..runs("s", "bash /s.sh", &[]) });
+    assert_eq!(found(&lab, &[failed.clone(), primary.clone()]), "p[5432] s[5432]");
+    assert_eq!(found(&lab, &[failed, primary, runs("other", "server", &[5000])]), "p[5432] s[5432]?");
+}
+
+#[test]
+fn each_order_of_equal_servers_can_be_asked_for() {
+    let wanted =
+        wanted::of_lab(&lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres"}, "c": {"kind": "postgres"}})));
+    let all = ["x", "y", "z"].map(|name| runs(name, "postgres", &[5432]));
+    let in_order = |order| {
+        let found = conclude(&wanted, &all, order).found.unwrap();
+        assert!(found.orders == 6 && matches!(found.doubts[..], [Doubt::Order(_)]));
+        String::from_iter(found.nodes.into_iter().map(|node| node.service))
+    };
+    assert_eq!([0, 1, 2, 3, 4, 5].map(in_order), ["xyz", "yxz", "zxy", "xzy", "yzx", "zyx"]);
 }

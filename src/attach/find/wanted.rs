@@ -111,6 +111,10 @@ impl Wanted {
 }
 
 impl Fit {
+    /// That of a container which shows nothing.
+    pub const FAILED: Fit =
+        Fit { sign: Sign::Ports, has_enough_ports: false, usual_ports: 0, ports_published_alike: 0, publishes: false };
+
     pub fn is_complete(self) -> bool {
         self.sign == Sign::Serves && self.has_enough_ports
     }

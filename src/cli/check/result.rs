@@ -92,10 +92,14 @@ pub fn conclusion(outcome: &Outcome, summary: Option<String>, lang: Lang) -> Str
         lines.extend(outcome.errors().map(|error| mistake(error, lang)));
     }
     lines
-        + &match (outcome.status, outcome.points) {
+        + &match (outcome.status, outcome.points.or(outcome.provisional)) {
             (Status::Rejected, _) => localized!(
                 "баллов нет: labrun grade не запускает проект, которому нужен доступ к компьютеру\n",
                 "no points: labrun grade does not start a project that wants access to the computer\n"
+            ),
+            (_, Some(Points { reached, of })) if outcome.points.is_none() => localized!(
+                "баллы неизвестны: проверку не удалось довести до результата; последний запуск дал {reached} из {of}\n",
+                "the points are unknown: the checks did not reach a result; the last run gave {reached} of {of}\n"
             ),
             (_, Some(Points { reached, of })) if !outcome.attention.is_empty() => localized!(
                 "labrun grade предложил бы {reached} из {of} и оставил бы решение преподавателю\n",

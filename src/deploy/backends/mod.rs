@@ -11,9 +11,7 @@ pub mod local;
 pub mod log;
 pub(crate) mod program;
 pub(crate) mod shell;
-mod tail;
 
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -25,7 +23,6 @@ use labrun_diagnosis::Process;
 use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
 use labrun_operation::progress::Progress;
-use log::LastLines;
 use program::{GiveUp, ProgramEnd};
 
 /// The status of a node's service.
@@ -226,18 +223,6 @@ pub trait Backend: Send + Sync {
     }
     /// Passes a part of the node's log to `take`, and returns the mark at which a later call can continue.
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError>;
-    /// Returns the end of the node's log, as evidence of why it does not start.
-    async fn log_end(&self, node: &str) -> String {
-        let mut last = LastLines::new(tail::LINES_READ);
-        let mut take = |piece: &[u8]| {
-            last.push(piece);
-            ControlFlow::Continue(())
-        };
-        match self.logs(node, LogPart::Last(tail::LINES_READ), &mut take).await {
-            Ok(_) => tail::shown(&tail::of(&String::from_utf8_lossy(&last.end()), tail::LINES_SHOWN)),
-            Err(error) => format!("its log cannot be read: {error}"),
-        }
-    }
     /// Creates a copy of the deployment's project for testing a control question, or returns why this is not possible.
     async fn trial(&self) -> Result<Box<dyn Trial>, Text> {
         Err(Text::Each {

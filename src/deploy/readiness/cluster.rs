@@ -4,6 +4,7 @@ use labrun_lab::localized;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use super::diagnosis::log_excerpt;
 use crate::{DeployError, DeployedNode, Deployment, NodeStatus, Progress};
 use labrun_observe::{ClusterView, NotReady, SuspectedCause, not_ready};
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -31,7 +32,7 @@ pub async fn until_ready(deployment: &Deployment, limit: Duration, progress: &dy
     let Err(Unmet::TimedOut { after, last: last_status }) = ready.await else { return Ok(()) };
     let last = last.into_inner().unwrap_or_else(PoisonError::into_inner);
     let (view, suspects) = last.map(|(view, found)| (view, found.suspects)).unwrap_or_default();
-    let evidence = evidence(deployment, &view, &nodes(deployment, &suspects)).await;
+    let evidence = evidence(deployment, &view, &suspects).await;
     Err(DeployError::NotUp {
         node: localized!("кластер", "the cluster"),
         after_s: after.as_secs(),
@@ -40,13 +41,13 @@ pub async fn until_ready(deployment: &Deployment, limit: Duration, progress: &dy
     })
 }
 
-/// The status of each of these nodes, with the end of its log.
-pub async fn evidence(deployment: &Deployment, view: &ClusterView, nodes: &[&DeployedNode]) -> String {
+/// The status of each suspected node, with an excerpt of its log.
+pub async fn evidence(deployment: &Deployment, view: &ClusterView, suspects: &[SuspectedCause]) -> String {
     let backend = deployment.backend();
     let mut evidence = Vec::new();
-    for node in nodes {
+    for node in nodes(deployment, suspects) {
         let process = backend.status(&node.name).await.ok();
-        let log = deployment.plan.masked(&backend.log_end(&node.name).await);
+        let log = log_excerpt(&*backend, &node.name).await;
         evidence.push(format!("{}; {log}", doing(node, process.as_ref(), view)));
     }
     evidence.join("\n\n")

@@ -49,8 +49,11 @@ pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Optio
 }
 
 /// The addresses on which the programs in a node's container listen; `None` if they cannot be read.
-pub async fn listening_addresses(backend: &dyn Backend, node: &str) -> Option<Vec<SocketAddr>> {
-    listening_in(&backend.exec(node, &LISTENING_COMMAND.map(str::to_owned), COMMAND_LIMIT).await.ok()?.stdout)
+pub async fn listening(backend: &dyn Backend, node: &str) -> Option<labrun_diagnosis::Listening> {
+    let tables = backend.exec(node, &LISTENING_COMMAND.map(str::to_owned), COMMAND_LIMIT).await.ok()?.stdout;
+    let addresses = std::collections::BTreeSet::from_iter(listening_in(&tables)?);
+    let addresses = addresses.iter().take(20).map(ToString::to_string).collect();
+    Some(labrun_diagnosis::Listening { node: node.to_owned(), addresses })
 }
 
 /// The command that prints the sockets of a container.

@@ -1,10 +1,14 @@
 //! A deployment that started, but whose cluster did not become ready.
 
+use labrun_diagnosis::{Diagnosis, Origin};
+use labrun_lab::locale::{in_each, lang};
+use labrun_lab::localized;
+use labrun_lab::model::Text;
+
 use super::cluster::evidence;
-use super::diagnosis::{Cause, end_of_log, rejected};
-use crate::{DeployError, Deployment, NodeStatus};
-use labrun_lab::locale;
-use labrun_lab::model::{Lang, Text};
+use super::diagnosis::{Concern, Watch};
+use crate::{DeployError, Deployment};
+use labrun_observe::not_ready;
 
 /// Why the cluster of a deployment is not ready, although this machine works.
 #[derive(Debug)]
@@ -19,35 +23,40 @@ pub struct Unready {
 
 impl Unready {
     /// A mistake in the lab.
-    pub async fn mistake(deployment: &Deployment, cause: Cause) -> Unready {
-        let nodes: Vec<_> = cause.nodes.iter().filter_map(|name| deployment.node(name)).collect();
-        let evidence = evidence(deployment, &deployment.observer().look().await, &nodes).await;
-        let error = DeployError::Mistake { reason: cause.text.get(locale::lang()).to_owned(), evidence };
-        Unready { reason: cause.text, is_mistake: true, error }
+    pub async fn mistake(deployment: &Deployment, found: Diagnosis) -> Unready {
+        let evidence = match found.error() {
+            Some(_) => found.text(lang()).trim_end().to_owned(),
+            None => {
+                let observer = deployment.observer();
+                let view = observer.look().await;
+                let suspects = not_ready(&view, observer.proxy_page()).map(|it| it.suspects).unwrap_or_default();
+                evidence(deployment, &view, &suspects).await
+            }
+        };
+        let reason = found.brief();
+        let error = DeployError::Mistake { reason: reason.get(lang()).to_owned(), evidence };
+        Unready { reason, is_mistake: true, error }
     }
 
-    /// Decides whether an error of the start says anything about this machine. If not, it is returned as `Ok`.
+    /// Decides by its diagnosis whether an error of the start is a failure of this machine. If not, it is returned as `Ok`.
     pub async fn of(deployment: &Deployment, error: DeployError) -> Result<Unready, DeployError> {
         let DeployError::NotUp { node, after_s, last_status, .. } = &error else { return Err(error) };
         let backend = deployment.backend();
-        if deployment.node(node).is_some() {
-            let log = end_of_log(&*backend, node).await;
-            let is_running = matches!(backend.status(node).await, Ok(NodeStatus::Running { restarts: 0, .. }));
-            if let (false, Some(why)) = (is_running, rejected(&log)) {
-                let text = Text::Each {
-                    ru: format!("{node} не запускается, потому что его настройки неверны: {}", why.get(Lang::Ru)),
-                    en: format!("{node} does not start, because its configuration is not valid: {}", why.get(Lang::En)),
-                };
-                return Ok(Unready::mistake(deployment, Cause { text, nodes: vec![node.clone()] }).await);
+        let found = Watch::new(&*backend).diagnose(&Concern { uses_proxy: true, ..Concern::default() }).await;
+        match found {
+            Some(found) if found.origin == Origin::Machine => return Err(error),
+            // A program that still runs may only be slow.
+            Some(found) if found.origin < Origin::Machine && found.ending.is_some() => {
+                return Ok(Unready::mistake(deployment, found).await);
             }
-            if !is_running {
-                return Err(error);
-            }
+            _ => {}
         }
-        let reason = Text::Each {
-            ru: format!("{node} не готов за {after_s} с, и причина неизвестна: {last_status}"),
-            en: format!("{node} is not ready after {after_s} s, and the cause is unknown: {last_status}"),
-        };
+        let reason = in_each(|| {
+            localized!(
+                "{node} не готов за {after_s} с, и причина неизвестна: {last_status}",
+                "{node} is not ready after {after_s} s, and the cause is unknown: {last_status}"
+            )
+        });
         Ok(Unready { reason, is_mistake: false, error })
     }
 }

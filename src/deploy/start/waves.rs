@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 
+use crate::readiness::diagnosis::log_excerpt;
 use crate::readiness::probe;
 use crate::{Backend, DeployError, DeployedNode, NodeStatus, Progress};
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -132,7 +133,7 @@ async fn leader_for(backend: &dyn Backend, proxy: &DeployedNode, progress: &dyn 
 }
 
 async fn not_up(backend: &dyn Backend, node: &DeployedNode, after: Duration, last_status: String) -> DeployError {
-    let evidence = backend.deployment().plan.masked(&backend.log_end(&node.name).await);
+    let evidence = log_excerpt(backend, &node.name).await;
     DeployError::NotUp { node: node.name.clone(), after_s: after.as_secs(), last_status, evidence }
 }
 

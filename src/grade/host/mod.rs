@@ -21,8 +21,8 @@ use labrun_lab::yaml::{self, Entry, Node};
 /// The keys at the top level of a compose file.
 const TOP: [&str; 8] = ["version", "name", "services", "networks", "volumes", "configs", "secrets", "include"];
 
-/// Checks the compose files of a project.
-pub fn judge(submission: &Submission) -> Vec<Diagnostic> {
+/// Checks the compose files of a project. `above` is the number of folders above it that belong to the submission.
+pub fn judge(submission: &Submission, above: usize) -> Vec<Diagnostic> {
     // Each line is read alone, so that a quote in one cannot hide the variable in another.
     let lines = submission.source(".env").into_iter().flat_map(|file| file.text.lines());
     let variables: std::collections::HashMap<_, _> = lines.flat_map(environment).collect();
@@ -34,7 +34,7 @@ pub fn judge(submission: &Submission) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     let separator = variables.get("COMPOSE_PATH_SEPARATOR").map_or(":", String::as_str);
     let named = variables.get("COMPOSE_FILE").into_iter().flat_map(|list| list.split(separator));
-    if let Some(outside) = named.into_iter().find(|path| !Paths::of_file("").contains(path)) {
+    if let Some(outside) = named.into_iter().find(|path| !Paths::of_file("", 0).contains(path)) {
         let message = localized!(
             "`COMPOSE_FILE` в .env указывает на `{outside}`, вне папки проекта",
             "`COMPOSE_FILE` in .env names `{outside}`, outside the project's folder"
@@ -46,7 +46,7 @@ pub fn judge(submission: &Submission) -> Vec<Diagnostic> {
     for file in files.filter(|file| file.name.ends_with(".yml") || file.name.ends_with(".yaml")) {
         let Ok(mut tree) = yaml::parse(file) else { continue };
         tree.change_texts(&|text| expand(text, &known));
-        findings.extend(Rules::new(file, Paths::of_file(&file.name)).judge(&tree));
+        findings.extend(Rules::new(file, Paths::of_file(&file.name, above)).judge(&tree));
     }
     findings
 }
@@ -102,7 +102,8 @@ impl<'a> Rules<'a> {
     /// A volume or network of the whole project.
     fn shared(&mut self, kind: &str, entry: &Entry) {
         let is_external = entry.value.get("external").is_some_and(|value| value.scalar().as_deref() != Some("false"));
-        if is_external {
+        // The copy gets a network of its own instead. A volume would lack the data that the project expects in it.
+        if is_external && kind == "volumes" {
             let what = localized!(
                 "`{}` создан вне проекта, и им могут пользоваться другие",
                 "`{}` is not part of the project, and others can use it",
@@ -175,7 +176,7 @@ mod tests {
 
     fn findings(text: &str) -> Vec<(usize, String)> {
         let files = [Arc::new(File::new("docker-compose.yml", text)), Arc::new(File::new(".env", "ROOT=/\nHERE=.\n"))];
-        let found = judge(&Submission::of(&files));
+        let found = judge(&Submission::of(&files), 0);
         assert!(found.iter().all(|finding| finding.code == Code::HostAccess && finding.help.is_some()));
         let line = |finding: &Diagnostic| files[0].position(finding.labels[0].0.start).0;
         found.iter().map(|finding| (line(finding), finding.message.clone())).collect()
@@ -247,14 +248,14 @@ mod tests {
         );
         let mut lines = lines(text);
         lines.sort_unstable();
-        assert_eq!(lines, [4, 5, 7, 8, 10, 11, 12]);
+        assert_eq!(lines, [4, 5, 8, 10, 11, 12]);
     }
 
     #[test]
     fn variables_cannot_select_a_compose_file_elsewhere() {
         let judged = |text: &str| {
             let files = [("docker-compose.yml", "services: {a: {image: x}}\n"), (".env", text)];
-            judge(&Submission::of(&files.map(|(name, text)| Arc::new(File::new(name, text))))).len()
+            judge(&Submission::of(&files.map(|(name, text)| Arc::new(File::new(name, text)))), 0).len()
         };
         assert_eq!(judged("COMPOSE_FILE=docker-compose.yml:../../other.yml\n"), 1);
         assert_eq!(judged("COMPOSE_FILE=docker-compose.yml\n"), 0);

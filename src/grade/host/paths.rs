@@ -13,8 +13,9 @@ pub struct Paths<'a> {
 impl Paths<'_> {
     /// For a compose file with this path in the project. Compose uses the folder of the main file for some paths of other
     /// files, so that a path that is in the project in one case can be outside in the other. Completed files show this.
-    pub fn of_file(path: &str) -> Self {
-        Paths { depth: path.matches('/').count(), folder: None }
+    /// `above` is the number of folders above the project's that belong to the submission.
+    pub fn of_file(path: &str, above: usize) -> Self {
+        Paths { depth: above + path.matches('/').count(), folder: None }
     }
 }
 

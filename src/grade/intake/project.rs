@@ -20,6 +20,8 @@ use crate::handed_lab;
 pub struct Chosen {
     /// Its folder.
     pub dir: PathBuf,
+    /// The folder that its paths must stay in. It is that of the whole submission if a compose file has `..`.
+    pub root: PathBuf,
     /// The other projects of the submission, which are older.
     pub older: Vec<PathBuf>,
     /// Whether it is not clear which of several projects is the latest.
@@ -109,7 +111,18 @@ fn latest(
     let first = all.next()?;
     let others: Vec<Candidate> = all.filter(|other| other.fits == first.fits).collect();
     let is_unclear = others.iter().any(|other| (other.order, other.newest) == (first.order, first.newest));
-    Some(Chosen { dir: first.dir, older: others.into_iter().map(|other| other.dir).collect(), is_unclear })
+    let mut parts = folders.iter().map(|(folder, _)| folder);
+    let root = parts.find(|part| first.dir.starts_with(part) && **part != first.dir && leaves_folder(&first.dir));
+    Some(Chosen {
+        root: root.unwrap_or(&first.dir).clone(),
+        dir: first.dir,
+        older: others.into_iter().map(|other| other.dir).collect(),
+        is_unclear,
+    })
+}
+
+fn leaves_folder(dir: &Path) -> bool {
+    labrun_compose::read(dir).is_ok_and(|read| read.compose_trees.iter().any(|(file, _)| file.text.contains("..")))
 }
 
 /// The folders with a compose file, without those below them. If there is none, the folders with other files of a

@@ -16,7 +16,11 @@ pub fn explanation(outcome: &Outcome) -> String {
             "The project was not started, because it wants access to the computer that grades the submissions. Remove these \
              settings and submit it again."
         ),
-        (Status::Open, _) | (_, None) => localized!(
+        (Status::Open, Some(Points { reached, of })) => localized!(
+            "Автоматической оценки нет; предложено {reached} из {of}. Работу посмотрит преподаватель.",
+            "There is no automatic mark; {reached} of {of} points are proposed. The instructor will look at the submission."
+        ),
+        (_, None) => localized!(
             "Автоматической оценки нет. Работу посмотрит преподаватель.",
             "There is no automatic mark. The instructor will look at the submission."
         ),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use super::busy;
 use super::load::Load;
 
 /// The most clusters per processor, and in all. Docker has address ranges for about 30 networks.
@@ -18,6 +19,8 @@ const WINDOW: Duration = Duration::from_secs(3);
 /// What must be free for another cluster. It starts with a burst of work, and the others have time limits.
 const IDLE_PERCENT: u64 = 35;
 const MEMORY_MIB: u64 = 2048;
+/// How long a cluster whose image is built waits for free processor time.
+const AFTER_BUILD: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How many clusters run at the same time.
@@ -48,6 +51,8 @@ pub struct Admission {
     load: Option<fn() -> Option<Load>>,
     /// One for each [`Queue`]. The attempt at its head holds the lock.
     queues: [tokio::sync::Mutex<()>; 3],
+    /// The queue of those that have built their images.
+    built: tokio::sync::Mutex<()>,
     state: Mutex<State>,
 }
 
@@ -66,6 +71,8 @@ pub struct Permit<'a> {
     admission: &'a Admission,
     /// The number of its start, if nothing else ran then.
     first: Option<usize>,
+    given: Instant,
+    busy: Mutex<busy::Begun>,
 }
 
 impl Admission {
@@ -79,7 +86,7 @@ impl Admission {
     }
 
     fn with(most: usize, load: Option<fn() -> Option<Load>>) -> Admission {
-        Admission { most, load, queues: Default::default(), state: Mutex::default() }
+        Admission { most, load, queues: Default::default(), built: Default::default(), state: Mutex::default() }
     }
 
     /// Waits until a cluster may start.
@@ -110,7 +117,12 @@ impl Admission {
         }
         let (starts, running) = (state.starts + 1, state.running + 1);
         *state = State { running, is_exclusive: queue == Queue::Exclusive, starts, last_start: Some(Instant::now()) };
-        Some(Permit { admission: self, first: (running == 1).then_some(starts) })
+        Some(Permit {
+            admission: self,
+            first: (running == 1).then_some(starts),
+            given: Instant::now(),
+            busy: busy::begin().into(),
+        })
     }
 
     /// Takes some time. Where the load is unknown, one cluster runs at a time.
@@ -133,6 +145,25 @@ impl Admission {
 }
 
 impl Permit<'_> {
+    /// Waits until the cluster may start after its build. A build leaves the processors idle, so others have been admitted
+    /// in the meantime, and all would start at once.
+    pub async fn after_build(&self) {
+        let admission = self.admission;
+        if admission.load.is_some() && self.given.elapsed() > SPACING && !self.was_alone() {
+            let _head = admission.built.lock().await;
+            let is_settled = || admission.state().last_start.is_none_or(|start| start.elapsed() >= SPACING);
+            let free = async { while !(admission.measure_capacity().await && is_settled()) {} };
+            let _ = tokio::time::timeout(AFTER_BUILD, free).await;
+            admission.state().last_start = Some(Instant::now());
+        }
+        *self.busy.lock().unwrap_or_else(PoisonError::into_inner) = busy::begin();
+    }
+
+    /// The part of the cluster's time in which programs waited for a processor, in percent.
+    pub fn busy_percent(&self) -> Option<u64> {
+        self.busy.lock().unwrap_or_else(PoisonError::into_inner).percent()
+    }
+
     /// Whether no other cluster has run since it was given.
     pub fn was_alone(&self) -> bool {
         self.first == Some(self.admission.state().starts)
@@ -191,6 +222,18 @@ mod tests {
             let starts = schedule(Admission::with(3, Some(load)), &[First; 2]).await;
             assert!(starts[0] == (0, true) && starts[1].0 >= 60, "{starts:?}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn clusters_that_have_waited_for_one_build_start_one_by_one() {
+        let (start, admission) = (Instant::now(), Admission::with(3, Some(machine::<50, 8000>)));
+        let starts = join_all([(); 3].map(|()| async {
+            let permit = admission.admit(First).await;
+            tokio::time::sleep_until(start + Duration::from_secs(100)).await;
+            permit.after_build().await;
+            start.elapsed().as_secs()
+        }));
+        assert_eq!(starts.await, [103, 112, 121]);
     }
 
     #[tokio::test(start_paused = true)]

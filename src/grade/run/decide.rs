@@ -1,5 +1,5 @@
 //! Decides from what the attempts have shown: a mark, another run, or a person. A failure of the machine never costs
-//! points, a failure after a fault must be explained or seen twice, and a final 0 needs a cause.
+//! points, and a failure after a fault or without any points must be explained or seen twice.
 
 use labrun_diagnosis::Origin;
 
@@ -18,6 +18,10 @@ pub struct Observed {
     pub points: Points,
     /// Where the cause of its failure lies.
     pub cause: Origin,
+    /// What was seen of its failure besides that.
+    pub sign: Sign,
+    /// How many steps passed before the first failure.
+    pub passed_steps: usize,
     /// What the files let one expect.
     pub prediction: Prediction,
     /// How busy the machine was.
@@ -37,6 +41,17 @@ pub enum Ending {
     FailedAfterFault,
     /// All checks passed.
     Passed,
+}
+
+/// What an attempt has seen of its failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sign {
+    /// Nothing that labrun or the isolation cannot have caused.
+    None,
+    /// A node did not work, or its answer was still wrong at the time limit.
+    Symptom,
+    /// Before any fault, each failed step got a wrong answer at once.
+    WrongAnswer,
 }
 
 /// What the files let one expect.
@@ -82,8 +97,8 @@ impl Observed {
             (Ending::Passed, _) => true,
             _ if self.cause == Origin::Machine && self.prediction != Prediction::GivenMistake => false,
             (_, Load::Normal) => true,
-            // No load makes a program reject its settings.
-            _ if matches!(self.cause, Origin::Node | Origin::Build) => true,
+            // No load makes a program reject its settings, or give a wrong answer at once.
+            _ if matches!(self.cause, Origin::Node | Origin::Build) || self.sign == Sign::WrongAnswer => true,
             (_, Load::Overloaded) => self.prediction != Prediction::None,
             (_, Load::OverloadedByClusters) => false,
         }
@@ -93,6 +108,7 @@ impl Observed {
     fn has_cause(&self) -> bool {
         match (self.cause, self.prediction) {
             (Origin::Node | Origin::Cluster, _) | (_, Prediction::GivenMistake) => true,
+            _ if self.sign == Sign::WrongAnswer => true,
             (cause, Prediction::Error) => matches!(cause, Origin::Build | Origin::Network),
             (_, Prediction::None) => false,
         }
@@ -100,7 +116,16 @@ impl Observed {
 
     fn can_be_chance(&self) -> bool {
         let is_predicted = self.prediction == Prediction::Error && self.load == Load::Normal;
-        self.ending == Ending::FailedAfterFault && !is_predicted && !self.has_cause()
+        match self.ending {
+            Ending::FailedAfterFault => !is_predicted && !self.has_cause(),
+            Ending::NothingWorks => self.sign == Sign::Symptom && !self.has_cause(),
+            Ending::Undecided | Ending::Failed | Ending::Passed => false,
+        }
+    }
+
+    /// Whether only the load of the machine keeps it from counting.
+    pub fn is_due_to_load(&self) -> bool {
+        !self.counts() && Observed { load: Load::Normal, ..*self }.counts()
     }
 }
 
@@ -109,8 +134,16 @@ pub fn decide(attempts: &[Observed]) -> Decision {
     let Some((last, earlier)) = attempts.split_last() else { return Decision::Run(Queue::First) };
     let is_confirmed = earlier.iter().any(|other| other.counts() && other.points == last.points);
     let stands_alone = !earlier.iter().any(Observed::counts) && !last.can_be_chance();
-    match last.counts() && (is_confirmed || stands_alone) {
-        true if last.ending == Ending::NothingWorks && !last.has_cause() => Decision::Proposal,
+    // Load does not strike at the same step each time.
+    let is_like_last = |other: &Observed| {
+        (other.counts() || other.is_due_to_load())
+            && (other.points, other.passed_steps) == (last.points, last.passed_steps)
+    };
+    let is_unchanged = attempts.len() >= MOST && attempts.iter().all(is_like_last);
+    match (last.counts() && (is_confirmed || stands_alone)) || is_unchanged {
+        true if last.ending == Ending::NothingWorks && !last.has_cause() && last.sign == Sign::None => {
+            Decision::Proposal
+        }
         true => Decision::Mark,
         false if attempts.len() >= MOST => Decision::Person,
         false if earlier.is_empty() && last.counts() => Decision::Run(Queue::Repeated),
@@ -156,9 +189,45 @@ mod tests {
             (FailedAfterFault, Unknown, error, Normal, Mark),
             (FailedAfterFault, Unknown, error, Overloaded, AGAIN),
         ] {
-            let seen = Observed { ending, points: Points { reached: 0, of: 5 }, cause, prediction, load };
+            let seen = Observed {
+                ending,
+                points: Points { reached: 0, of: 5 },
+                cause,
+                sign: Sign::None,
+                passed_steps: 0,
+                prediction,
+                load,
+            };
             assert_eq!(decide(&[seen]), expected, "{seen:?}");
         }
+    }
+
+    fn zero(sign: Sign, load: Load) -> Observed {
+        let points = Points { reached: 0, of: 5 };
+        Observed {
+            ending: NothingWorks,
+            points,
+            cause: Unknown,
+            sign,
+            passed_steps: 1,
+            prediction: Prediction::None,
+            load,
+        }
+    }
+
+    #[test]
+    fn a_zero_without_a_cause_is_final_if_a_symptom_is_seen_twice() {
+        let seen = zero(Sign::Symptom, Normal);
+        assert_eq!([decide(&[seen]), decide(&[seen, seen])], [AGAIN, Mark]);
+    }
+
+    #[test]
+    fn load_explains_neither_a_wrong_answer_nor_the_same_failure_three_times() {
+        assert_eq!(decide(&[zero(Sign::WrongAnswer, OverloadedByClusters)]), Mark);
+        let late = zero(Sign::Symptom, Overloaded);
+        assert_eq!([decide(&[late, late]), decide(&[late; 3])], [ALONE, Mark]);
+        assert_eq!(decide(&[late, Observed { passed_steps: 2, ..late }, late]), Person);
+        assert_eq!(decide(&[Observed { cause: Machine, ..late }; 3]), Person);
     }
 
     #[test]
@@ -167,6 +236,8 @@ mod tests {
             ending,
             points: Points { reached, of: 5 },
             cause: Unknown,
+            sign: Sign::None,
+            passed_steps: reached as usize,
             prediction: Prediction::None,
             load: Normal,
         };

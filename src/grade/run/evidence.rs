@@ -3,9 +3,9 @@
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::ops::ControlFlow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use labrun_diagnosis::{Diagnosis, Lines, SourceFile};
+use labrun_diagnosis::{Diagnosis, Lines, Origin};
 use labrun_lab::diagnostic::passwords;
 use labrun_report::redact;
 use labrun_topology::ConfigFile;
@@ -22,29 +22,44 @@ const LARGEST_LOG: usize = 20 << 20;
 /// The text files of a project, and the passwords in them.
 #[derive(Debug, Default)]
 pub struct Sources {
+    project: PathBuf,
     files: Vec<ConfigFile>,
+    /// Those of all files.
+    paths: Vec<String>,
     secrets: Vec<String>,
 }
 
 impl Sources {
-    /// Reads the project in this folder.
-    pub fn read(project: &Path) -> Sources {
-        let read = files(project).into_iter().filter_map(|path| {
+    /// Reads the files in `root`, which is the folder of the project or contains it.
+    pub fn read(project: &Path, root: &Path) -> Sources {
+        let mut sources = Sources { project: project.to_owned(), ..Sources::default() };
+        let mut all = files(root);
+        all.sort_by_key(|path| !path.starts_with(project));
+        let read = all.iter().filter_map(|path| {
             let is_setting = !path.extension().is_some_and(|ending| NOT_SETTINGS.iter().any(|other| ending == *other));
             path.metadata().ok().filter(|file| is_setting && file.len() <= LARGEST_FILE)?;
-            Some(ConfigFile::plain(path.strip_prefix(project).ok()?.to_str()?, fs::read_to_string(&path).ok()?))
+            Some(ConfigFile::plain(&sources.name_of(path), fs::read_to_string(path).ok()?))
         });
-        let files = Vec::from_iter(read.take(MOST_FILES));
-        let mut secrets = redact::secrets(&files);
-        secrets.extend(files.iter().flat_map(|file| variables_with_secrets(&file.content)));
-        Sources { secrets, files }
+        sources.files = read.take(MOST_FILES).collect();
+        sources.paths = all.iter().map(|path| sources.name_of(path)).collect();
+        sources.secrets = redact::secrets(&sources.files);
+        sources.secrets.extend(sources.files.iter().flat_map(|file| variables_with_secrets(&file.content)));
+        sources
     }
 
-    /// Adds the lines of the project to a diagnosis, and masks its secrets.
-    pub fn complete(&self, diagnosis: &mut Diagnosis) {
-        if diagnosis.node.is_some() || diagnosis.places.is_empty() {
-            let files = self.files.iter().map(|file| SourceFile { path: &file.path, text: &file.content });
-            diagnosis.locate(&Vec::from_iter(files));
+    /// A path as seen from the folder of the project.
+    pub fn name_of(&self, path: &Path) -> String {
+        let mut above = self.project.ancestors().enumerate();
+        let found =
+            above.find_map(|(up, folder)| Some("../".repeat(up) + &path.strip_prefix(folder).ok()?.to_string_lossy()));
+        found.unwrap_or_else(|| path.display().to_string())
+    }
+
+    /// Adds the lines of the project to the diagnosis of a service or a step, and masks its secrets.
+    pub fn complete(&self, diagnosis: &mut Diagnosis, service: Option<&str>, step: Option<&serde_json::Value>) {
+        // A failed build has its line already.
+        if diagnosis.origin != Origin::Build || diagnosis.places.is_empty() {
+            labrun_deploy::locate(diagnosis, &self.files, &self.paths, service, step);
         }
         diagnosis.mask(&|text| redact::mask(text, &self.secrets));
     }
@@ -103,7 +118,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("a.yml"), "password: first-word").unwrap();
         fs::write(dir.path().join(".env"), "DB_PASSWORD=second-word").unwrap();
-        let sources = Sources::read(dir.path());
+        let sources = Sources::read(dir.path(), dir.path());
         let mut log = sources.log_file(dir.path(), "db").unwrap();
         for piece in ["+ echo first", "-word\n\x1b[2Jsecond-word"] {
             assert!(log.write(piece.as_bytes()).is_continue());

@@ -1,7 +1,7 @@
 //! Runs the checks on the cluster of a submission, on the local backend or in isolated containers.
 
 pub mod admission;
-pub mod busy;
+mod busy;
 mod commands;
 pub mod containers;
 pub mod decide;
@@ -9,6 +9,7 @@ mod disk;
 pub mod evidence;
 mod load;
 mod local;
+pub mod outline;
 mod progress;
 pub(crate) mod services;
 mod synchronous_mode;
@@ -62,6 +63,12 @@ impl Place {
 pub struct Subject<'a> {
     /// The folder of the project.
     pub project: &'a Path,
+    /// The folder that its paths must stay in: the same, or that of the whole submission.
+    pub root: &'a Path,
+    /// Which order of equal containers to take.
+    pub order: usize,
+    /// Its right to run.
+    pub permit: Option<&'a admission::Permit<'a>>,
     /// Its text files.
     pub sources: &'a evidence::Sources,
     /// The name of the deployment.
@@ -76,6 +83,24 @@ pub struct Subject<'a> {
     pub limit: Duration,
 }
 
+/// Equal containers are tried in each order if there are at most this many.
+pub const MOST_ORDERS: usize = 6;
+
+/// What an attempt in containers shows besides its verdicts.
+#[derive(Debug, Default)]
+pub struct Caveats {
+    /// Why the project itself may behave differently.
+    pub doubts: Vec<Text>,
+    /// The doubts that the author can remove with a label.
+    pub choices: Vec<Text>,
+    /// The number of orders of equal containers, if a check has failed.
+    pub orders: usize,
+    /// Whether a container may need the Internet to start.
+    pub may_download: bool,
+    /// Whether all containers of the cluster were running when the checks began.
+    pub has_all_started: bool,
+}
+
 /// The result of an attempt.
 pub enum Ran {
     /// The checks ran.
@@ -86,15 +111,15 @@ pub enum Ran {
         dir: PathBuf,
         /// What the run cannot show.
         notes: Vec<Text>,
-        /// Why the project itself may behave differently.
-        doubts: Vec<Text>,
+        /// What limits its meaning.
+        caveats: Caveats,
     },
     /// The project does not start.
     Broken {
         /// Why not.
         diagnosis: Box<Diagnosis>,
-        /// Why the project itself may behave differently.
-        doubts: Vec<Text>,
+        /// What limits its meaning.
+        caveats: Caveats,
     },
     /// labrun has not found the lab's nodes in the project, or cannot log in to them. The author can change that.
     Unmapped {
@@ -112,6 +137,15 @@ pub enum Ran {
 }
 
 impl Ran {
+    fn broken(diagnosis: Diagnosis) -> Ran {
+        Ran::Broken { diagnosis: Box::new(diagnosis), caveats: Caveats::default() }
+    }
+
+    /// What limits its meaning, if it has a result.
+    pub fn caveats(&self) -> Option<&Caveats> {
+        if let Ran::Run { caveats, .. } | Ran::Broken { caveats, .. } = self { Some(caveats) } else { None }
+    }
+
     /// The run, if the checks started.
     pub fn run(&self) -> Option<&Run> {
         if let Ran::Run { run, .. } = self { Some(run) } else { None }
@@ -197,10 +231,16 @@ async fn check(
     match Box::pin(running).await {
         Ok(verified) if verified.interrupted => Ran::Interrupted,
         Ok(Verified { mut run, dir, .. }) => {
-            let checks = run.parts.iter_mut().flat_map(|part| &mut part.checks);
-            checks.flat_map(|check| &mut check.diagnosis).for_each(|found| subject.sources.complete(found));
+            for check in run.parts.iter_mut().flat_map(|part| &mut part.checks) {
+                let Some(found) = &mut check.diagnosis else { continue };
+                let node = found.node.as_ref().or(found.listening.as_ref().map(|it| &it.node));
+                let node = node.and_then(|name| deployment.planned(name));
+                let service = node.map(|node| node.compose_service.as_deref().unwrap_or(&node.name));
+                let step = check.steps.iter().find(|step| step.verdict != Verdict::Pass);
+                subject.sources.complete(found, service, step.and_then(|step| step.definition.as_ref()));
+            }
             match amend(&dir, &run) {
-                Ok(()) => Ran::Run { run: Box::new(run), dir, notes, doubts: Vec::new() },
+                Ok(()) => Ran::Run { run: Box::new(run), dir, notes, caveats: Caveats::default() },
                 Err(error) => Ran::Failed(displayed(error)),
             }
         }

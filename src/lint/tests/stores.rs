@@ -53,6 +53,8 @@ fn unusual_commands_of_etcd_are_accepted() {
     assert_cases(
         "etcd",
         &[
+            (&[(COMPOSE, "URLS=http://store:2379", "URLS=http://localhost:2379")], &[]),
+            (&[(COMPOSE, "URLS=http://store:2379", "URLS=http://127.0.0.1:2379")], &["error LR0711"]),
             (&[command("v3.5.21\n    command: etcd -enable-pprof -data-dir /data\n")], &[]),
             (&[command(computed), (COMPOSE, "      - ETCD_ADVERTISE_CLIENT_URLS=http://store:2379\n", "")], &[]),
         ],

@@ -139,10 +139,10 @@ const MISTAKES: &[Mistake<'_>] = &[
     ),
     (
         "dotenv",
-        &[("URLS=http://${ETCD_HOST}", "URLS=http://localhost")],
+        &[("URLS=http://${ETCD_HOST}", "URLS=http://127.0.0.1")],
         Code::WrongAddress,
         "docker-compose.yml:",
-        "gives its clients the address `localhost:",
+        "gives its clients the address `127.0.0.1:",
     ),
     (
         "spilo",

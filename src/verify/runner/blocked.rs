@@ -58,7 +58,7 @@ impl ActiveRun<'_> {
         let scope = format!("{name}/{START}");
         self.recorder.publish(Event::StepFinished { scope, verdict, reason: reason.clone() });
         self.recorder.publish(Event::CheckFinished { part, check: id, verdict, reason: reason.clone() });
-        let diagnosis = collect::diagnose(self, None, true).await;
+        let diagnosis = collect::diagnose(self, None, None, true).await;
         CheckResult { verdict, reason, steps: vec![step], span_ms, diagnosis, ..unrun(check, texts::not_reached()) }
     }
 }

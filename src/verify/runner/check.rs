@@ -90,6 +90,9 @@ pub(super) async fn run_check(
         Ok(mut this) => {
             let _fast = injects_faults(check).then(|| FastSampling::watch(run));
             this.log_marks = log_marks(check, run).await;
+            if !before.is_empty() && !run.world.deployment().is_drill() {
+                run.world.begin_check().await;
+            }
             result.params = this.scope.params.clone();
             if let Some(to) = this.steps(&mut result, keep).await {
                 return CheckEnd::Restart(to);
@@ -303,6 +306,10 @@ impl CheckRun<'_> {
             return;
         }
         let (captures, faults) = (self.scope.captures.clone(), self.run.faults.injected().len());
+        let is_first_fault = matches!(step.action, StepAction::Fault(_)) && self.run.faults.in_effect().is_empty();
+        if is_first_fault && !self.run.world.deployment().is_drill() {
+            self.run.world.begin_fault().await;
+        }
         let cancel = self.run.cancel.clone();
         let Some(mut done) = self.step(step, id, &cancel).await else { return progress.at += 1 };
         done.earlier = std::mem::take(&mut progress.earlier);
@@ -395,11 +402,10 @@ impl CheckRun<'_> {
         let failed =
             result.steps.last().filter(|step| matches!(step.verdict, Verdict::Fail | Verdict::Inconclusive))?;
         let (step, _) = named_steps(&self.check.check.steps, "").find(|(_, id)| *id == failed.id)?;
-        let node =
-            self.run.recorder.facts().into_iter().find(|fact| failed.facts.contains(&fact.id)).and_then(|it| it.node);
+        let fact = self.run.recorder.facts().into_iter().find(|fact| failed.facts.contains(&fact.id));
         let reads_proxy = failed.condition.iter().any(|condition| condition.get(Lang::En).contains("proxy.up"));
         let uses_proxy = reads_proxy || uses_proxy(step) || matches!(step.action, StepAction::Haproxy(_));
-        collect::diagnose(self.run, node, uses_proxy).await
+        collect::diagnose(self.run, Some(failed), fact.as_ref(), uses_proxy).await
     }
 
     /// Runs the `finally` steps, also after Ctrl-C and before a restart. A step that does not pass can only make the

@@ -10,14 +10,19 @@ use crate::steps;
 use crate::steps::StepEnv;
 use crate::steps::limit::Limit;
 use crate::steps::sessions::KeptSessions;
-use labrun_deploy::{BackendKind, Concern, DeployedNode};
-use labrun_diagnosis::{Diagnosis, SourceFile};
+use labrun_deploy::{BackendKind, Concern, DeployedNode, locate};
+use labrun_diagnosis::{Diagnosis, Origin, SourceFile, Sources, plain};
 use labrun_lab::model::{ClusterStep, DcsStep, HaproxyStep, LogsStep, SqlStep, Step, StepAction, Text};
 use labrun_lab::pooler::CONSOLE;
+use labrun_record::texts::both;
+use labrun_record::{Fact, StepResult, Verdict};
 use labrun_topology::Service;
 
 /// How many of a log's last lines are recorded.
 const TAIL: usize = 40;
+/// How much of a step's output a diagnosis has.
+const OUTPUT_LINES: usize = 8;
+const OUTPUT_WIDTH: usize = 1_000;
 /// The time limit of each query.
 const LIMIT: Duration = Duration::from_secs(5);
 /// The name of the fact with the state of the cluster.
@@ -72,20 +77,46 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
     }
 }
 
-/// What the nodes show about a failure, with the lines of the files that the user has written.
-pub(super) async fn diagnose(run: &ActiveRun<'_>, node: Option<String>, uses_proxy: bool) -> Option<Diagnosis> {
+/// The nodes with a fault that is in effect.
+pub(super) fn faulted(run: &ActiveRun<'_>) -> Vec<String> {
+    run.faults.in_effect().iter().flat_map(|fault| fault.spec().nodes.clone()).collect()
+}
+
+/// What the nodes show about a failure, with the lines of the files that the user has written. `fact` is what the failed
+/// step has seen.
+pub(super) async fn diagnose(
+    run: &ActiveRun<'_>,
+    failed: Option<&StepResult>,
+    fact: Option<&Fact>,
+    uses_proxy: bool,
+) -> Option<Diagnosis> {
     let (deployment, lab) = (run.world.deployment(), run.lab.get());
-    // The logs of a real cluster have the errors of its users, and during a fault, errors are what labrun has asked for.
-    if deployment.is_drill() || !run.faults.in_effect().is_empty() {
+    // The logs of a real cluster have the errors of its users.
+    if deployment.is_drill() {
         return None;
     }
-    let concern = Concern { node, uses_proxy, follows_fault: !run.faults.injected().is_empty() };
-    let mut found = run.world.diagnose(&concern).await?;
-    let of_project = deployment.plan.project.iter().map(|file| SourceFile { path: &file.path, text: &file.content });
-    found.locate(&match deployment.kind() {
-        BackendKind::Attached => of_project.collect(),
-        _ => vec![SourceFile { path: lab.source.rsplit('/').next().unwrap_or_default(), text: &lab.source_text }],
-    });
+    let (node, follows_fault) = (fact.and_then(|fact| fact.node.clone()), !run.faults.injected().is_empty());
+    let concern = Concern { node, uses_proxy, follows_fault, faulted: faulted(run) };
+    let (mut found, step) = (run.world.diagnose(&concern).await, failed.and_then(|step| step.definition.as_ref()));
+    if deployment.kind() != BackendKind::Attached {
+        let file = SourceFile { path: lab.source.rsplit('/').next().unwrap_or_default(), text: &lab.source_text };
+        found.as_mut()?.locate(&Sources { files: vec![file], ..Sources::default() });
+        return found;
+    }
+    let shows_output = failed.is_some_and(|step| step.verdict == Verdict::Fail && step.action != "wait");
+    let fact = fact.filter(|_| shows_output && found.as_ref().is_none_or(|found| found.origin == Origin::Unknown));
+    let no_error = both("в журналах узлов причина не найдена", "no cause was found in the logs of the nodes");
+    let mut found = found.or_else(|| fact.map(|_| Diagnosis::new(no_error, Origin::Unknown)))?;
+    let lines = fact.iter().flat_map(|fact| fact.output.lines()).filter(|line| !line.trim().is_empty());
+    // A request without a response has only labrun's own words, which are the reason already.
+    let lines = lines.filter(|_| fact.is_some_and(|fact| fact.value.get("status") != Some(&serde_json::Value::Null)));
+    found.output = lines.take(OUTPUT_LINES).map(|line| plain(&steps::bounded(line, OUTPUT_WIDTH))).collect();
+    let node = found.node.as_ref().or(concern.node.as_ref()).and_then(|name| deployment.planned(name));
+    if let Some(node) = node.filter(|node| fact.is_some() && !node.service.named_ports().is_empty()) {
+        found.listening = run.world.listening(&node.name).await;
+    }
+    let service = node.map(|node| node.compose_service.as_deref().unwrap_or(&node.name));
+    locate(&mut found, &deployment.plan.project, &[], service, step);
     Some(found)
 }
 

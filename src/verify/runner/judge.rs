@@ -17,6 +17,8 @@ pub struct Ruling {
     pub verdict: Verdict,
     /// The reason, unless it passed.
     pub reason: Option<Text>,
+    /// Whether the reason is only an expression with its values, which says less than a hint.
+    pub is_expression: bool,
     /// The step's hint.
     pub hint: Option<Text>,
     /// The expression that decided against it, with its values.
@@ -35,15 +37,17 @@ pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> 
         return Ruling {
             verdict: Verdict::Pass,
             reason: None,
+            is_expression: false,
             hint: None,
             condition: None,
             words: Text::default(),
             captures,
         };
     };
+    let is_expression = verdict == Verdict::Fail && condition.as_ref().is_some_and(|it| it.evidence.is_none());
     let (words, condition) = condition.map_or_else(|| (texts::brief(&reason), None), |it| (it.waiting, it.evidence));
     let hint = hint(step, attempt, scope, workload, &captures);
-    Ruling { verdict, reason: Some(reason), hint, condition, words, captures }
+    Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures }
 }
 
 /// Why an attempt does not pass.
@@ -147,7 +151,7 @@ fn own_context(
     context(&scope, captures, workload, result)
 }
 
-/// The step's hint; left out if one of its values does not exist.
+/// The step's hint; left out if it is empty, or one of its values does not exist.
 fn hint(
     step: &Step,
     attempt: &Attempt,
@@ -162,7 +166,7 @@ fn hint(
     let nothing = Value::Object(serde_json::Map::new());
     let result = attempt.as_ref().ok().filter(|_| !lacks_statistics).map_or(&nothing, |seen| &seen.observation.value);
     let context = context(scope, captures, workload, result);
-    let rendered = |lang| expr::message(hint.get(lang), &context).ok();
+    let rendered = |lang| expr::message(hint.get(lang), &context).ok().filter(|text| !text.trim().is_empty());
     Some(texts::both(rendered(Lang::Ru)?, rendered(Lang::En)?))
 }
 
@@ -215,6 +219,8 @@ mod tests {
         );
         assert_eq!(hinted(&step, &seen(json!({"count": 2}), None)).as_deref(), Some("few: 2"));
         assert_eq!(hinted(&step, &seen(json!({"count": 3}), None)), None);
+        let conditional = Step { hint: Some(Text::Same("{% if count %}few{% endif %}".into())), ..step };
+        assert_eq!(hinted(&conditional, &seen(json!({"count": 0}), None)), None);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::check::CheckRun;
 use super::judge::{Ruling, judged_workload, rule};
 use super::time::{Observations, Stability};
-use super::unobserved;
+use super::{collect, unobserved};
 use crate::conditions::{Assertion, first_unmet, with_remedy};
 use crate::deadlines::{Allowed, allowed, millis};
 use crate::scope::Scope;
@@ -17,8 +17,9 @@ use crate::steps;
 use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
 use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
 use crate::{Cancel, cancellation};
+use labrun_deploy::Awaited;
 use labrun_lab::expr;
-use labrun_lab::model::{Budget, Deadline, Lang, Span, Step, StepAction, Text};
+use labrun_lab::model::{Budget, Deadline, FaultKind, Lang, Span, Step, StepAction, Text};
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_record::{Event, StepResult, Verdict, definition, texts};
 
@@ -174,6 +175,7 @@ impl CheckRun<'_> {
         // A hint names possible causes, so it is not needed if the cause is known.
         let hint = ruling.hint.as_ref().filter(|_| !matches!(end, End::Settled(Some(_))));
         let explained = reason.map(|reason| match hint {
+            Some(hint) if ruling.is_expression => texts::explained(texts::without_full_stop(hint), &reason),
             Some(hint) => texts::explained(reason, hint),
             None => reason,
         });
@@ -211,7 +213,7 @@ impl CheckRun<'_> {
                 () = self.run.recorder.aborted(), if may_interrupt && !is_broken => (End::Interrupted, true),
                 () = tokio::time::sleep(within.unwrap_or_default()), if within.is_some() => (End::Late, true),
                 end = &mut attempts => (end, false),
-                cause = self.run.world.settled(self.is_cluster_new()), if self.can_settle(step) => (End::Settled(cause), true),
+                cause = self.until_useless(step) => (End::Settled(cause), true),
             };
             if is_running {
                 // The attempt cancels its statement or kills its program before anything else runs.
@@ -223,15 +225,22 @@ impl CheckRun<'_> {
         (last.into_inner().unwrap_or_else(PoisonError::into_inner), end)
     }
 
-    /// Whether the step waits for a state that a cluster without faults reaches by itself, or never.
-    fn can_settle(&self, step: &Step) -> bool {
-        let budgets = [Budget::Ready, Budget::Rejoin].map(|budget| Some(Deadline::Budget(budget)));
-        budgets.contains(&step.within) && self.run.faults.in_effect().is_empty()
-    }
-
-    /// Whether this is the first check of a project that was started for it.
-    fn is_cluster_new(&self) -> bool {
-        self.run.partial_credit && self.scope.checks.is_empty() && self.run.faults.injected().is_empty()
+    /// Returns when the step cannot pass any more, with the cause if it is known.
+    async fn until_useless(&self, step: &Step) -> Option<Text> {
+        let (faults, is_project) = (self.run.faults.in_effect(), self.run.partial_credit);
+        let is_new = is_project && self.scope.checks.is_empty() && self.run.faults.injected().is_empty();
+        let are_down = faults.iter().all(|fault| matches!(fault.spec().kind, FaultKind::Stop | FaultKind::Kill));
+        let awaited = match (step.within, &step.action) {
+            (Some(Deadline::Budget(Budget::Ready | Budget::Rejoin)), _) if faults.is_empty() => {
+                Awaited::Cluster { is_new }
+            }
+            (Some(Deadline::Budget(Budget::Failover)), _) if is_project && !faults.is_empty() && are_down => {
+                Awaited::Failover(collect::faulted(self.run))
+            }
+            (Some(_), StepAction::Cluster(_) | StepAction::Roles(_)) if is_new => Awaited::Roles,
+            _ => return std::future::pending().await,
+        };
+        self.run.world.settled(&awaited).await
     }
 
     pub(super) fn allowed(&self, deadline: Deadline) -> Allowed {

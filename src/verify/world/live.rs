@@ -13,10 +13,10 @@ use super::{Dial, Session, World, entries};
 use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    Backend, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup,
-    ProcessSignal, Processes, ProgramEnd, Watch, disk,
+    Awaited, Backend, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus,
+    ProcessGroup, ProcessSignal, Processes, ProgramEnd, Watch, disk,
 };
-use labrun_diagnosis::Diagnosis;
+use labrun_diagnosis::{Diagnosis, Listening};
 use labrun_lab::model::{FaultKind, Operation, Text};
 use labrun_lab::pooler::CONSOLE;
 use labrun_observe::dcs::server;
@@ -200,12 +200,24 @@ impl World for Live<'_> {
         Some(self.disk?.look().await?.text())
     }
 
-    async fn settled(&self, is_new: bool) -> Option<Text> {
-        self.nodes.lock().await.until_stable(is_new).await.map(|cause| cause.text)
+    async fn settled(&self, awaited: &Awaited) -> Option<Text> {
+        self.nodes.lock().await.until_useless(awaited).await.map(|found| found.brief())
+    }
+
+    async fn begin_check(&self) {
+        self.nodes.lock().await.begin_check().await;
+    }
+
+    async fn begin_fault(&self) {
+        self.nodes.lock().await.begin_fault().await;
     }
 
     async fn diagnose(&self, concern: &Concern) -> Option<Diagnosis> {
         self.nodes.lock().await.diagnose(concern).await
+    }
+
+    async fn listening(&self, node: &str) -> Option<Listening> {
+        labrun_deploy::listening(self.backend, node).await
     }
 
     async fn dcs_role(&self, node: &str) -> Option<String> {

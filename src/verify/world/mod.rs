@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal,
-    Processes, ProgramEnd,
+    Awaited, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus, ProcessGroup,
+    ProcessSignal, Processes, ProgramEnd,
 };
-use labrun_diagnosis::Diagnosis;
+use labrun_diagnosis::{Diagnosis, Listening};
 use labrun_lab::model::{FaultKind, Operation, Text};
 use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::sql::{GivenUp, Login, Remarks};
@@ -138,9 +138,17 @@ pub trait World: Send + Sync {
     async fn full_disk(&self) -> Option<Text>;
     /// Waits until the cluster has settled, so that nothing changes any more. Returns the cause if it is in a wrong state
     /// and shows why. For a cluster that `is_new`, an error that cannot go away ends the wait, too.
-    async fn settled(&self, is_new: bool) -> Option<Text>;
+    async fn settled(&self, awaited: &Awaited) -> Option<Text>;
+    /// Notes where the logs end at the beginning of a check.
+    async fn begin_check(&self) {}
+    /// The same before a fault.
+    async fn begin_fault(&self) {}
     /// What the nodes show about the failure of a step.
     async fn diagnose(&self, _concern: &Concern) -> Option<Diagnosis> {
+        None
+    }
+    /// The open ports of a node's container.
+    async fn listening(&self, _node: &str) -> Option<Listening> {
         None
     }
     /// The role of a server of the DCS: `leader`, `follower` or `standalone`; none if it does not answer.

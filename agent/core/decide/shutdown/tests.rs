@@ -202,7 +202,7 @@ fn a_switchover_is_called_off_rather_than_cut_off_a_consumer() {
         let mut view = switchover(ControlState::Unclean, seconds);
         view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Consumers);
         // The slot can be newer than the last answer of PostgreSQL.
-        assert!(view.pg.server.as_ref().unwrap().slots.is_empty());
+        assert!(view.pg.server.as_ref().unwrap().slots.iter().all(|slot| !slot.logical));
         answer(&mut view, "pg2", POSITION);
         view
     };

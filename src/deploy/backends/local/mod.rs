@@ -29,7 +29,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::tail;
 use crate::deployment::{LOG_FILE, NodeLocation};
 use crate::{
     Backend, DeployError, DeployedNode, Deployment, ExecOutput, LocalPlacement, LogPart, LogSink, NetworkRule,
@@ -110,14 +109,6 @@ impl Backend for Local {
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {
         logs::read(&self.dir(node)?.join(LOG_FILE), part, take).await
-    }
-
-    /// The end of the service's log, or of the supervisor's log if the former is empty.
-    async fn log_end(&self, node: &str) -> String {
-        let Ok(dir) = self.dir(node) else { return tail::shown("") };
-        let service = node::tail(&dir.join(LOG_FILE), tail::LINES_SHOWN);
-        let supervisor = || node::tail(&dir.join(node::SUPERVISOR_LOG), tail::LINES_SHOWN);
-        tail::shown(&if service.is_empty() { supervisor() } else { service })
     }
 
     fn lacks(&self, kind: FaultKind) -> Option<String> {

@@ -21,7 +21,6 @@ use nix::fcntl::OFlag;
 use nix::unistd::User;
 
 use super::service;
-use crate::backends::tail;
 use crate::{DeployError, DeployedNode, LocalPlacement};
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
@@ -152,7 +151,9 @@ pub fn tail(path: &Path, lines: usize) -> String {
         file.take(MOST).read_to_end(&mut bytes)?;
         std::io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
     };
-    tail::of(&read().unwrap_or_default(), lines)
+    let text = read().unwrap_or_default();
+    let all = Vec::from_iter(text.lines());
+    all[all.len().saturating_sub(lines)..].join("\n")
 }
 
 /// Removes a folder with its contents; no error if it does not exist. Retries, because a process that is ending can

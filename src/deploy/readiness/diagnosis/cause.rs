@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::proxy::ProxyConfig;
+use labrun_diagnosis::Diagnosis;
 use labrun_lab::clusters::STANDBY_LEADER;
 use labrun_lab::model::{DcsKind, Text};
 use labrun_lab::settings::at;
-use labrun_observe::{ClusterView, MemberView, SuspectedCause, not_ready};
+use labrun_observe::{ClusterView, MemberView, not_ready};
 
 /// PostgreSQL's port on every node.
 const SQL_PORT: u16 = 5432;
@@ -28,18 +29,9 @@ pub struct Findings<'a> {
     pub proxy: Option<&'a ProxyConfig>,
 }
 
-/// A cause, and the nodes whose state and logs show it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cause {
-    /// The cause, for a reader who does not know labrun.
-    pub text: Text,
-    /// The nodes.
-    pub nodes: Vec<String>,
-}
-
 impl Findings<'_> {
     /// The cause, if the state shows one. A node that is not up hides the others, because they can be its consequences.
-    pub fn cause(&self) -> Option<Cause> {
+    pub fn cause(&self) -> Option<Diagnosis> {
         let by_settings = self.no_dcs().or_else(|| self.two_clusters()).or_else(|| self.nobody_leads());
         let by_settings = by_settings.or_else(|| self.paused());
         match self.started().all(|member| is_up(self.view, member)) {
@@ -53,7 +45,7 @@ impl Findings<'_> {
     }
 
     /// A node whose agent has only wrong addresses of the DCS.
-    fn no_dcs(&self) -> Option<Cause> {
+    fn no_dcs(&self) -> Option<Diagnosis> {
         let (dcs, servers) = self.dcs;
         let right: Vec<String> = servers.iter().map(|name| format!("{name}:{}", dcs.client_port())).collect();
         let wrong = |member: &MemberView| {
@@ -69,11 +61,11 @@ impl Findings<'_> {
             format!("агент узла {node} ищет {dcs} по адресу {hosts}, а {dcs} работает по адресу {right}"),
             format!("the agent of {node} looks for {dcs} at {hosts}, but {dcs} is at {right}"),
         );
-        Some(Cause { text, nodes: vec![node.clone()] })
+        Some(Diagnosis::of_settings(text, &Vec::from_iter(hosts.split(", "))))
     }
 
     /// A leader that announces a wrong address, so that the other nodes cannot replicate it.
-    fn wrong_address(&self) -> Option<Cause> {
+    fn wrong_address(&self) -> Option<Diagnosis> {
         let leader = self.view.leader.as_ref().filter(|_| !self.dcs.1.is_empty())?;
         let settings = self.settings.get(leader)?.as_object()?;
         let address = at(settings, &["postgresql", "connect_address"])?.as_str()?;
@@ -83,19 +75,19 @@ impl Findings<'_> {
                 format!("`postgresql.connect_address` узла {leader} — `{address}`, а не `{right}`, и другие узлы не могут получать от него WAL"),
                 format!("`postgresql.connect_address` of {leader} is `{address}` instead of `{right}`, so other nodes cannot replicate it"),
             );
-            Cause { text, nodes: vec![leader.clone()] }
+            Diagnosis::of_settings(text, &["connect_address", address])
         })
     }
 
     /// A node that accepts writes although another one holds the leader key.
-    fn two_clusters(&self) -> Option<Cause> {
+    fn two_clusters(&self) -> Option<Diagnosis> {
         let leader = self.view.leader.as_ref()?;
         let second = self.started().find(|member| member.primary && member.node != *leader)?;
         Some(different(&second.node, leader, self.settings))
     }
 
     /// No node can become leader, because of its tags.
-    fn nobody_leads(&self) -> Option<Cause> {
+    fn nobody_leads(&self) -> Option<Diagnosis> {
         let started: Vec<(&MemberView, Option<&str>)> =
             self.started().map(|member| (member, self.bar(member))).collect();
         let tag = started.first()?.1?;
@@ -119,11 +111,11 @@ impl Findings<'_> {
                 ),
             ),
         };
-        Some(Cause { text, nodes })
+        Some(Diagnosis::of_settings(text, &[tag]))
     }
 
     /// A node that its agent does not start, because the cluster is paused from the beginning.
-    fn paused(&self) -> Option<Cause> {
+    fn paused(&self) -> Option<Diagnosis> {
         let is_paused = |member: &&MemberView| {
             let settings = self.settings.get(&member.node).and_then(Value::as_object);
             settings.and_then(|settings| at(settings, &["bootstrap", "dcs", "pause"])).is_some_and(is_true)
@@ -133,7 +125,7 @@ impl Findings<'_> {
             format!("агент не запускает PostgreSQL на {node}: кластер на паузе из-за `bootstrap.dcs.pause`"),
             format!("the agent does not start PostgreSQL on {node}: `bootstrap.dcs.pause` has paused the cluster"),
         );
-        Some(Cause { text, nodes: vec![node.clone()] })
+        Some(Diagnosis::of_settings(text, &["pause"]))
     }
 
     /// The tag that prevents a node from becoming leader.
@@ -147,7 +139,7 @@ impl Findings<'_> {
     }
 
     /// Synchronous mode without a synchronous standby.
-    fn nobody_synchronous(&self) -> Option<Cause> {
+    fn nobody_synchronous(&self) -> Option<Diagnosis> {
         let view = self.view;
         if !view.synchronous || !view.sync_standbys.is_empty() || view.members.len() < 2 {
             return None;
@@ -178,16 +170,14 @@ impl Findings<'_> {
                 "synchronous mode is on, but no standby became synchronous",
             ),
         };
-        Some(Cause { text, nodes: names(view.members.iter()) })
+        Some(Diagnosis::of_settings(text, if tagged.is_empty() { &[] } else { &["nosync: true"] }))
     }
 
     /// HAProxy sends sessions to other nodes than the leader.
-    fn proxy(&self) -> Option<Cause> {
+    fn proxy(&self) -> Option<Diagnosis> {
         let (leader, proxy) = (self.view.leader.as_ref()?, self.view.proxy.as_ref()?);
         let text = self.proxy?.misrouted(leader, proxy)?;
-        let others = proxy.up.iter().filter(|node| *node != leader).cloned();
-        let nodes = self.started.iter().filter(|node| self.view.member(node).is_none()).cloned();
-        Some(Cause { text, nodes: nodes.chain(others).collect() })
+        Some(Diagnosis::of_settings(text, &["httpchk", "check port"]))
     }
 }
 
@@ -198,25 +188,21 @@ pub fn is_up(view: &ClusterView, member: &MemberView) -> bool {
 }
 
 /// Nothing repairs a cluster without agents, so whatever it lacks is the cause.
-pub fn without_agents(view: &ClusterView) -> Option<Cause> {
-    let nodes = not_ready(view, None)?.suspects.into_iter().filter_map(|suspect| match suspect {
-        SuspectedCause::Node(name) => Some(name),
-        SuspectedCause::Dcs | SuspectedCause::Proxy => None,
-    });
+pub fn without_agents(view: &ClusterView) -> Option<Diagnosis> {
+    not_ready(view, None)?;
     let text = labrun_lab::locale::in_each(|| not_ready(view, None).map(|found| found.why).unwrap_or_default());
-    Some(Cause { text, nodes: nodes.collect() })
+    Some(Diagnosis::of_settings(text, &[]))
 }
 
 /// Two nodes that lead a cluster each. In a lab with one cluster, this is a mistake.
-pub fn apart(views: &[ClusterView], settings: &BTreeMap<String, Value>) -> Option<Cause> {
+pub fn apart(views: &[ClusterView], settings: &BTreeMap<String, Value>) -> Option<Diagnosis> {
     let (first, others) = views.split_first()?;
     let mut members = others.iter().flat_map(|view| &view.members);
     Some(different(&members.find(|member| member.primary)?.node, first.leader.as_ref()?, settings))
 }
 
 /// Why two nodes accept writes: by the names of their clusters.
-fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Cause {
-    let nodes = vec![node.to_owned(), leader.to_owned()];
+fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Diagnosis {
     let cluster = |node: &str| {
         let text = |key: &str| settings.get(node)?.get(key)?.as_str();
         (text("namespace").unwrap_or("service"), text("scope").unwrap_or_default())
@@ -240,7 +226,7 @@ fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Ca
             ),
         ),
     };
-    Cause { text, nodes }
+    Diagnosis::of_settings(text, &if own == other { Vec::new() } else { vec![key] })
 }
 
 fn names<'a>(members: impl Iterator<Item = &'a MemberView>) -> Vec<String> {
@@ -305,7 +291,7 @@ mod tests {
         let is_etcd = settings.values().any(|settings| settings.get("etcd3").is_some());
         let dcs = (if is_etcd { DcsKind::Etcd } else { DcsKind::Zookeeper }, servers.as_slice());
         let findings = Findings { view, settings: &settings, started: &started, dcs, proxy: Some(&proxy) };
-        findings.cause().map(|cause| cause.text.get(Lang::En).to_owned())
+        findings.cause().map(|cause| cause.summary.get(Lang::En).to_owned())
     }
 
     fn none() -> [Value; 2] {
@@ -375,7 +361,7 @@ mod tests {
         let settings = BTreeMap::from(settings);
         assert_eq!(apart(&views(&other), &settings), None);
         other.members[0].primary = true;
-        let text = apart(&views(&other), &settings).unwrap().text;
+        let text = apart(&views(&other), &settings).unwrap().summary;
         assert!(text.get(Lang::En).ends_with("`scope` of b is `two`, and that of a is `one`"), "{text:?}");
         assert_eq!(apart(&[ready()], &settings), None);
     }

@@ -1,28 +1,26 @@
-//! Observes the nodes of a deployment for a diagnosis, and tells when waiting for them has become useless.
+//! Compares the processes and logs of a deployment's nodes with what the servers answer.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use labrun_diagnosis::{Diagnosis, Node, Observations, Origin, Process, diagnose};
+use labrun_diagnosis::{Diagnosis, Layer, Node, Observations, Origin, Process, diagnose};
 use labrun_observe::{ClusterView, Observer};
 use labrun_topology::{Service, Timing};
 use serde_json::Value;
 
-use super::cause::{Cause, Findings, apart, without_agents};
+use super::NodeWatch;
+use super::cause::{Findings, apart, without_agents};
 use super::proxy::ProxyConfig;
 use super::stability::Stability;
-use super::symptoms::{Layer, symptom, unapplied_wal};
+use super::symptoms::{Symptom, symptom, unapplied_wal};
 use crate::readiness::probe;
-use crate::{Backend, BackendKind, Deployment, LogPart};
+use crate::{Backend, BackendKind, Deployment};
 
 /// The time between two observations.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
-/// How far back a log is read.
-const LINES: usize = 20_000;
-/// An error that is still repeated after this time has outlasted a retry, and is more than a burst.
-const LASTING: Duration = Duration::from_secs(7);
+/// How long the other nodes must log nothing new after one has failed for good.
+const QUIET: Duration = Duration::from_secs(10);
 /// PostgreSQL's states in which a node works on something that can take long.
 const BUSY: [&str; 8] = [
     "unreachable",
@@ -44,148 +42,169 @@ pub struct Concern {
     pub uses_proxy: bool,
     /// Whether labrun has injected a fault before.
     pub follows_fault: bool,
+    /// The nodes with a fault that is in effect.
+    pub faulted: Vec<String>,
 }
 
-/// What has been seen of a deployment's nodes so far.
+/// What a step waits for.
+#[derive(Debug, Clone)]
+pub enum Awaited {
+    /// A state that a cluster without faults reaches by itself, or never.
+    Cluster {
+        /// Whether it was just started, so that an error that cannot go away ends the wait, too.
+        is_new: bool,
+    },
+    /// The roles of nodes that were just started.
+    Roles,
+    /// A new primary, while these nodes are down.
+    Failover(Vec<String>),
+}
+
+/// What has been seen of a deployment so far.
 pub struct Watch<'a> {
     deployment: &'a Deployment,
     backend: &'a dyn Backend,
     observers: Vec<Observer>,
     views: Vec<ClusterView>,
-    /// In the order of their layers.
-    nodes: Vec<Node>,
-    log_marks: BTreeMap<String, u64>,
-    /// When each node's error was first seen, and how often it had appeared at the last look.
-    errors: BTreeMap<(String, Vec<String>), (Instant, u64)>,
-    lasting_errors: BTreeSet<(String, Vec<String>)>,
+    nodes: NodeWatch<'a>,
+    /// The number of each node's messages before the current check.
+    earlier_messages: BTreeMap<String, u64>,
 }
 
 impl<'a> Watch<'a> {
     /// Nothing is observed yet.
     pub fn new(backend: &'a dyn Backend) -> Self {
-        let deployment = backend.deployment();
-        let mut nodes = Vec::from_iter(&deployment.nodes);
-        nodes.sort_by_key(|node| Layer::of(node));
-        let nodes = nodes.iter().map(|node| Node { name: node.name.clone(), ..Node::default() }).collect();
-        let (views, log_marks, errors, lasting_errors) = Default::default();
-        Self { deployment, backend, observers: deployment.observers(), views, nodes, log_marks, errors, lasting_errors }
+        let (deployment, nodes) = (backend.deployment(), NodeWatch::of_backend(backend));
+        Self {
+            deployment,
+            backend,
+            observers: deployment.observers(),
+            views: Vec::new(),
+            nodes,
+            earlier_messages: BTreeMap::new(),
+        }
     }
 
-    /// Looks once more, and explains why a step has failed.
+    /// Notes where the logs end, because an error belongs to the check that has caused it.
+    pub async fn begin_check(&mut self) {
+        self.nodes.look().await;
+        self.earlier_messages = self.nodes.nodes.iter().map(|node| (node.name.clone(), node.log.messages())).collect();
+    }
+
+    /// The same before a fault.
+    pub async fn begin_fault(&mut self) {
+        self.nodes.look().await;
+        self.nodes.nodes.iter_mut().for_each(|node| node.messages_before_fault = node.log.messages());
+    }
+
+    /// Looks once more, and explains why a step or a start has failed.
     pub async fn diagnose(&mut self, concern: &Concern) -> Option<Diagnosis> {
         self.look(concern).await;
-        let mut reported = self.reported(concern).map(|cause| cause.text).filter(|_| !concern.follows_fault);
+        let mut reported = self.reported(concern).filter(|_| !concern.follows_fault);
         if let (None, Some(node)) = (&reported, &concern.node) {
             reported = unapplied_wal(self.deployment, node).await;
         }
-        let found = diagnose(&Observations { reported, follows_fault: concern.follows_fault, ..self.seen() });
+        let found = diagnose(&Observations { reported, ..self.seen(concern) });
         // Without an error, a node that runs adds nothing to what the step itself has seen.
-        let has_ended = |name: &String| self.nodes.iter().any(|node| node.name == *name && node.process.has_ended());
-        let is_stuck = |name: &String| self.layer(name) == Some(Layer::Member) && !concern.follows_fault;
-        let mut found = found
-            .filter(|it| it.origin != Origin::Unknown || it.node.iter().any(|it| has_ended(it) || is_stuck(it)))?;
-        found.mask(&|text| *text = self.deployment.plan.masked(text));
-        Some(found)
+        let is_stuck =
+            |name: &String| !concern.follows_fault && self.nodes.of_layer(Layer::Member).any(|it| it.name == *name);
+        self.masked(
+            found.filter(|it| it.origin != Origin::Unknown || it.ending.is_some() || it.node.iter().any(is_stuck)),
+        )
     }
 
-    /// Waits until nothing changes any more, and returns the cause if the cluster is in a wrong state and shows why. For a
-    /// cluster that `is_new`, an error that cannot go away ends the wait, too.
-    pub async fn until_stable(&mut self, is_new: bool) -> Option<Cause> {
-        // labrun cannot see whether a service is still making progress.
-        if !self.deployment.has_postgres() {
-            return std::future::pending().await;
-        }
-        let concern = Concern { uses_proxy: true, ..Concern::default() };
-        let may_end_early = is_new && !has_other_services(self.deployment);
+    /// Returns when waiting longer is useless, with the cause if one was seen.
+    pub async fn until_useless(&mut self, awaited: &Awaited) -> Option<Diagnosis> {
+        let concern = match awaited {
+            // labrun cannot see whether a service is still making progress.
+            Awaited::Cluster { .. } if !self.deployment.has_postgres() => return std::future::pending().await,
+            Awaited::Cluster { .. } | Awaited::Roles => Concern { uses_proxy: true, ..Concern::default() },
+            Awaited::Failover(down) => Concern { follows_fault: true, faulted: down.clone(), ..Concern::default() },
+        };
+        self.nodes.begin_wait();
         let (mut stability, mut last) = (Stability::default(), Instant::now());
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             self.look(&concern).await;
-            let of_logs = self.nodes.iter().map(|node| format!("{} {}", node.name, node.log.different_messages()));
+            let of_logs =
+                self.nodes.nodes.iter().map(|node| format!("{} {}", node.name, node.log.different_messages()));
             let signs = Vec::from_iter(self.views.iter().flat_map(signs).chain(of_logs));
-            let unchanged = stability.add(signs, last.elapsed(), self.is_busy().await);
+            let is_busy = matches!(awaited, Awaited::Cluster { .. }) && self.is_busy().await;
+            let unchanged = stability.add(signs, last.elapsed(), is_busy);
             last = Instant::now();
-            if unchanged >= enough(self.deployment.timing()) || (may_end_early && self.is_hopeless()) {
-                return match self.deployment.is_plain() {
-                    true => self.views.iter().find_map(without_agents),
-                    false => self.reported(&concern).or_else(|| self.logged_cause(diagnose(&self.seen())?)),
-                };
+            let is_useless = match awaited {
+                Awaited::Cluster { is_new } => {
+                    unchanged >= enough(self.deployment.timing())
+                        || (*is_new && !has_other_services(self.deployment) && self.nodes.is_hopeless())
+                }
+                Awaited::Roles => {
+                    unchanged >= QUIET && self.nodes.nodes.iter().any(|it| self.nodes.seen().has_ended_for_good(it))
+                }
+                Awaited::Failover(_) => self.cannot_fail_over(&concern),
+            };
+            if is_useless {
+                return self.masked(self.cause(&concern));
             }
         }
     }
 
-    fn logged_cause(&self, mut found: Diagnosis) -> Option<Cause> {
-        found.mask(&|text| *text = self.deployment.plan.masked(text));
-        (found.origin < Origin::Machine).then(|| Cause { text: found.brief(), nodes: Vec::from_iter(found.node) })
-    }
-
-    fn seen(&self) -> Observations<'_> {
-        Observations {
-            nodes: &self.nodes,
-            shares_host: self.deployment.kind() == BackendKind::Local,
-            ..Default::default()
+    /// The cause in the lab or the project, if the last look shows one.
+    fn cause(&self, concern: &Concern) -> Option<Diagnosis> {
+        let logged = diagnose(&self.seen(concern)).filter(|found| found.origin < Origin::Machine);
+        match self.deployment.is_plain() {
+            _ if concern.follows_fault => logged,
+            true => logged.or_else(|| self.views.iter().find_map(without_agents)),
+            false => self.reported(concern).or(logged),
         }
     }
 
-    fn layer(&self, name: &str) -> Option<Layer> {
-        self.deployment.node(name).map(Layer::of)
+    /// Whether the store works and the old lease is gone, but each remaining member keeps repeating a new error.
+    fn cannot_fail_over(&self, concern: &Concern) -> bool {
+        let is_free = |view: &ClusterView| view.dcs_seen && view.leader.iter().all(|it| !concern.faulted.contains(it));
+        let remaining =
+            Vec::from_iter(self.nodes.of_layer(Layer::Member).filter(|it| !concern.faulted.contains(&it.name)));
+        let is_failing = |node: &&Node| self.nodes.lasting_error(&self.seen(concern), node) == Some(Origin::Cluster);
+        self.views.iter().all(is_free) && !remaining.is_empty() && remaining.iter().all(is_failing)
+    }
+
+    fn masked(&self, mut found: Option<Diagnosis>) -> Option<Diagnosis> {
+        found.as_mut()?.mask(&|text| *text = self.deployment.plan.masked(text));
+        found
+    }
+
+    fn seen(&self, concern: &Concern) -> Observations<'_> {
+        Observations {
+            follows_fault: concern.follows_fault,
+            is_during_fault: !concern.faulted.is_empty(),
+            ..self.nodes.seen()
+        }
     }
 
     async fn look(&mut self, concern: &Concern) {
         let observers = self.observers.iter().filter(|_| self.deployment.has_postgres());
         self.views = join_all(Vec::from_iter(observers.map(Observer::look))).await;
-        for node in &mut self.nodes {
-            node.update(self.backend.process(&node.name).await.unwrap_or_default());
-            let part = self.log_marks.get(&node.name).map_or(LogPart::Last(LINES), |mark| LogPart::After(*mark));
-            // A look can be cancelled, and lines must not be counted twice.
-            let mut log = node.log.clone();
-            let mut take = |piece: &[u8]| {
-                log.push(piece);
-                ControlFlow::Continue(())
+        self.nodes.look().await;
+        for node in &mut self.nodes.nodes {
+            (node.symptom, node.earlier_messages) = match symptom(self.backend, node, &self.views, concern).await {
+                Some(Symptom::Suspected(text)) => {
+                    (Some(text), self.earlier_messages.get(&node.name).copied().unwrap_or(0))
+                }
+                Some(Symptom::Broken(text)) => (Some(text), 0),
+                None => (None, 0),
             };
-            // A node that was never started has no log.
-            if let Ok(mark) = self.backend.logs(&node.name, part, &mut take).await {
-                self.log_marks.insert(node.name.clone(), mark);
-                node.log = log;
-            }
-            node.symptom = symptom(self.backend, node, &self.views, concern).await;
         }
-        for found in Vec::from_iter(self.nodes.iter().filter_map(|node| self.seen().of_node(node))) {
-            let Some((name, error)) = found.node.clone().zip(found.error()) else { continue };
-            let key = (name, error.lines.clone());
-            let (since, times) = self.errors.entry(key.clone()).or_insert((Instant::now(), error.times));
-            if std::mem::replace(times, error.times) < error.times && since.elapsed() >= LASTING {
-                self.lasting_errors.insert(key);
-            }
-        }
-    }
-
-    /// The origin of the error that a node keeps repeating.
-    fn lasting_error(&self, node: &Node) -> Option<Origin> {
-        let found = self.seen().of_node(node)?;
-        self.lasting_errors.contains(&(node.name.clone(), found.error()?.lines.clone())).then_some(found.origin)
-    }
-
-    /// Whether each member that does not work has failed for good, or all servers of the store have.
-    fn is_hopeless(&self) -> bool {
-        [Layer::Store, Layer::Member].into_iter().any(|layer| {
-            let nodes = self.nodes.iter().filter(|node| self.layer(&node.name) == Some(layer));
-            let nodes = Vec::from_iter(nodes.filter(|node| layer == Layer::Store || node.symptom.is_some()));
-            let has_failed =
-                |node: &&Node| self.seen().has_ended_for_good(node) || self.lasting_error(node) == Some(Origin::Node);
-            !nodes.is_empty() && nodes.iter().all(has_failed)
-        })
     }
 
     /// Whether a node works on something. One that repeats an error only tries again, unless it waits for a slow peer.
     async fn is_busy(&self) -> bool {
         let has_leader = self.views.iter().all(|view| view.leader.is_some());
-        for node in &self.nodes {
+        for node in &self.nodes.nodes {
             let Some(deployed) = self.deployment.node(&node.name) else { continue };
             let is_down = matches!(node.process, Process::Stopped | Process::Exited(_) | Process::OutOfMemory);
             if is_down
                 || self
-                    .lasting_error(node)
+                    .nodes
+                    .lasting_error(&self.nodes.seen(), node)
                     .is_some_and(|it| it <= Origin::Cluster || has_leader || node.process.has_ended())
             {
                 continue;
@@ -205,22 +224,20 @@ impl<'a> Watch<'a> {
     }
 
     /// The cause that the state of the cluster and its settings show.
-    fn reported(&self, concern: &Concern) -> Option<Cause> {
+    fn reported(&self, concern: &Concern) -> Option<Diagnosis> {
         let deployment = Some(self.deployment).filter(|deployment| !deployment.is_plain())?;
         // The nodes of an attached cluster can have other names in its files.
         let servers = deployment.dcs_nodes().filter(|_| deployment.kind() != BackendKind::Attached);
         let servers = Vec::from_iter(servers.map(|node| node.name.clone()));
-        let started = self.nodes.iter().filter(|node| node.process != Process::Stopped);
+        let started = self.nodes.nodes.iter().filter(|node| node.process != Process::Stopped);
         let started = &started.map(|node| node.name.clone()).collect();
         let (settings, dcs) = (&settings(deployment), (deployment.dcs(), servers.as_slice()));
         let proxy = concern.uses_proxy.then(|| ProxyConfig::of(deployment).unwrap_or_default());
         let apart = apart(&self.views, settings);
         // HAProxy's checks pass on both, so it would be blamed.
-        let is_reached = |cause: &Cause| {
-            let proxy = self.views.first().and_then(|view| view.proxy.as_ref());
-            proxy.is_some_and(|proxy| cause.nodes.iter().all(|node| proxy.up.contains(node)))
-        };
-        if apart.as_ref().is_some_and(is_reached) {
+        let proxy_view = self.views.first().and_then(|view| view.proxy.as_ref());
+        let mut primaries = self.views.iter().flat_map(|view| &view.members).filter(|member| member.primary);
+        if apart.is_some() && proxy_view.is_some_and(|proxy| primaries.all(|member| proxy.up.contains(&member.node))) {
             return apart;
         }
         let cause = |view| Findings { view, settings, started, dcs, proxy: proxy.as_ref() }.cause();

@@ -8,7 +8,7 @@ use labrun_engine::{Engine, EngineError};
 use labrun_lab::localized;
 use serde_json::{Value, json};
 
-use super::upload::PROJECT;
+use labrun_engine::project::PROJECT;
 
 /// How often a subnet is chosen again because another project has taken it.
 const ATTEMPTS: usize = 10;

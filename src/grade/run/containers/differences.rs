@@ -5,16 +5,15 @@ use std::path::Path;
 use bollard::models::ChangeType;
 use labrun_attach::Counterparts;
 use labrun_compose::project::Project;
-use labrun_diagnosis::Diagnosis;
+use labrun_diagnosis::{Diagnosis, Ending, Origin};
 use labrun_engine::Engine;
-use labrun_lab::model::{Lang, Text, Topology};
+use labrun_lab::model::{Text, Topology};
 use labrun_record::texts::both;
 use serde_json::{Map, Value};
 
 use super::builder::missing_buildkit_note;
 use super::isolate::Copied;
 use super::limits;
-use super::upload::containers;
 
 /// Settings that are dropped, and with which a service can fail on its author's computer.
 const UNTESTED: [&str; 4] = ["blkio_config", "cpu_quota", "cpuset", "cpu_count"];
@@ -27,6 +26,7 @@ pub struct Differences {
     /// The files that were copied instead of mounted. One that labrun has changed has no source.
     pub files: Vec<Copied>,
     pub lacks_buildkit: bool,
+    pub has_external_network: bool,
     /// The services whose servers change their mounted files, and also work if they cannot replace them.
     pub rewriting: Vec<String>,
 }
@@ -49,8 +49,8 @@ impl Differences {
     pub fn of_failure(&self, diagnosis: Option<&Diagnosis>) -> Option<Text> {
         let of_node = diagnosis.and_then(|found| {
             let (name, service) = self.services.get_key_value(found.node.as_ref()?)?;
-            let text = found.brief().get(Lang::En).to_lowercase();
-            if text.contains("lack of memory") && limits::lowers_memory(service) {
+            let text = found.error().map(|error| error.lines.join(" ").to_lowercase()).unwrap_or_default();
+            if found.ending == Some(Ending::OutOfMemory) && limits::lowers_memory(service) {
                 return Some(both(
                     format!("в копии у {name} только 1 ГиБ памяти, а проект разрешает больше"),
                     format!("in the copy, {name} has only 1 GiB of memory, although the project allows more"),
@@ -66,13 +66,21 @@ impl Differences {
                 )
             })
         });
-        of_node.or_else(|| self.lacks_buildkit.then(missing_buildkit_note))
+        let of_network = both(
+            "в копии внешняя сеть пуста, и у неё другие адреса",
+            "in the copy, the external network is empty and has other addresses",
+        );
+        // Compose itself fails if a fixed address is outside the network.
+        let is_about_network =
+            diagnosis.is_some_and(|it| it.origin == Origin::Network || (it.node.is_none() && it.error().is_some()));
+        let of_network = (self.has_external_network && is_about_network).then_some(of_network);
+        of_node.or(of_network).or_else(|| self.lacks_buildkit.then(missing_buildkit_note))
     }
 
     /// Why the project itself can fail where the copy has worked. The containers must still exist.
     pub async fn of_success(&self, engine: &Engine, project: &str) -> Vec<Text> {
         let mut found = Vec::new();
-        for (id, name) in containers(engine, project).await.unwrap_or_default() {
+        for (id, name) in engine.project(project).containers().await.unwrap_or_default() {
             let Some(service) = self.services.get(&name) else { continue };
             found.extend(untested(service).map(|key| {
                 both(format!("копия {name} работала без `{key}`"), format!("the copy of {name} ran without `{key}`"))
@@ -152,7 +160,7 @@ mod tests {
             is_listening: true,
         };
         let (found, mut differences) =
-            (Counterparts { nodes: vec![found("a"), found("b")], doubts: vec![] }, Differences::default());
+            (Counterparts { nodes: vec![found("a"), found("b")], ..Default::default() }, Differences::default());
         differences.allow_rewriting(&found, &labrun_compose::Submission::of(&[file]).project, &lab);
         assert_eq!(differences.rewriting, ["a"]);
         assert_eq!(
@@ -170,7 +178,13 @@ mod tests {
             (json!({"volumes": ["/project/data:/data:rw"]}), Process::Exited(1), true),
             (json!({"volumes": ["named:/data:rw"]}), Process::Exited(1), false),
         ] {
-            let node = Node { name: "a".into(), process, symptom: Some(Text::default()), log: Log::of(denied) };
+            let node = Node {
+                name: "a".into(),
+                process,
+                symptom: Some(Text::default()),
+                log: Log::of(denied),
+                ..Node::default()
+            };
             let copy = Differences { services: Map::from_iter([("a".into(), service.clone())]), ..Default::default() };
             assert_eq!(
                 copy.of_failure(Observations::default().of_node(&node).as_ref()).is_some(),

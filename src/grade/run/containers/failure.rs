@@ -57,6 +57,14 @@ impl Failure {
         of_machine(lines).unwrap_or_else(|| Diagnosis { quotes, ..Diagnosis::new(summary, Origin::Build) }.into())
     }
 
+    /// For a failure that depends on neither a download nor the version of a tool.
+    pub fn certain(mut self) -> Failure {
+        if let Failure::Project(found) = &mut self {
+            found.origin = Origin::Node;
+        }
+        self
+    }
+
     /// A build has failed with this output.
     pub fn of_build(lines: &[String]) -> Failure {
         let own = &lines[lines.iter().rposition(|line| step_number(line).is_some()).map_or(0, |at| at + 1)..];

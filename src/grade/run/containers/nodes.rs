@@ -1,26 +1,52 @@
-//! Waits until the lab's services and plain PostgreSQL nodes are found in a project, and tells when a failure of the checks
-//! can be labrun's own.
+//! Waits until the lab's nodes are found in the containers of a project, and answer.
 
 use std::time::{Duration, Instant};
 
-use labrun_attach::{Counterpart, Counterparts, survey, with_remedy};
+use labrun_attach::{AttachError, Attachment, NOWHERE, Source, attach_in_order, survey, with_remedy};
 use labrun_compose::project::Project;
-use labrun_diagnosis::Diagnosis;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
-use labrun_lab::model::{Text, Topology};
-use labrun_record::texts::{both, displayed};
-use labrun_record::{Run, Verdict};
+use labrun_diagnosis::{Diagnosis, Layer, Origin, Process};
+use labrun_lab::model::{Lang, Topology};
+use labrun_record::texts::displayed;
 
-use super::failure::Failure;
-use super::services::Services;
-use super::{CREATION_LIMIT, Containers, Subject};
+use super::readiness::until_services_answer;
+use super::{CREATION_LIMIT, Containers, Failure, Services, Subject};
+use crate::course::Course;
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
+const ATTACH_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a service that the engine restarts has to stay up. HAProxy, for example, ends until its servers have names.
+const RESTART_LIMIT: Duration = Duration::from_secs(20);
 
 impl Containers {
+    /// Returns the nodes when the checks can begin.
+    pub(super) async fn ready_nodes(
+        &self,
+        subject: &Subject<'_>,
+        course: &Course,
+        project: &Project,
+        services: &mut Services<'_>,
+    ) -> Result<Attachment, Failure> {
+        self.find_nodes(subject, project, &course.visible().lab.file.topology, services).await?;
+        let mut attached = self.attach(subject, course, services).await?;
+        tokio::select! {
+            notes = until_services_answer(&attached.deployment, &attached.counterparts) => attached.notes.extend(notes),
+            failure = self.until_hopeless(subject, services) => return Err(failure),
+        }
+        services.look(subject, &*self.progress).await.map(|()| attached)
+    }
+
+    /// Shows the errors of the services until no check can pass any more.
+    pub(super) async fn until_hopeless(&self, subject: &Subject<'_>, services: &mut Services<'_>) -> Failure {
+        loop {
+            tokio::time::sleep(ATTACH_INTERVAL).await;
+            if let Err(failure) = services.look(subject, &*self.progress).await {
+                return failure;
+            }
+        }
+    }
+
     /// A result counts when it is seen twice, because a server can end right after it has opened its ports.
-    pub(super) async fn find_nodes(
+    async fn find_nodes(
         &self,
         subject: &Subject<'_>,
         project: &Project,
@@ -29,7 +55,7 @@ impl Containers {
     ) -> Result<(), Failure> {
         let (started, mut last) = (Instant::now(), None);
         while lab.nodes_to_find().next().is_some() {
-            self.look(subject, services).await?;
+            services.look(subject, &*self.progress).await?;
             let now = survey(&self.engine, subject.name, project, lab).await;
             let now = now.map_err(|error| Failure::Machine(displayed(error)))?;
             if (!now.can_change && last.as_ref() == Some(&now)) || started.elapsed() > CREATION_LIMIT {
@@ -38,44 +64,65 @@ impl Containers {
                 break;
             }
             last = Some(now);
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(SURVEY_INTERVAL).await;
         }
         Ok(())
     }
-}
 
-/// Why a run that did not pass may say nothing about the project.
-pub fn doubts(run: &Run, diagnosis: Option<&Diagnosis>, found: &Counterparts, services: &Services<'_>) -> Vec<Text> {
-    let mut doubts = found.doubts.clone();
-    doubts.extend(services.isolation_doubt());
-    let has_points = run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0);
-    let blamed = diagnosis.and_then(|it| found.nodes.iter().find(|node| Some(&node.service) == it.node.as_ref()));
-    if let Some(Counterpart { service, .. }) = blamed.filter(|it| !has_points && !services.has_ended(&it.service)) {
-        doubts.push(both(
-            format!("проверки не дали баллов, но `{service}` работает, и ошибка в его журнале может быть ни при чём"),
-            format!("the checks gave no points, but `{service}` runs, and the error in its log may be unrelated"),
-        ));
+    /// Finds the cluster in the containers. A container that has ended has no address, so its log explains more than the error.
+    async fn attach(
+        &self,
+        subject: &Subject<'_>,
+        course: &Course,
+        services: &mut Services<'_>,
+    ) -> Result<Attachment, Failure> {
+        let (source, started) = (Source::Docker(subject.name.to_owned()), Instant::now());
+        let mut lab = course.visible().clone();
+        loop {
+            services.look(subject, &*self.progress).await?;
+            let attached =
+                attach_in_order(&source, subject.order, &lab, subject.output, subject.name, "labrun grade").await;
+            services.look(subject, &*self.progress).await?;
+            let is_final =
+                !services.any(|it| matches!(it.process, Process::Restarted(_))) || started.elapsed() > RESTART_LIMIT;
+            let is_late = started.elapsed() > CREATION_LIMIT;
+            let has_lost_a_node =
+                services.any(|it| it.layer == Layer::Member && services.watch.has_failed_for_good(it));
+            let failure = |error: AttachError| {
+                Failure::from(
+                    services.diagnose(&[]).unwrap_or_else(|| Diagnosis::new(displayed(error), Origin::Unknown)),
+                )
+            };
+            match attached {
+                Ok(mut attached) if is_late || (has_settings(&attached) && (is_final || has_addresses(&attached))) => {
+                    // Nobody can look at the containers that such a note names.
+                    attached.notes.retain(|note| !note.get(Lang::En).contains(subject.name));
+                    return Ok(attached);
+                }
+                Err(error @ AttachError::Files(_)) if has_lost_a_node => return Err(failure(error)),
+                Err(error @ AttachError::NoClient(_)) => return Err(Failure::Machine(with_remedy(&error))),
+                Err(error @ (AttachError::Mapping(_) | AttachError::NoLogin { .. })) if is_final => {
+                    return Err(Failure::Unmapped(with_remedy(&error)));
+                }
+                // A script may not have started its server yet.
+                Err(AttachError::Lacks { .. } | AttachError::Files(_)) if !is_late => {}
+                // The checks that do not need a proxy can still give points.
+                Err(AttachError::Lacks { kind: "haproxy", found: 0, .. }) => {
+                    lab.lab.file.topology.nodes.retain(|_, node| node.kind().name != "haproxy");
+                }
+                Err(error) if is_final => return Err(failure(error)),
+                _ => {}
+            }
+            tokio::time::sleep(ATTACH_INTERVAL).await;
+        }
     }
-    let steps = run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps);
-    let mut failed = steps.filter(|step| step.action == "exec" && step.verdict == Verdict::Fail);
-    let on_server = failed.find_map(|step| {
-        let node = run.facts.iter().find(|fact| step.facts.contains(&fact.id))?.node.as_ref()?;
-        run.nodes.iter().find(|it| it.name == *node && it.service.is_plain())
-    });
-    doubts.extend(on_server.map(|node| {
-        in_each(|| {
-            localized!(
-                "команда лабораторной не сработала на {}, но у контейнера проекта могут быть другие пользователь и папки",
-                "a command of the lab failed on {}, but the project's container can have another user and other folders",
-                node.name
-            )
-        })
-    }));
-    doubts
 }
 
-/// A diagnosis whose node has the project's name.
-pub fn with_service(diagnosis: &Diagnosis, found: &Counterparts) -> Diagnosis {
-    let own = found.nodes.iter().find(|it| Some(&it.node) == diagnosis.node.as_ref());
-    Diagnosis { node: own.map(|it| &it.service).or(diagnosis.node.as_ref()).cloned(), ..diagnosis.clone() }
+/// The settings in effect, which the report states, can be read only after the cluster has been created.
+fn has_settings(attached: &Attachment) -> bool {
+    !attached.is_starting && !attached.deployment.timing().assumed.iter().any(|name| name == "ttl")
+}
+
+fn has_addresses(attached: &Attachment) -> bool {
+    attached.deployment.nodes.iter().all(|node| node.main != NOWHERE || node.service.named_ports().is_empty())
 }

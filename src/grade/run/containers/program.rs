@@ -83,7 +83,12 @@ impl Program {
         command.args(["--project-name", "project", "config"]).current_dir(project).env("PWD", project);
         let ended = within(Duration::from_secs(60), async { Process::start(command)?.output().await });
         let (status, resolved, messages) = ended.await?;
-        if status.success() { Ok(resolved) } else { Err(Failure::of_compose(&messages)) }
+        match status.success() {
+            true => Ok(resolved),
+            // Compose 1 also rejects files that its successor accepts.
+            false if self.compose.len() == 1 => Err(Failure::of_compose(&messages)),
+            false => Err(Failure::of_compose(&messages).certain()),
+        }
     }
 
     /// Builds an image.
@@ -114,7 +119,16 @@ impl Program {
         if let Some(text) = &build.inline {
             std::fs::write(build.dockerfile_path(), text).map_err(|error| Failure::of_files(displayed(error)))?;
         }
-        command.arg("--file").arg(build.dockerfile_path()).arg(&build.context);
+        let dockerfile = build.dockerfile_path();
+        if !dockerfile.is_file() {
+            let path = subject.sources.name_of(&dockerfile);
+            let why = both(
+                format!("образ не собирается: файла `{path}` нет"),
+                format!("the image cannot be built: there is no `{path}`"),
+            );
+            return Err(Failure::of_files(why).certain());
+        }
+        command.arg("--file").arg(&dockerfile).arg(&build.context);
         let last_step = AtomicUsize::new(0);
         let show = |line: &str| {
             last_step.fetch_max(step_number(line).unwrap_or(0), Ordering::Relaxed);
@@ -126,8 +140,7 @@ impl Program {
         }
         let mut failure = Failure::of_build(&output);
         if let (Failure::Project(found), None) = (&mut failure, &build.inline) {
-            let (path, text) = (build.dockerfile_path(), &build.dockerfile_text());
-            let path = &path.strip_prefix(subject.project).unwrap_or(&path).to_string_lossy();
+            let (path, text) = (&subject.sources.name_of(&dockerfile), &build.dockerfile_text());
             let line = failed_line(&output, Some(last_step.into_inner()), text);
             found.places.extend(line.and_then(|line| SourceFile { path, text }.place(line)));
         }

@@ -3,16 +3,12 @@
 //! That works on the engine's own machine. If labrun itself runs in a container of the engine, as with Docker Desktop, that
 //! container joins the networks for the time of a run.
 
-use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use bollard::models::{NetworkConnectRequest, NetworkDisconnectRequest};
-use bollard::query_parameters::ListNetworksOptionsBuilder;
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::localized;
-
-use super::upload::PROJECT;
 
 /// The container in which labrun runs.
 #[derive(Debug)]
@@ -51,7 +47,7 @@ impl OwnContainer {
         if self.is_on_host {
             return Ok(());
         }
-        for network in networks(engine, project).await? {
+        for network in engine.project(project).networks().await? {
             let request = NetworkConnectRequest { container: self.id.clone(), endpoint_config: None };
             let joined = engine.docker().connect_network(&network, request).await;
             joined.map_err(engine.failed(localized!("подключиться к сети проекта", "join the project's network")))?;
@@ -61,21 +57,13 @@ impl OwnContainer {
 
     /// Leaves them, so that they can be removed.
     pub async fn leave(&self, engine: &Engine, project: &str) -> Result<(), EngineError> {
-        for network in networks(engine, project).await? {
+        for network in engine.project(project).networks().await? {
             let request = NetworkDisconnectRequest { container: self.id.clone(), force: Some(true) };
             // It may never have joined. If it has and cannot leave, the removal of the network fails.
             let _ = engine.docker().disconnect_network(&network, request).await;
         }
         Ok(())
     }
-}
-
-/// The ids of a project's networks.
-pub async fn networks(engine: &Engine, project: &str) -> Result<Vec<String>, EngineError> {
-    let filters = HashMap::from([("label", vec![format!("{PROJECT}={project}")])]);
-    let options = ListNetworksOptionsBuilder::new().filters(&filters).build();
-    let networks = engine.docker().list_networks(Some(options)).await.map_err(engine.failed("networks"))?;
-    Ok(networks.into_iter().filter_map(|network| network.id).collect())
 }
 
 /// Whether the engine keeps its networks where programs outside of containers cannot reach them: Docker Desktop in a virtual

@@ -3,9 +3,7 @@
 use std::time::Instant;
 
 use labrun_attach::Counterparts;
-use labrun_deploy::{Deployment, NodeStatus, listening_addresses, unready_reason};
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
+use labrun_deploy::{Deployment, NodeStatus, listening, unready_reason};
 use labrun_lab::model::Text;
 use labrun_record::texts::both;
 use labrun_topology::Service;
@@ -24,29 +22,21 @@ pub(super) async fn until_services_answer(deployment: &Deployment, found: &Count
         // The search for the nodes has already waited for their ports.
         let is_overdue = found.nodes.iter().any(|it| it.node == node.name && !it.is_listening);
         while let Some(why) = unready_reason(&*backend, node).await {
-            if is_overdue
-                || Instant::now() > deadline
-                || matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped))
-            {
+            // The diagnosis explains a service that has ended.
+            if matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped)) {
+                break;
+            }
+            if is_overdue || Instant::now() > deadline {
                 let name = &node.name;
                 notes.push(both(
                     format!("сервис {name} не был готов к началу проверок: {why}"),
                     format!("the service {name} was not ready when the checks began: {why}"),
                 ));
-                notes.extend(listening_addresses(&*backend, name).await.map(|found| listening_note(name, &found)));
+                notes.extend(listening(&*backend, name).await.map(|found| found.text()));
                 break;
             }
             tokio::time::sleep(PROBE_INTERVAL).await;
         }
     }
     notes
-}
-
-fn listening_note(name: &str, addresses: &[std::net::SocketAddr]) -> Text {
-    let list = Vec::from_iter(addresses.iter().map(ToString::to_string));
-    let list = labrun_lab::diagnostic::listed(list.iter().map(String::as_str));
-    in_each(|| match addresses {
-        [] => localized!("{name} не слушает ни один порт TCP", "{name} listens on no TCP port"),
-        _ => localized!("{name} слушает {list}", "{name} listens on {list}"),
-    })
 }

@@ -1,163 +1,96 @@
-//! Observes the containers of a project from their start, before labrun knows the cluster in them.
+//! What the services of a project are for the lab, and what their failures mean before the checks begin.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
+use std::collections::BTreeSet;
 
-use labrun_attach::Counterparts;
+use labrun_attach::{Counterparts, Doubt};
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
-use labrun_deploy::process_of;
-use labrun_diagnosis::{Diagnosis, Node, Observations, Origin, Process, diagnose};
-use labrun_engine::Engine;
+use labrun_deploy::NodeWatch;
+use labrun_diagnosis::{Diagnosis, Layer, Node, Observations, Origin, Process, diagnose};
 use labrun_lab::model::Text;
 use labrun_record::texts::{and, both};
 
-use super::upload::containers;
+use super::Failure;
+use crate::run::{RunProgress, Subject};
 
-/// What a service is for the lab. Each needs those before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Role {
-    Store,
-    /// A member of the cluster or, in a lab without one, a service of the lab.
-    Node,
-    Proxy,
-    Other,
-}
-
-/// What has been seen of the services so far.
+/// The services of a project that is starting.
 pub struct Services<'a> {
-    engine: &'a Engine,
-    project: &'a str,
-    roles: BTreeMap<String, Role>,
-    nodes: Vec<Node>,
-    /// The id of each service's container, and how far its log was read.
-    containers: BTreeMap<String, (String, u64)>,
+    pub watch: NodeWatch<'a>,
+    /// Those whose error the user has seen.
     announced: BTreeSet<String>,
 }
 
 impl<'a> Services<'a> {
-    pub fn new(engine: &'a Engine, name: &'a str, project: &Project) -> Services<'a> {
+    pub fn new(containers: labrun_engine::project::Project<'a>, project: &Project) -> Services<'a> {
         let has_cluster = project.services.iter().any(|service| service.kind == Kind::Patroni);
-        let roles = project.services.iter().map(|service| match service.kind {
-            Kind::Patroni => Role::Node,
-            Kind::Etcd | Kind::Zookeeper | Kind::Consul if has_cluster => Role::Store,
-            Kind::Haproxy => Role::Proxy,
-            _ => Role::Other,
-        });
-        let roles = BTreeMap::from_iter(project.services.iter().map(|service| service.name.clone()).zip(roles));
-        let mut nodes = Vec::from_iter(roles.keys().map(|name| Node { name: name.clone(), ..Node::default() }));
-        nodes.sort_by_key(|node| roles[&node.name]);
-        Services { engine, project: name, roles, nodes, containers: BTreeMap::new(), announced: BTreeSet::new() }
+        let layer = |kind| match kind {
+            Kind::Patroni => Layer::Member,
+            Kind::Etcd | Kind::Zookeeper | Kind::Consul if has_cluster => Layer::Store,
+            Kind::Haproxy => Layer::Proxy,
+            _ => Layer::Other,
+        };
+        let services = project.services.iter().map(|service| (service.name.clone(), layer(service.kind)));
+        Services { watch: NodeWatch::of_project(containers, services), announced: BTreeSet::new() }
     }
 
-    /// Takes these as the nodes of a lab without a cluster. The end of one that is in doubt proves nothing.
+    /// Takes these as the members in a lab without a cluster. The end of one that is in doubt proves nothing.
     pub fn set_nodes(&mut self, found: &Counterparts) {
-        if self.with_role(Role::Node).count() == 0 && found.doubts.is_empty() {
-            self.roles.extend(found.nodes.iter().map(|node| (node.service.clone(), Role::Node)));
+        let is_in_doubt = found.doubts.iter().any(|doubt| matches!(doubt, Doubt::Choice(_)));
+        if self.watch.of_layer(Layer::Member).count() == 0 && !is_in_doubt {
+            let nodes = self.watch.nodes.iter_mut().filter(|node| found.nodes.iter().any(|it| it.service == node.name));
+            nodes.for_each(|node| node.layer = Layer::Member);
         }
+    }
+
+    /// Looks at them, and shows their new errors. It fails if no check can pass any more.
+    pub async fn look(&mut self, subject: &Subject<'_>, progress: &dyn RunProgress) -> Result<(), Failure> {
+        self.watch.look().await;
+        if let Some(found) = self.diagnose(&[]).filter(|_| self.watch.is_hopeless()) {
+            return Err(found.into());
+        }
+        for (node, mut found) in failures(&self.watch) {
+            let is_shown = node.layer == Layer::Member || (node.layer != Layer::Other && found.ending.is_some());
+            if is_shown && found.origin <= Origin::Cluster && self.announced.insert(node.name.clone()) {
+                subject.sources.complete(&mut found, Some(&node.name), None);
+                progress.error(&found);
+            }
+        }
+        Ok(())
     }
 
     /// The failure of any service that has ended with an error, or repeats one.
     pub fn any_failure(&self) -> Option<Diagnosis> {
-        self.failures().min_by_key(|found| found.origin)
+        failures(&self.watch).map(|(_, found)| found).min_by_key(|found| found.origin)
+    }
+
+    /// Why the members or the store have ended, or these services fail.
+    pub fn diagnose(&self, named: &[String]) -> Option<Diagnosis> {
+        let is_concerned = |node: &&Node| {
+            (named.contains(&node.name) && node.process_failure().is_some())
+                || (node.layer <= Layer::Member && node.process.has_ended())
+        };
+        let nodes = Vec::from_iter(self.watch.nodes.iter().filter(is_concerned).cloned());
+        diagnose(&Observations { nodes: &nodes, ..Observations::default() })
     }
 
     /// Why the nodes can lack something that another service would have provided outside the isolated network.
     pub fn isolation_doubt(&self) -> Option<Text> {
-        let mut ended = self.with_role(Role::Other).filter(|node| matches!(node.process, Process::Exited(1..)));
-        let is_of_network = |found: &Diagnosis| found.origin == Origin::Network;
-        let found = ended.find_map(|node| Observations::default().of_node(node).filter(is_of_network))?;
+        let (_, found) = failures(&self.watch).find(|(node, found)| {
+            node.layer == Layer::Other && matches!(node.process, Process::Exited(_)) && found.origin == Origin::Network
+        })?;
         let doubt = both("у копии проекта нет выхода в сеть", "the project's copy has no external network");
         Some(and(doubt, "; ", &found.brief()))
     }
 
-    /// Whether the process of this service has ended at least once.
-    pub fn has_ended(&self, service: &str) -> bool {
-        self.nodes.iter().any(|node| node.name == service && node.process.has_ended())
+    /// Whether the process of any service is in such a state.
+    pub fn any(&self, is_such: impl Fn(&Node) -> bool) -> bool {
+        self.watch.nodes.iter().any(is_such)
     }
+}
 
-    fn failures(&self) -> impl Iterator<Item = Diagnosis> {
-        self.nodes.iter().filter(|node| node.process != Process::Exited(0)).filter_map(|node| {
-            let found = Observations::default().of_node(node)?;
-            (node.process.has_ended() || found.error().is_some_and(|error| error.times > 1)).then_some(found)
-        })
-    }
-
-    /// Reads the state of each container, and the new part of its log.
-    pub async fn look(&mut self) {
-        for (id, service) in containers(self.engine, self.project).await.unwrap_or_default() {
-            let Some(node) = self.nodes.iter_mut().find(|node| node.name == service) else { continue };
-            let container = self.engine.container(&id);
-            let Ok((state, restarts)) = container.state().await else { continue };
-            node.update(process_of(&state, restarts));
-            let mark = self.containers.get(&service).map_or(0, |known| known.1);
-            let mut take = |piece: &[u8]| {
-                node.log.push(piece);
-                ControlFlow::Continue(())
-            };
-            let mark = container.logs(mark, None, &mut take).await.unwrap_or(mark);
-            // Nothing shows yet that it works.
-            node.symptom = Some(Text::Same(service.clone()));
-            self.containers.insert(service, (id, mark));
-        }
-    }
-
-    /// Whether a service has ended, and the engine starts it again.
-    pub fn is_restarting(&self) -> bool {
-        self.nodes.iter().any(|node| matches!(node.process, Process::Restarted(_)))
-    }
-
-    /// Whether a server of the store has ended.
-    pub fn has_store_ended(&self) -> bool {
-        self.with_role(Role::Store).any(|node| node.process.has_ended())
-    }
-
-    /// Whether no check can pass any more: all nodes, or all servers of the store, have ended for good.
-    pub fn is_hopeless(&self) -> bool {
-        let has_failed = |node: &Node| self.has_ended_for_good(node);
-        [Role::Store, Role::Node]
-            .iter()
-            .any(|role| self.with_role(*role).count() > 0 && self.with_role(*role).all(has_failed))
-    }
-
-    /// Why the nodes or the store have ended, or the containers fail that this error of Compose names.
-    pub fn diagnose(&self, error: &str) -> Option<Diagnosis> {
-        let is_concerned = |node: &&Node| {
-            // Compose 1 names a container by the start of its id.
-            let id = self.containers.get(&node.name).and_then(|known| known.0.get(..12));
-            let names = [format!("{}-{}-1", self.project, node.name), format!("\"{}\"", node.name)];
-            let is_named = names.iter().map(String::as_str).chain(id).any(|name| error.contains(name));
-            (is_named && node.process_failure().is_some())
-                || (self.roles[&node.name] <= Role::Node && node.process.has_ended())
-        };
-        let nodes = Vec::from_iter(self.nodes.iter().filter(is_concerned).cloned());
-        diagnose(&Observations { nodes: &nodes, ..Observations::default() })
-    }
-
-    /// The errors that have appeared since the last call, at most one for each service.
-    pub fn new_errors(&mut self) -> Vec<Diagnosis> {
-        let found = self.nodes.iter().filter(|node| self.roles[&node.name] != Role::Other).filter_map(|node| {
-            let found = Observations::default().of_node(node).filter(|found| found.origin <= Origin::Cluster)?;
-            let is_repeated =
-                self.roles[&node.name] == Role::Node && found.error().is_some_and(|error| error.times > 1);
-            ((node.process.has_ended() || is_repeated) && self.announced.insert(node.name.clone())).then_some(found)
-        });
-        found.collect()
-    }
-
-    /// Whether one of the nodes will not come back.
-    pub fn has_lost_a_node(&self) -> bool {
-        self.with_role(Role::Node).any(|node| self.has_ended_for_good(node))
-    }
-
-    fn has_ended_for_good(&self, node: &Node) -> bool {
-        // Such a service may yet supply what a node lacks.
-        let may_help = self.with_role(Role::Other).any(|node| node.process == Process::Running);
-        Observations { nodes: &self.nodes, ..Observations::default() }.has_ended_for_good(node)
-            && !(may_help && matches!(node.process, Process::Restarted(_)))
-    }
-
-    fn with_role(&self, role: Role) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().filter(move |node| self.roles[&node.name] == role)
-    }
+fn failures<'w>(watch: &'w NodeWatch<'_>) -> impl Iterator<Item = (&'w Node, Diagnosis)> {
+    watch.nodes.iter().filter(|node| node.process != Process::Exited(0)).filter_map(|node| {
+        let found = Observations::default().of_node(node)?;
+        (found.ending.is_some() || found.error().is_some_and(|error| error.times > 1)).then_some((node, found))
+    })
 }

@@ -1,30 +1,21 @@
 //! Copies the project's files into its containers, and removes the containers.
 
-use std::collections::HashMap;
 use std::fs::{File, Permissions};
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use bollard::query_parameters::{
-    ListContainersOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder, RemoveVolumeOptionsBuilder,
-};
 use labrun_attach::ChangedFile;
-use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_engine::Engine;
 use labrun_lab::model::Text;
 use labrun_record::texts::displayed;
 
 use super::isolate::Copied;
-use super::reach;
 use crate::intake::unpack::files;
-
-pub const PROJECT: &str = "com.docker.compose.project";
-const SERVICE: &str = "com.docker.compose.service";
 
 /// Copies the files. The containers exist and are not running yet.
 pub async fn upload(engine: &Engine, project: &str, copied: &[Copied]) -> Result<(), Text> {
-    let containers = containers(engine, project).await.map_err(displayed)?;
+    let containers = engine.project(project).containers().await.map_err(displayed)?;
     for one in copied {
         let packed = pack(one).map_err(displayed)?;
         for (id, _) in containers.iter().filter(|(_, service)| *service == one.service) {
@@ -80,47 +71,6 @@ fn pack(copied: &Copied) -> std::io::Result<Vec<u8>> {
         archive.append_data(&mut header, path, content.as_slice())?;
     }
     archive.into_inner()
-}
-
-/// The ids and services of a project's containers.
-pub async fn containers(engine: &Engine, project: &str) -> Result<Vec<(String, String)>, EngineError> {
-    let filters = HashMap::from([("label", vec![format!("{PROJECT}={project}")])]);
-    let options = ListContainersOptionsBuilder::new().all(true).filters(&filters).build();
-    let listed = engine.docker().list_containers(Some(options)).await;
-    let listed = listed.map_err(engine.failed(localized!("получить список контейнеров", "list containers")))?;
-    let known = listed.into_iter().filter_map(|one| {
-        let service = one.labels?.remove(SERVICE).unwrap_or_default();
-        Some((one.id?, service))
-    });
-    Ok(known.collect())
-}
-
-/// Removes the containers, networks and volumes of a project.
-pub async fn remove_all(engine: &Engine, project: &str) -> Result<(), EngineError> {
-    let docker = engine.docker();
-    let removals = containers(engine, project).await?.into_iter().map(|(id, _)| async move {
-        let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
-        ignore_missing(docker.remove_container(&id, Some(options)).await.map_err(engine.failed(&id)))
-    });
-    futures_util::future::join_all(removals).await.into_iter().collect::<Result<(), _>>()?;
-    let filters = HashMap::from([("label", vec![format!("{PROJECT}={project}")])]);
-    for id in reach::networks(engine, project).await? {
-        ignore_missing(docker.remove_network(&id).await.map_err(engine.failed(&id)))?;
-    }
-    let options = ListVolumesOptionsBuilder::new().filters(&filters).build();
-    let volumes = docker.list_volumes(Some(options)).await.map_err(engine.failed("volumes"))?;
-    for volume in volumes.volumes.unwrap_or_default() {
-        let options = RemoveVolumeOptionsBuilder::new().force(true).build();
-        ignore_missing(docker.remove_volume(&volume.name, Some(options)).await.map_err(engine.failed(&volume.name)))?;
-    }
-    Ok(())
-}
-
-fn ignore_missing(removed: Result<(), EngineError>) -> Result<(), EngineError> {
-    match removed {
-        Err(error) if error.is_missing() => Ok(()),
-        other => other,
-    }
 }
 
 #[cfg(test)]

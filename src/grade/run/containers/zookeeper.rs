@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use labrun_compose::project::Service;
+use labrun_diagnosis::Layer;
 use labrun_lab::model::DcsKind;
 use labrun_observe::dcs::server;
 use serde_json::Value;
@@ -26,9 +27,9 @@ impl Containers {
     ) {
         let waiting = async {
             for address in servers.iter().filter_map(|server| address(server, compose)) {
-                while !serves(address).await && !services.has_store_ended() {
+                while !serves(address).await && !services.any(|it| it.layer == Layer::Store && it.process.has_ended()) {
                     tokio::time::sleep(2 * PROBE_INTERVAL).await;
-                    services.look().await;
+                    services.watch.look().await;
                 }
             }
         };

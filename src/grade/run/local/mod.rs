@@ -110,7 +110,7 @@ fn of_project(subject: &Subject<'_>) -> Result<(Loaded, Vec<Text>), Box<Ran>> {
         || labrun_compose::read(subject.project).and_then(|read| to_lab(&read, subject.name, labrun_lint::diagnostics));
     let imported = read().map_err(|_| {
         let why = in_each(|| read().err().map(|finding| finding.message).unwrap_or_default());
-        Box::new(Ran::Broken { diagnosis: Box::new(Diagnosis::new(why, Origin::Build)), doubts: Vec::new() })
+        Box::new(Ran::broken(Diagnosis::new(why, Origin::Build)))
     })?;
     let own = load_text(subject.name, &imported.text).map_err(failed)?;
     let differs = in_each(|| read().map(|lab| [lab.left_out, lab.changed].concat().join("; ")).unwrap_or_default());

@@ -27,6 +27,9 @@ fn edit(file: &Path, from: &str, to: &str) {
 
 fn prepared(student: &Path, course: &Course) -> Result<Loaded, String> {
     let subject = Subject {
+        root: std::path::Path::new(""),
+        order: 0,
+        permit: None,
         project: student,
         name: "anna",
         output: student,

@@ -373,7 +373,7 @@ impl World for Simulated {
         self.copy.clone().map(|copy| Box::new(copy) as Box<dyn Trial>).ok_or_else(|| Text::Same("no copy".to_owned()))
     }
 
-    async fn settled(&self, _: bool) -> Option<Text> {
+    async fn settled(&self, _: &labrun_deploy::Awaited) -> Option<Text> {
         if !self.cluster_now().has(Quirk::Settles) {
             std::future::pending::<()>().await;
         }

@@ -1,0 +1,134 @@
+//! Builds the images of a project and starts its isolated copy.
+
+use std::time::Duration;
+
+use labrun_attach::{configurations_with_statistics, is_reference_lab};
+use labrun_compose::Kind;
+use labrun_compose::project::Project;
+use labrun_diagnosis::{Diagnosis, Origin};
+use labrun_lab::model::Text;
+use labrun_record::texts::displayed;
+
+use super::builder::BuildKit;
+use super::differences::Differences;
+use super::isolate::{self, Isolated};
+use super::program::Step;
+use super::{COMPOSE_FILE, Containers, Failure, Services, addresses, creation, out_of_reach, reach, replicas, upload};
+use crate::course::Course;
+use crate::host::judge_resolved;
+use crate::run::{Stage, Subject};
+
+/// How long the containers have to start.
+const START_LIMIT: Duration = Duration::from_secs(300);
+
+impl Containers {
+    /// Builds the images and starts the containers. `differences` learns how they differ from the author's.
+    pub(super) async fn start(
+        &self,
+        subject: &Subject<'_>,
+        course: &Course,
+        project: &Project,
+        services: &mut Services<'_>,
+        differences: &mut Differences,
+    ) -> Result<(), Failure> {
+        let inactive: Vec<_> = project.inactive.iter().map(|service| service.name.as_str()).collect();
+        let resolved = self.program.resolved(subject.project, &project.profiles).await?;
+        let findings = judge_resolved(&resolved, subject.root);
+        let finding = findings.map_or_else(Some, |findings| findings.into_iter().next());
+        if let Some(finding) = finding {
+            return Err(Diagnosis::new(Text::Same(finding.message), Origin::Unknown).into());
+        }
+        let mut isolated = isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
+        let lab = &course.visible().lab.file.topology;
+        if !labrun_lint::Expected::of(lab).has_patroni {
+            replicas::add(&mut isolated);
+        }
+        let Isolated { mut compose, builds, files, original } = isolated;
+        (differences.services, differences.files) = (original, files.clone());
+        upload::allow_scripts(subject.root);
+        let show = |line: &str| self.progress.output(line);
+        let step = Step { limit: subject.limit, show: &show };
+        for one in &builds {
+            self.progress.stage(Stage::Build);
+            if !self.program.has_buildkit && BuildKit::of(&one.dockerfile_text()) == BuildKit::Preferred {
+                differences.lacks_buildkit = true;
+            }
+            let build = self.program.build(one, subject, self.label.as_deref(), step);
+            self.first_builds.run(&one.dockerfile_text(), build).await?;
+        }
+        if let Some(permit) = subject.permit {
+            permit.after_build().await;
+        }
+        self.progress.stage(Stage::Start);
+        let fixed = addresses::fix(&self.engine, subject.name, &mut compose, lab.client_names().len()).await;
+        fixed.map_err(|error| Failure::Machine(displayed(error)))?;
+        let file = subject.runs.join(COMPOSE_FILE);
+        let write = |text: String| {
+            let written = std::fs::create_dir_all(subject.runs).and_then(|()| std::fs::write(&file, text));
+            written.map_err(|error| Failure::Machine(displayed(error)))
+        };
+        write(creation::without_conditions(compose.clone()).to_string())?;
+        let up = |arguments, step| self.program.compose(subject.project, subject.name, &file, arguments, step);
+        // This downloads the other images.
+        up(&["up", "--no-start", "--no-build"], step).await?;
+        write(compose.to_string())?;
+        upload::upload(&self.engine, subject.name, &files).await.map_err(Failure::Machine)?;
+        // In another lab, the page can be part of the task.
+        if is_reference_lab(course.visible()) {
+            for file in configurations_with_statistics(&self.engine, subject.name).await {
+                // A container can be read-only. The missing page is then left to a person.
+                let _ = upload::replace(&self.engine, &file).await;
+                differences.files.iter_mut().filter(|it| it.target == file.path).for_each(|it| it.source.clear());
+            }
+        }
+        let (start, step) = (["up", "--detach", "--no-build", "--no-recreate"], Step { limit: START_LIMIT, ..step });
+        let servers = Vec::from_iter(project.services.iter().filter(|service| service.kind == Kind::Zookeeper));
+        let names = servers.iter().map(|server| server.name.as_str());
+        let start_servers = Vec::from_iter(start.into_iter().chain(["--"]).chain(names));
+        if !servers.is_empty() && up(&start_servers, step).await.is_ok() {
+            self.until_zookeeper_serves(subject.name, &servers, &compose, services).await;
+        }
+        if let Err(failure) = up(&start, step).await {
+            // The images and the containers exist by now.
+            let of_compose = match failure.certain() {
+                Failure::Project(found) => found,
+                other => return Err(other),
+            };
+            services.watch.look().await;
+            let named = self.named_in(subject.name, &of_compose).await;
+            return Err(services.diagnose(&named).unwrap_or(*of_compose).into());
+        }
+        self.join(subject.name).await.map_err(Failure::Machine)
+    }
+
+    /// Makes the containers reachable. They have started before, so labrun cannot take an address that one of them asks for.
+    pub(super) async fn join(&self, project: &str) -> Result<(), Text> {
+        if let Some(own) = &self.own {
+            own.join(&self.engine, project).await.map_err(displayed)?;
+        }
+        for (id, _) in self.engine.project(project).containers().await.map_err(displayed)? {
+            let found = self.engine.container(&id).inspect().await.map_err(displayed)?;
+            let networks = found.network_settings.and_then(|settings| settings.networks).unwrap_or_default();
+            if !networks
+                .values()
+                .filter_map(|network| network.ip_address.as_ref()?.parse().ok())
+                .all(reach::is_neighbour)
+            {
+                return Err(out_of_reach());
+            }
+        }
+        Ok(())
+    }
+
+    /// The services that an error of Compose names.
+    async fn named_in(&self, project: &str, error: &Diagnosis) -> Vec<String> {
+        let lines = Vec::from_iter(error.quotes.iter().flat_map(|quote| &quote.lines));
+        let mut containers = self.engine.project(project).containers().await.unwrap_or_default();
+        containers.retain(|(id, service)| {
+            // Compose 1 names a container by the start of its id.
+            let names = [format!("{project}-{service}-1"), format!("\"{service}\""), id.chars().take(12).collect()];
+            names.iter().any(|name| lines.iter().any(|line| line.contains(name)))
+        });
+        containers.into_iter().map(|(_, service)| service).collect()
+    }
+}
