@@ -60,7 +60,7 @@ pub struct Listening {
 impl Listening {
     /// As a sentence.
     pub fn text(&self) -> Text {
-        let (node, list) = (&self.node, self.addresses.join(", "));
+        let (node, list) = (&self.node, Vec::from_iter(self.addresses.iter().map(|it| format!("`{it}`"))).join(", "));
         in_each(|| match list.is_empty() {
             true => localized!("{node} не слушает ни один порт TCP", "{node} listens on no TCP port"),
             false => localized!("{node} слушает {list}", "{node} listens on {list}"),

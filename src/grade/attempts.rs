@@ -221,7 +221,8 @@ impl Running<'_> {
         outcome.notes.extend_from_slice(&caveats.choices);
         outcome.attention.extend(caveats.choices.into_iter().chain(caveats.doubts));
         if decision == Decision::Person {
-            outcome.provisional = outcome.points;
+            outcome.provisional =
+                outcome.points.map(|points| Points { reached: points.reached, ..self.course.nothing() });
             return outcome.open(reason);
         }
         if decision == Decision::Proposal {

@@ -325,7 +325,8 @@ fn settle(
         let (old, new) = (with_entries(&known), with_entries(&outcome));
         let (from, to) = match old.points {
             Some(mark) => (mark, new.points),
-            None => (old.provisional?, new.points.or(new.provisional)),
+            // Runs without a result are repeated by each call, and give way to any other.
+            None => (known.points.and(old.provisional)?, new.points.or(new.provisional)),
         };
         let provisional = new.provisional.filter(|_| to.is_none());
         (Some(from) != to)

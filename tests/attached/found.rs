@@ -97,8 +97,10 @@ pub fn an_ambiguous_node_gives_no_mark_until_a_label_decides() {
 }
 
 pub fn what_labrun_cannot_start_gives_no_mark() {
-    let (row, _) = graded(&LAB.replace("on: visitor, argv: [./get]}, within: 20s", "on: lb, argv: [./get]}"), COMPOSE);
+    let (row, feedback) =
+        graded(&LAB.replace("on: visitor, argv: [./get]}, within: 20s", "on: lb, argv: [./get]}"), COMPOSE);
     assert!(row.starts_with("anna,,") && row.contains("`./get` could not be run on lb"), "{row}");
+    assert!(feedback.contains("the points so far are 0 of 1") && feedback.contains("<h2>Checks</h2>"), "{feedback}");
     let (row, _) = graded(&LAB.replace("program: {}", "program: {package: not-a-package}"), COMPOSE);
     assert!(row.starts_with("anna,,") && row.contains("client could not be started"), "{row}");
 }

@@ -150,7 +150,7 @@ pub fn a_service_that_does_not_answer_is_shown_with_its_addresses() {
         &[("checks/served.yaml", &CHECK.replace("within: 10s, expect", "within: 2s, require"))],
     );
     let result = project.labrun(&check.each_ref().map(String::as_str)).ends(3);
-    for text in ["web listens on `127.0.0.1:8080`\n", "the points are unknown"] {
+    for text in ["web listens on `127.0.0.1:8080`\n", "(http 8000, health 8001)\nthe points are unknown"] {
         assert!(result.out.contains(text), "{text}: {}", result.all());
     }
 }

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use crate::{exit, output};
-use labrun_grade::mark::{Mistake, Outcome, Points, Status};
+use labrun_grade::mark::{CheckMark, Mistake, Outcome, Points, Status};
 use labrun_lab::answers::Grade;
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
-use labrun_record::Verdict;
+use labrun_record::{Verdict, texts};
 
 /// A mistake with its place and what to do.
 fn mistake(mistake: &Mistake, lang: Lang) -> String {
@@ -72,6 +72,8 @@ pub fn conclusion(outcome: &Outcome, summary: Option<String>, lang: Lang) -> Str
     lines.extend(outcome.notes.iter().filter(|note| !outcome.attention.contains(note)).map(line));
     // For the instructor's tables, a doubt ends with the failure.
     let reasons = outcome.attempts.iter().filter_map(|attempt| attempt.points.and(attempt.reason.clone()));
+    let of_check = |check: &CheckMark| Some(texts::and(Text::Same(check.id.clone()), ": ", check.reason.as_ref()?));
+    let reasons = reasons.chain(outcome.checks.iter().filter_map(of_check));
     let reasons = reasons.chain(outcome.checks.iter().filter_map(|check| check.reason.clone())).filter(|_| has_summary);
     let shown = Vec::from_iter(outcome.diagnosis.iter().map(|found| found.brief()).chain(reasons));
     for doubt in outcome.attention.iter().map(|doubt| doubt.get(lang)) {

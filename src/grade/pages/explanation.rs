@@ -17,8 +17,8 @@ pub fn explanation(outcome: &Outcome) -> String {
              settings and submit it again."
         ),
         (Status::Open, Some(Points { reached, of })) => localized!(
-            "Автоматической оценки нет; предложено {reached} из {of}. Работу посмотрит преподаватель.",
-            "There is no automatic mark; {reached} of {of} points are proposed. The instructor will look at the submission."
+            "Автоматической оценки нет; пока набрано {reached} из {of}. Работу посмотрит преподаватель.",
+            "There is no automatic mark; the points so far are {reached} of {of}. The instructor will look at the submission."
         ),
         (_, None) => localized!(
             "Автоматической оценки нет. Работу посмотрит преподаватель.",

@@ -38,7 +38,7 @@ impl Sources {
         let read = all.iter().filter_map(|path| {
             let is_setting = !path.extension().is_some_and(|ending| NOT_SETTINGS.iter().any(|other| ending == *other));
             path.metadata().ok().filter(|file| is_setting && file.len() <= LARGEST_FILE)?;
-            Some(ConfigFile::plain(&sources.name_of(path), fs::read_to_string(path).ok()?))
+            Some(ConfigFile::plain(sources.name_of(path), fs::read_to_string(path).ok()?))
         });
         sources.files = read.take(MOST_FILES).collect();
         sources.paths = all.iter().map(|path| sources.name_of(path)).collect();

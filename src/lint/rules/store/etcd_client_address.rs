@@ -79,7 +79,9 @@ fn wrongly_advertised(context: &Context, service: &Service) -> Option<Problem> {
     let setting = stores::etcd_value(service, ADVERTISE).filter(|_| !context.nodes.iter().all(uses_proxies))?;
     // If etcd listens everywhere, it replaces its default with the address of the machine.
     let listens = etcd::setting(service, LISTEN).map(|listens| etcd::urls(&listens)).unwrap_or_default();
-    if setting.text.trim_matches(['"', '\'']) == "http://localhost:2379" && listens.first().is_some_and(|url| url.host == "0.0.0.0") {
+    if setting.text.trim_matches(['"', '\'']) == "http://localhost:2379"
+        && listens.first().is_some_and(|url| url.host == "0.0.0.0")
+    {
         return None;
     }
     let is_wrong = |url: &etcd::Url| match context.service_at(&url.host) {
