@@ -177,7 +177,11 @@ impl Findings<'_> {
     fn proxy(&self) -> Option<Diagnosis> {
         let (leader, proxy) = (self.view.leader.as_ref()?, self.view.proxy.as_ref()?);
         let text = self.proxy?.misrouted(leader, proxy)?;
-        Some(Diagnosis::of_settings(text, &["httpchk", "check port"]))
+        let rejects_success = proxy.up.is_empty() && proxy.servers.iter().any(|server| server.check_code == Some(200));
+        Some(Diagnosis::of_settings(
+            text,
+            if rejects_success { &["http-check expect"] } else { &["httpchk", "check port"] },
+        ))
     }
 }
 
@@ -309,6 +313,15 @@ mod tests {
         view.proxy.as_mut().unwrap().up.push("b".into());
         let text = cause(&view, none()).unwrap();
         assert!(text.starts_with("HAProxy sends some writes to b, which is read-only"), "{text}");
+    }
+
+    #[test]
+    fn a_check_that_rejects_the_right_status_leads_to_its_expectation() {
+        let mut view = ready();
+        view.proxy.as_mut().unwrap().up.clear();
+        let (settings, started, proxy) = (&BTreeMap::new(), &BTreeSet::new(), Some(&ProxyConfig::default()));
+        let findings = Findings { view: &view, settings, started, dcs: (DcsKind::Etcd, &[]), proxy };
+        assert_eq!(findings.cause().unwrap().settings, ["http-check expect"]);
     }
 
     #[test]
