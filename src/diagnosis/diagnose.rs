@@ -166,10 +166,13 @@ impl Observations<'_> {
     }
 
     fn origin(&self, errors: &[&Message], log: &Log) -> Origin {
-        // A download that fails is often only a warning, and the error is then about a missing package.
-        let lacks_network = log.messages.values().any(|message| {
-            log.progress - message.progress <= PROGRESS_BEFORE_END && message.lines.iter().any(|it| has_no_route(it))
-        });
+        // A download that fails is often only a warning, and the error is then about a missing package. After a fault,
+        // the name of a stopped container is not found either.
+        let lacks_network = !self.follows_fault
+            && log.messages.values().any(|message| {
+                log.progress - message.progress <= PROGRESS_BEFORE_END
+                    && message.lines.iter().any(|it| has_no_route(it))
+            });
         let origins = errors.iter().map(|error| origin(&error.lines.join("\n"), self.shares_host));
         origins.chain(lacks_network.then_some(Origin::Network)).max().unwrap_or(Origin::Unknown)
     }

@@ -155,7 +155,9 @@ fn an_error_stays_with_its_check_and_one_from_before_a_fault_does_not_explain_it
     assert_eq!(of(&[a]).error(), None);
     let mut a = node("a", Running, "ERROR: no metrics\n");
     a.messages_before_fault = a.log.messages();
-    a.log.push("ERROR: no metrics\nINFO: the script failed\n".repeat(2).as_bytes());
+    a.log.push(
+        "ERROR: no metrics\nERROR: cannot resolve b: no such host\nINFO: the script failed\n".repeat(2).as_bytes(),
+    );
     let seen = Observations { nodes: &[a], follows_fault: true, is_during_fault: true, ..Default::default() };
     let found = diagnose(&seen).unwrap();
     assert_eq!((found.brief().get(Lang::En), found.origin), ("a fails: INFO: the script failed", Origin::Cluster));

@@ -64,6 +64,12 @@ pub fn a_wrong_answer_is_shown_although_the_project_reaches_outside_its_folder()
     assert!(page.contains("listens on `0.0.0.0:80`") && page.contains("The page is wrong. Expected"), "{page}");
 }
 
+pub fn a_misspelled_file_is_mounted_as_a_folder() {
+    let compose = "services:\n  web:\n    image: haproxy:2.4\n    volumes: ['./ste.cfg:/etc/debian_version']\n";
+    let (result, page) = graded(SITE_LAB, &[("compose.yaml", compose), ("site.cfg", "")]);
+    assert!(result["points"]["reached"] == 0 && page.contains("compose.yaml:4"), "{page}");
+}
+
 pub fn equal_servers_are_tried_in_each_order() {
     let lab = "{lab: labrun/v1, name: two, title: Two servers, lang: en, \
         topology: {defaults: {postgres: {agent: none}}, nodes: {a: {kind: postgres}, b: {kind: postgres, cluster: other}}}, \

@@ -26,7 +26,8 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 32] = [
+const LIVE: [Test; 33] = [
+    ("mistakes::a_misspelled_file_is_mounted_as_a_folder", mistakes::a_misspelled_file_is_mounted_as_a_folder),
     ("mistakes::a_standby_that_ends_is_the_labs_node", mistakes::a_standby_that_ends_is_the_labs_node),
     (
         "mistakes::a_key_that_compose_rejects_gets_zero_without_a_start",

@@ -23,6 +23,7 @@ const MOST_LINES: usize = 2;
 const MOST_PLACES: usize = 4;
 /// An ordinary word of this length is rarely one letter away from another.
 const LONG_WORD: usize = 7;
+const SHORT_WORD: usize = 4;
 
 static POSITION: Pattern = LazyLock::new(|| pattern(r#"([A-Za-z0-9_./-]+)"?(?:: ?|[,:]? line )([0-9]+)"#));
 
@@ -118,6 +119,8 @@ impl<'a> Search<'a> {
 
     fn both_spellings<'w>(&self, names: impl Iterator<Item = &'w str>, error: &str, with_ports: bool) -> Vec<Line<'a>> {
         let known = Vec::from_iter(terms(error)).join(" ");
+        // A short word that the project lacks, such as `usr`, resembles too many others.
+        let names = names.filter(|word| word.len() > SHORT_WORD || self.index.contains_key(&word.to_lowercase()));
         let mut found = names.map(|word| self.disagreeing(word, &known, with_ports));
         let Some((same, other)) = found.find(|(_, other)| !other.is_empty()) else { return Vec::new() };
         // The rarer spelling is probably the wrong one.

@@ -67,6 +67,11 @@ fn a_missing_name_leads_to_its_use_and_to_the_nearest_definition() {
 }
 
 #[test]
+fn a_short_word_that_the_project_lacks_selects_no_line() {
+    assert_eq!(lines(("name shop", "user shop"), "/usr/bin/start.sh: other: not found\n", Value::Null), [""; 0]);
+}
+
+#[test]
 fn a_wrong_password_leads_to_both_sides() {
     let error = "FATAL: password authentication failed for user \"reader\"\n";
     assert_eq!(lines(("PGPASSWORD", "PGPASWORD"), error, Value::Null), ["db.conf:2", "compose.yaml:4"]);

@@ -19,7 +19,11 @@ pub async fn upload(engine: &Engine, project: &str, copied: &[Copied]) -> Result
     for one in copied {
         let packed = pack(one).map_err(displayed)?;
         for (id, _) in containers.iter().filter(|(_, service)| *service == one.service) {
-            engine.container(id).upload(packed.clone()).await.map_err(displayed)?;
+            match engine.container(id).upload(packed.clone()).await {
+                // A folder is mounted on a file of the image. The start then fails as it does for the author.
+                Err(error) if error.to_string().ends_with("not a directory") => {}
+                other => other.map_err(displayed)?,
+            }
         }
     }
     Ok(())
