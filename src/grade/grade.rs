@@ -21,7 +21,7 @@ use crate::corrections::{PointsFile, final_mark};
 use crate::course::{Course, Work, digest};
 use crate::intake::project::Chosen;
 use crate::intake::{Delivery, Found, find, slug};
-use crate::mark::{Basis, Outcome, Points};
+use crate::mark::{Basis, Outcome, Points, Status};
 use crate::partition::Partition;
 use crate::publish::publish;
 use crate::run::Place;
@@ -324,13 +324,14 @@ fn settle(
     let change = |known: Outcome| {
         let (old, new) = (with_entries(&known), with_entries(&outcome));
         let (from, to) = match old.points {
-            Some(mark) => (mark, new.points),
+            Some(mark) => (Some(mark), new.points),
+            // The student has been told to submit it again.
+            None if known.status == Status::Rejected && known.basis.files == new.basis.files => (None, new.points),
             // Runs without a result are repeated by each call, and give way to any other.
-            None => (known.points.and(old.provisional)?, new.points.or(new.provisional)),
+            None => (Some(known.points.and(old.provisional)?), new.points.or(new.provisional)),
         };
         let provisional = new.provisional.filter(|_| to.is_none());
-        (Some(from) != to)
-            .then(|| (known, Changed { student: outcome.student.clone(), from: Some(from), to, provisional }))
+        (from != to).then(|| (known, Changed { student: outcome.student.clone(), from, to, provisional }))
     };
     // A mark for the files alone gives way to a run or to new files, but not silently to other rules of the linter.
     let is_protected = |known: &Outcome| known.basis.place != ONLY_FILES || known.basis == outcome.basis;

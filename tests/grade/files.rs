@@ -102,6 +102,20 @@ fn parts_of_a_course_are_merged() {
 }
 
 #[test]
+fn a_rejection_by_an_earlier_version_stays_until_it_is_replaced() {
+    let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    course::write_files(&dir.path().join("anna"), &course::reference());
+    grade(dir.path(), to.path(), &["--lint-only"]).ends(0);
+    let path = to.path().join("anna/result.json");
+    let mut old: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    (old["status"], old["points"]) = ("rejected".into(), serde_json::Value::Null);
+    fs::write(&path, old.to_string()).unwrap();
+    assert!(grade(dir.path(), to.path(), &["--lint-only"]).ends(3).err.contains("anna: — → 1/1"));
+    grade(dir.path(), to.path(), &["--lint-only", "--replace"]).ends(0);
+    assert_eq!(result(&marks(to.path())[0]), Expected::Right);
+}
+
+#[test]
 fn a_project_of_another_lab_needs_a_person() {
     let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let project =
