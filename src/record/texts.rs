@@ -56,16 +56,19 @@ pub fn and(first: Text, between: &str, second: &Text) -> Text {
 
 /// A text followed by a sentence that explains it.
 pub fn explained(first: Text, sentence: &Text) -> Text {
+    each(|lang| format!("{}. {}", first.get(lang), capitalized(sentence.get(lang))))
+}
+
+/// A sentence, followed by the details.
+pub fn introduced(sentence: &Text, details: &Text) -> Text {
     each(|lang| {
-        let mut letters = sentence.get(lang).chars();
-        let capital: String = letters.next().map(|letter| letter.to_uppercase().collect()).unwrap_or_default();
-        format!("{}. {capital}{}", first.get(lang), letters.as_str())
+        format!("{}; {}", capitalized(sentence.get(lang).trim_end_matches(['.', ' ', '\n'])), details.get(lang))
     })
 }
 
-/// A sentence as the first part of a longer text.
-pub fn without_full_stop(sentence: &Text) -> Text {
-    each(|lang| sentence.get(lang).trim_end_matches(['.', ' ', '\n']).to_owned())
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
 /// Creates a text for each language, or a single text if both are the same.

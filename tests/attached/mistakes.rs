@@ -61,7 +61,7 @@ pub fn a_wrong_answer_is_shown_although_the_project_reaches_outside_its_folder()
     let (result, page) =
         graded(SITE_LAB, &[("deploy/compose.yaml", compose), ("Dockerfile", dockerfile), ("site.cfg", site)]);
     assert_eq!(result["diagnosis"]["output"][1], "another-page", "{result:#}");
-    assert!(page.contains("listens on `0.0.0.0:80`") && page.contains("The page is wrong. Expected"), "{page}");
+    assert!(page.contains("listens on `0.0.0.0:80`") && page.contains("The page is wrong; expected"), "{page}");
 }
 
 pub fn a_misspelled_file_is_mounted_as_a_folder() {

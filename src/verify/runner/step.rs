@@ -175,7 +175,7 @@ impl CheckRun<'_> {
         // A hint names possible causes, so it is not needed if the cause is known.
         let hint = ruling.hint.as_ref().filter(|_| !matches!(end, End::Settled(Some(_))));
         let explained = reason.map(|reason| match hint {
-            Some(hint) if ruling.is_expression => texts::explained(texts::without_full_stop(hint), &reason),
+            Some(hint) if ruling.is_expression => texts::introduced(hint, &reason),
             Some(hint) => texts::explained(reason, hint),
             None => reason,
         });
