@@ -56,6 +56,13 @@ steps:
       en: PostgreSQL is started again
     exec: {on: "{{ params.old }}", once: true, argv: [pg_ctl, start, --log=server.log]}
     within: 60s
+    hint:
+      ru: >-
+        до приёма подключений серверу может понадобиться WAL нового основного; он подключается от имени того же пользователя, что и
+        pg_rewind, поэтому pg_hba.conf должен разрешать ему репликацию
+      en: >-
+        the server can need WAL of the new primary before it accepts connections; it connects as the same user as pg_rewind did, so
+        pg_hba.conf must allow replication for this user
 
   - id: recovery
     title:
