@@ -134,7 +134,7 @@ pub fn decide(attempts: &[Observed]) -> Decision {
     let Some((last, earlier)) = attempts.split_last() else { return Decision::Run(Queue::First) };
     let is_confirmed = earlier.iter().any(|other| other.counts() && other.points == last.points);
     let stands_alone = !earlier.iter().any(Observed::counts) && !last.can_be_chance();
-    // Load does not strike at the same step each time.
+    // Load is unlikely to make the same step fail each time.
     let is_like_last = |other: &Observed| {
         (other.counts() || other.is_due_to_load())
             && (other.points, other.passed_steps) == (last.points, last.passed_steps)

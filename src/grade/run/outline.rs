@@ -27,13 +27,13 @@ pub fn passed_steps(run: &Run) -> usize {
 /// `is_predicted`: an error in the files can cause this failure.
 pub fn sign(ran: &Ran, is_predicted: bool) -> Sign {
     let found = ran.diagnosis();
-    // A node that has ended or cannot connect may have lost a race.
-    let is_running = found.is_none_or(|it| it.ending.is_none() && it.origin != Origin::Network);
-    if is_running && ran.run().is_some_and(has_only_wrong_answers) {
-        return Sign::WrongAnswer;
-    }
     let may_need_internet =
         ran.caveats().is_some_and(|it| it.may_download) || found.is_some_and(|it| it.may_need_internet());
+    // A node that has ended or cannot connect may have lost a race.
+    let is_running = found.is_none_or(|it| it.ending.is_none() && it.origin != Origin::Network);
+    if is_running && !may_need_internet && ran.run().is_some_and(has_only_wrong_answers) {
+        return Sign::WrongAnswer;
+    }
     let has_answer =
         |run| steps(run).any(|step| step.verdict == Verdict::Fail && step.action != "wait" && !step.facts.is_empty());
     let is_seen =

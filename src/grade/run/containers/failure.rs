@@ -65,6 +65,16 @@ impl Failure {
         self
     }
 
+    /// For a container that does not start. A wrong path is the project's mistake, but other errors can be the engine's.
+    pub fn of_start(self) -> Failure {
+        const WRONG_PATH: [&str; 3] = ["executable file not found", "not a directory", "is a directory"];
+        let has_wrong_path = |found: &Diagnosis| {
+            let mut lines = found.quotes.iter().flat_map(|quote| &quote.lines);
+            lines.any(|line| WRONG_PATH.iter().any(|words| line.contains(words)))
+        };
+        if matches!(&self, Failure::Project(found) if has_wrong_path(found)) { self.certain() } else { self }
+    }
+
     /// A build has failed with this output.
     pub fn of_build(lines: &[String]) -> Failure {
         let own = &lines[lines.iter().rposition(|line| step_number(line).is_some()).map_or(0, |at| at + 1)..];
@@ -172,6 +182,16 @@ mod tests {
             ("E: no package", Some(3))
         );
         assert_eq!(failed_line(&buildkit[..4], None, "FROM a\nRUN a\n\nRUN b"), Some(4));
+    }
+
+    #[test]
+    fn an_unknown_error_of_the_engine_proves_no_mistake() {
+        let origin = |text| match Failure::of_compose(&lines(text)).of_start() {
+            Failure::Project(found) => found.origin,
+            other => panic!("{other:?}"),
+        };
+        let errors = ["exec: \"a\": executable file not found in $PATH", "unable to apply cgroup configuration"];
+        assert_eq!(errors.map(origin), [Origin::Node, Origin::Build]);
     }
 
     #[test]

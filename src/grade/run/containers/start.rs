@@ -89,8 +89,7 @@ impl Containers {
             self.until_zookeeper_serves(subject.name, &servers, &compose, services).await;
         }
         if let Err(failure) = up(&start, step).await {
-            // The images and the containers exist by now.
-            let of_compose = match failure.certain() {
+            let of_compose = match failure.of_start() {
                 Failure::Project(found) => found,
                 other => return Err(other),
             };
