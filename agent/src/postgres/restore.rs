@@ -22,6 +22,9 @@ const TRAP: &str = "trap 'exit 1' WINCH; ";
 /// PostgreSQL removes files with this prefix when it starts, and its programs do not copy them.
 const PROBE: &str = "base/pgsql_tmp/pgsql_tmp.history";
 
+/// A process that cannot be stopped is killed after this many attempts.
+const STOP_ROUNDS: usize = 100;
+
 /// The size of a complete WAL file, once PostgreSQL has ended during a promotion.
 static REQUIRED_SIZE: OnceLock<u64> = OnceLock::new();
 
@@ -56,22 +59,48 @@ pub(super) async fn is_running(startup: i32) -> bool {
 /// Makes the call that runs below this process fail. Returns false if there is none.
 pub(super) async fn interrupt(ancestor: i32) -> bool {
     let work = off_the_loop(move || {
-        let Some(shell) = descendants(vec![ancestor]).into_iter().find(|pid| has_trap(*pid)) else { return Ok(false) };
+        let Some(shell) = descendants(vec![ancestor]).into_iter().find(|pid| waits_with_trap(*pid)) else {
+            return Ok(false);
+        };
         postmaster::signal(shell, Signal::SIGWINCH);
         // The shell acts on the signal when the program that it waits for has ended.
-        descendants(vec![shell]).into_iter().for_each(|pid| postmaster::signal(pid, Signal::SIGKILL));
+        kill_descendants(shell);
         Ok(true)
     });
     work.await.unwrap_or_default()
 }
 
-/// False before the shell has set the trap, and after an `exec` in the command.
-fn has_trap(pid: i32) -> bool {
+/// They are stopped first: a child that one of them starts meanwhile could not be found after the end of its parent.
+fn kill_descendants(shell: i32) {
+    let is_runnable = |pid: &i32| {
+        std::fs::read_to_string(format!("/proc/{pid}/status"))
+            .is_ok_and(|status| status.contains("\nState:\tR") || status.contains("\nState:\tS"))
+    };
+    let mut stopped = Vec::new();
+    for _ in 0..STOP_ROUNDS {
+        let are_at_rest = !stopped.iter().any(is_runnable);
+        let found = descendants(vec![shell]);
+        if are_at_rest && found.iter().all(|pid| stopped.contains(pid)) {
+            break;
+        }
+        found.iter().for_each(|pid| postmaster::signal(*pid, Signal::SIGSTOP));
+        stopped = found;
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    stopped.into_iter().for_each(|pid| postmaster::signal(pid, Signal::SIGKILL));
+}
+
+/// False before the shell has set the trap, and after an `exec` in the command. Also false while it starts programs: bash
+/// would run the trap in the middle of a pipeline, and leave its first program behind.
+fn waits_with_trap(pid: i32) -> bool {
     let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
     let catches =
         |mask: &str| u64::from_str_radix(mask, 16).is_ok_and(|mask| mask & (1 << (Signal::SIGWINCH as i32 - 1)) != 0);
-    read("cmdline").split('\0').any(is_interruptible)
-        && read("status").lines().any(|line| line.strip_prefix("SigCgt:\t").is_some_and(catches))
+    if !read("cmdline").split('\0').any(is_interruptible) {
+        return false;
+    }
+    let status = read("status");
+    status.contains("\nState:\tS") && status.lines().any(|line| line.strip_prefix("SigCgt:\t").is_some_and(catches))
 }
 
 /// Whether the command `line` delivers the history of `timeline`. Then that number is taken. `None` if the archive
