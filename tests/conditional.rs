@@ -19,6 +19,8 @@ mod first_build;
 mod fixture;
 mod linted;
 mod mutants;
+#[path = "common/quotes.rs"]
+mod quotes;
 #[path = "common/support.rs"]
 #[allow(dead_code, reason = "shared with the tests of deployments")]
 mod support;

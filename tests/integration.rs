@@ -10,6 +10,8 @@ mod lab_cli;
 mod misspelled;
 mod own_project;
 mod packages;
+#[path = "common/quotes.rs"]
+mod quotes;
 mod report;
 #[path = "common/support.rs"]
 mod support;

@@ -14,6 +14,7 @@ use labrun_compose::store::Store;
 use labrun_deploy::{NodeControl, Reach};
 use labrun_engine::Engine;
 use labrun_import as import;
+use labrun_lab::locale::in_each;
 use labrun_lab::localized;
 use labrun_lab::model::{AgentKind, Text, Topology};
 use labrun_observe::haproxy::Page;
@@ -41,6 +42,11 @@ pub async fn understand(
         return Err(AttachError::NoContainer { service: service.to_owned() });
     }
     let counterparts = find::in_containers(engine, containers, &submission.project, lab).await.found?;
+    notes.extend(
+        counterparts.absent.iter().map(|node| {
+            in_each(|| localized!("в проекте нет сервиса `{node}`", "the project has no service `{node}`"))
+        }),
+    );
     let is_counterpart = |name: &str| counterparts.nodes.iter().any(|node| node.service == name);
     let has_cluster = !lab.is_plain() && lab.service_nodes().count() < lab.nodes.len();
     // An HAProxy that is a service of the lab is not the cluster's.

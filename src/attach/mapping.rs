@@ -23,6 +23,7 @@ pub struct Interpreter {
     files: FileRoles,
     /// Whether the REST API replaces the store. A compose project without a store is incomplete instead.
     has_hidden_store: bool,
+    absent: Vec<String>,
 }
 
 impl Interpreter {
@@ -31,6 +32,7 @@ impl Interpreter {
         Interpreter {
             nodes: cluster.nodes.iter().map(|node| (node.service.kind(), node.name.clone())).collect(),
             topology: cluster.topology.clone(),
+            absent: cluster.counterparts.absent.clone(),
             files: FileRoles::of(&cluster.project).with_lab_names(&cluster.counterparts.nodes),
             has_hidden_store: (cluster.has_hidden_store || !matches!(cluster.control, NodeControl::Engine(_)))
                 && cluster.nodes.iter().all(|node| node.service.dcs().is_none()),
@@ -55,7 +57,9 @@ impl Interpreter {
 
     /// Pairs the lab's nodes with the cluster's by kind and order, and services by name. The cluster can have more nodes.
     fn map(&self, loaded: &Loaded) -> Result<Mapping, AttachError> {
-        for (service, wanted) in loaded.lab.file.topology.service_nodes() {
+        let mut lab = loaded.lab.file.topology.clone();
+        lab.nodes.retain(|name, _| !self.absent.contains(name));
+        for (service, wanted) in lab.service_nodes() {
             let Some((_, own)) = self.topology.service_nodes().find(|(name, _)| *name == service) else {
                 let names: Vec<String> = self.nodes.iter().map(|(kind, name)| format!("{name} ({kind})")).collect();
                 return Err(AttachError::NoService { service: service.to_owned(), names: names.join(", ") });
@@ -64,7 +68,7 @@ impl Interpreter {
                 return Err(AttachError::NoPort { service: service.to_owned(), port: port.clone() });
             }
         }
-        let wanted = count(loaded.lab.file.topology.nodes.values().map(|node| purpose_of(node.kind().name)));
+        let wanted = count(lab.nodes.values().map(|node| purpose_of(node.kind().name)));
         let found = count(self.nodes.iter().map(|(kind, _)| purpose_of(kind)));
         for (name, wanted) in &wanted {
             let found = found.get(name).copied().unwrap_or(0);
@@ -76,7 +80,7 @@ impl Interpreter {
         }
         let mut left: Vec<_> = self.nodes.iter().collect();
         let mut mapping = Mapping::new();
-        for (name, node) in &loaded.lab.file.topology.nodes {
+        for (name, node) in &lab.nodes {
             let fits = |(kind, own): &&(&'static str, String)| match node {
                 Node::Service(_) => own == name,
                 _ => purpose_of(kind) == purpose_of(node.kind().name),

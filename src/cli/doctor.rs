@@ -23,6 +23,7 @@ pub struct Args {
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
         let loaded = labrun_lab::load(&self.lab)?;
+        labrun_topology::check_runnable(&loaded).map_err(DeployError::from)?;
         let plan = sketch_for(&loaded, self.port_offset, self.backend).map_err(DeployError::from)?;
         let findings = match self.backend {
             BackendKind::Docker => examine_engine(&plan, &globals.output).await,

@@ -34,6 +34,7 @@ impl Args {
         let What::Compose { dir, lab } = self.what;
         let loaded = labrun_lab::load(&lab)?;
         output::warnings(&loaded);
+        labrun_topology::check_runnable(&loaded).map_err(DeployError::from)?;
         let mut plan = sketch(&loaded, 0).map_err(DeployError::from)?;
         plan.project = whole_project(&loaded).map_err(DeployError::from)?;
         plan.project.extend(exported_certificates(&plan)?);

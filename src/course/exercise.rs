@@ -155,6 +155,7 @@ fn with_questions(lab: &Value, questions: Vec<Value>) -> Value {
     let mut lab = lab.clone();
     if let Some(keys) = lab.as_object_mut() {
         keys.shift_remove("about");
+        keys.shift_remove("for_projects");
         keys.insert("questions".to_owned(), Value::Array(questions));
     }
     lab

@@ -44,7 +44,7 @@ pub(crate) mod tests {
     const STEPS: &str = "steps: [{id: one, sql: {on: db, run: SELECT 41}, capture: {n: first}, expect: [first == 41]}]";
 
     /// A lab whose parts begin in line 6.
-    fn lab(parts: &str) -> String {
+    pub(crate) fn lab(parts: &str) -> String {
         let topology = "{defaults: {postgres: {agent: none}}, nodes: {db: {kind: postgres}}}";
         format!("lab: labrun/v1\nname: mine\ntitle: Mine\ntopology: {topology}\nparts:\n{parts}\n")
     }

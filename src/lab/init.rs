@@ -22,8 +22,9 @@ use crate::localized;
 
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
-/// The name of the smallest lab to start from. It is not in the catalogue.
+/// The small labs to start from, which are not in the catalogue.
 const MINIMAL: &str = "minimal";
+const GRADING: &str = "grading";
 /// The first line of a file for editors, up to the schema's path.
 const MODELINE: &str = "# yaml-language-server: $schema=";
 
@@ -95,15 +96,17 @@ fn valid_name(dir: &Path) -> Option<String> {
 }
 
 fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
-    let folder = if from == MINIMAL { "templates/init/".to_owned() } else { format!("labs/{from}/") };
-    let lab = builtin(&format!("{folder}{LAB_FILE}")).ok_or_else(|| unknown(from))?;
+    let (is_small, folder) = ([MINIMAL, GRADING].contains(&from), format!("labs/{from}/"));
+    let path = if is_small { format!("templates/init/{from}.yaml") } else { format!("{folder}{LAB_FILE}") };
+    let lab = builtin(&path).ok_or_else(|| unknown(from))?;
     let lab = lab.replacen(&format!("\nname: {from}\n"), &format!("\nname: {name}\n"), 1);
     let mut files = vec![(LAB_FILE.to_owned(), with_schema(&lab, "schema/lab.schema.json"))];
-    if from != MINIMAL {
+    if !is_small {
         files.extend(other_files(from, &folder)?);
     }
     files.extend(schema::files().map(|(file, text)| (format!("schema/{file}"), text)));
-    let readme = builtin("templates/init/README.md").unwrap_or_default();
+    let readme = builtin(if from == GRADING { "templates/init/grading.md" } else { "templates/init/README.md" })
+        .unwrap_or_default();
     files.push(("README.md".to_owned(), readme.replace("LAB_NAME", name).replace("LAB_SOURCE", from)));
     Ok(files)
 }
@@ -125,8 +128,11 @@ fn other_files(lab: &str, folder: &str) -> Result<Vec<(String, String)>, Diagnos
 }
 
 fn unknown(lab: &str) -> Diagnostic {
-    let help = nearest(lab, builtin_labs().chain([MINIMAL])).map(did_you_mean).unwrap_or_else(|| {
-        localized!("укажите `{MINIMAL}` или имя из `labrun labs`", "use `{MINIMAL}`, or a name from `labrun labs`")
+    let help = nearest(lab, builtin_labs().chain([MINIMAL, GRADING])).map(did_you_mean).unwrap_or_else(|| {
+        localized!(
+            "укажите `{MINIMAL}`, `{GRADING}` или имя из `labrun labs`",
+            "use `{MINIMAL}`, `{GRADING}`, or a name from `labrun labs`"
+        )
     });
     let message = localized!("встроенной лабораторной `{lab}` нет", "there is no included lab `{lab}`");
     Diagnostic::error(Code::NoSuchLab, message).advice(help)
@@ -184,12 +190,13 @@ mod tests {
     #[test]
     fn every_included_lab_and_the_minimal_one_can_be_the_start() {
         let dir = tempfile::tempdir().expect("a folder");
-        for from in builtin_labs().chain([MINIMAL]) {
+        for from in builtin_labs().chain([MINIMAL, GRADING]) {
             let target = dir.path().join(from).join("mine");
             init(&target, from).expect(from);
             let loaded = load(&target.display().to_string()).expect(from);
             assert!(loaded.lab.file.name == "mine" && loaded.warnings.is_empty(), "{from}: {:?}", loaded.warnings);
-            assert_eq!(target.join("broken").is_dir(), from != MINIMAL);
+            assert_eq!(target.join("broken").is_dir(), ![MINIMAL, GRADING].contains(&from));
+            assert!(from != GRADING || loaded.source_text.lines().count() <= 20);
         }
         let error = init(&dir.path().join("other"), "minimall").expect_err("unknown");
         assert_eq!(error.help.as_deref(), Some("did you mean `minimal`?"));

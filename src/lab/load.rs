@@ -329,7 +329,7 @@ questions:
             examples[3].replace(", answer: restart", "").replace(", model: outage", "")
         );
         let files = [("lab.yaml", lab.as_str()), ("checks/has-rows.yaml", examples[1]), ("answers.yaml", examples[4])];
-        assert_eq!(Some(examples[0]), library::builtin("templates/init/lab.yaml"));
+        assert_eq!(Some(examples[0]), library::builtin("templates/init/minimal.yaml"));
         assert_eq!(messages(&write(dir.path(), &files)), Vec::<String>::new());
     }
 

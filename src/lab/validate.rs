@@ -83,8 +83,19 @@ pub fn validate(source: &str) -> Validation {
         Err(error) => (None, [error.diagnostics, templates::check(&found.library, None)].concat()),
     };
     own_checks(&found.library, &mut diagnostics);
+    diagnostics.extend(in_lab_for_projects(source));
     arrange(&mut diagnostics, &main);
     Validation::new(source, Kind::Lab, summary, diagnostics)
+}
+
+/// The findings in the lab that `for_projects` names.
+fn in_lab_for_projects(source: &str) -> Vec<Diagnostic> {
+    match crate::for_projects(source) {
+        Ok(other) if other == source => Vec::new(),
+        Ok(other) => crate::load(&other).map_or_else(|error| error.diagnostics, |loaded| loaded.warnings),
+        // The lab itself runs without that file.
+        Err(error) => error.diagnostics.into_iter().map(|finding| Diagnostic { warning: true, ..finding }).collect(),
+    }
 }
 
 impl Validation {
@@ -221,10 +232,41 @@ questions:
     }
 
     #[test]
+    fn the_lab_for_projects_is_validated_too() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let lab = crate::in_place::tests::lab(
+            "- {id: a, title: A, steps: [{sql: {on: db, run: SELECT 1}, expect: [first == 1]}]}",
+        );
+        fs::write(dir.path().join("lab.yaml"), format!("{lab}for_projects: project.yaml\n")).expect("written");
+        let places = || {
+            Vec::from_iter(validate(&dir.path().display().to_string()).diagnostics.iter().filter_map(Diagnostic::place))
+        };
+        assert!(matches!(&places()[..], [place] if place.contains("lab.yaml:7")), "{:?}", places());
+        fs::write(dir.path().join("project.yaml"), lab.replace("first ==", "frist ==")).expect("written");
+        assert!(matches!(&places()[..], [place] if place.contains("project.yaml:6")), "{:?}", places());
+        fs::write(dir.path().join("project.yaml"), lab).expect("written");
+        assert_eq!(places(), [""; 0]);
+    }
+
+    #[test]
+    fn the_help_names_neither_the_place_of_a_key_nor_a_key_that_is_there() {
+        let help = |from: &str, to: &str| {
+            let lab = crate::in_place::tests::lab(
+                "- {id: a, title: A, steps: [{sql: {on: db, run: x}, expect: [first == 1]}]}",
+            );
+            crate::load_text("mine", &lab.replace(from, to)).unwrap_err().diagnostics.remove(0).help.unwrap()
+        };
+        assert_eq!(help("postgres}}", "postgres, volumes: {}}}"), "only nodes of kind `service` have `volumes`");
+        let similar = help("expect:", "except: 3, expect:");
+        assert!(similar.starts_with("possible keys: `id`") && !similar.contains("`expect`"), "{similar}");
+        assert!(help("name: mine", "name: mine\nvolumes: {}").ends_with("under `topology.nodes.NAME`"));
+    }
+
+    #[test]
     fn a_duration_without_a_unit_is_explained() {
         for (step, help) in [
-            ("{cluster: {}, during: 10, expect: ['true']}", "write `10s`, `10ms` or `10m`"),
-            ("{cluster: {}, within: 1.5, expect: ['true']}", "`500ms`"),
+            ("{cluster: {}, during: 10, expect: [cluster.leader is none]}", "write `10s`, `10ms` or `10m`"),
+            ("{cluster: {}, within: 1.5, expect: [cluster.leader is none]}", "`500ms`"),
             ("{chaos: {duration: 5, mix: {stop: 1}}}", "write `5s`, `5ms` or `5m`"),
         ] {
             let dir = tempfile::tempdir().expect("a folder");

@@ -175,7 +175,7 @@ fn values(run: &Run, check: &CheckResult) -> Map<String, Value> {
     let mut values: Map<String, Value> = check.captures.clone().into_iter().collect();
     let given = [("vars", json!(run.lab.vars)), ("params", json!(check.params)), ("checks", json!(checks))];
     values.extend(given.map(|(name, value)| (name.to_owned(), value)));
-    values.insert("run".to_owned(), json!({"id": run.id}));
+    values.insert("run".to_owned(), super::run::run_values(&run.id, &run.started));
     values
 }
 

@@ -6,6 +6,7 @@ use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 
 use super::drill::ClusterFacts;
 use super::outage::{NoElection, Phase};
@@ -79,6 +80,13 @@ pub struct Run {
     /// The cluster, if the run is a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<ClusterFacts>,
+}
+
+/// The value of `run` in expressions. `random` follows from the nanosecond of the start, which no server sees. It begins with
+/// a letter, so that it is never compared as a number.
+pub fn run_values(id: &str, started: &str) -> serde_json::Value {
+    let digits = String::from_iter(Sha256::digest(started).iter().take(6).map(|byte| format!("{byte:02x}")));
+    serde_json::json!({"id": id, "random": format!("r{digits}")})
 }
 
 impl Run {

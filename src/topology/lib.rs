@@ -14,7 +14,9 @@ pub use containers::plan as plan_container;
 pub use lab::MAX_NODES;
 pub use lab::kinds::postgres::{Credentials, volume_of};
 pub use lab::kinds::{AGENT_FILE, ConfigFile, Service, node_address};
-pub use make::{PlanError, PlanOptions, PlanPlace, node_ports, plan, sketch, uses_agent, whole_project};
+pub use make::{
+    PlanError, PlanOptions, PlanPlace, check_runnable, node_ports, plan, sketch, uses_agent, whole_project,
+};
 pub use plan::{ContainerPlan, EntryPoint, ImagePlan, NodePlan, Plan, Publish, RolesPlan, Timing};
 pub use timing::{REPORTED_SETTINGS, timing};
 

@@ -86,6 +86,25 @@ pub enum PlanError {
         /// The folder.
         dir: PathBuf,
     },
+    /// The lab does not say how to run some of its services.
+    #[error("{}", localized!("запустить {nodes} нельзя: лабораторная задаёт только порты, а такие сервисы приносят студенты",
+        "{nodes} cannot be started: the lab has only the ports, because students bring such services"))]
+    #[diagnostic(code(LR0205), help("{}", localized!(
+        "проверьте проект: labrun check ПАПКА --lab {lab}; чтобы запускать саму лабораторную, добавьте `program`, `image` или `build`",
+        "check a project with `labrun check DIR --lab {lab}`; to run the lab itself, add `program`, `image` or `build`")))]
+    OnlyPorts {
+        /// The services.
+        nodes: String,
+        /// The lab as the user has named it.
+        lab: String,
+    },
+}
+
+/// The error if labrun cannot start all nodes of the lab itself.
+pub fn check_runnable(loaded: &Loaded) -> Result<(), PlanError> {
+    let services = loaded.lab.file.topology.service_nodes().filter(|(_, node)| node.has_only_ports());
+    let nodes = lab::diagnostic::listed(services.map(|(name, _)| name));
+    if nodes.is_empty() { Ok(()) } else { Err(PlanError::OnlyPorts { nodes, lab: loaded.source.clone() }) }
 }
 
 impl From<TemplateError> for PlanError {

@@ -206,7 +206,8 @@ impl NodePlan {
 
     /// The configuration file of its agent or of etcd. In a container, it is in the root folder.
     pub fn config(&self) -> Option<&ConfigFile> {
-        let has_one = matches!(self.service, Service::Postgres { .. } | Service::Etcd { .. });
+        let has_one =
+            matches!(self.service, Service::Postgres { .. } | Service::Etcd { .. }) && !self.service.is_plain();
         self.files.iter().find(|file| has_one && file.path.ends_with(".yml"))
     }
 }

@@ -178,6 +178,7 @@ pub(crate) async fn verify_with(
     let world = Live::new(backend).watched(&disk).sharing(&watcher.roles);
     let active_run = ActiveRun {
         id: store.id().to_owned(),
+        started: started.to_string(),
         lab,
         world: &world,
         recorder: Arc::clone(&recorder),

@@ -5,7 +5,7 @@
 //! | `vars.NAME` | the lab's values |
 //! | `params.NAME` | the check's parameters |
 //! | `checks.ID.NAME` | a value captured by an earlier check |
-//! | `run.id` | the run's id |
+//! | `run.id`, `run.random` | the run's id, and a word that is new in each run |
 //! | `nodes.NAME` | a node's address and folders; a captured value named `nodes` hides it |
 //! | `workload.NAME.PATH.acked` (`.rejected`, `.indeterminate`, `.acked_after_fault`) | the counts of a workload so far |
 //! | `NAME` | a value captured by an earlier step of this check |
@@ -29,6 +29,8 @@ pub struct Scope {
     pub captures: IndexMap<String, Value>,
     /// The run's id.
     pub run: String,
+    /// When the run started.
+    pub started: String,
     /// The addresses and folders of the nodes.
     pub nodes: Value,
 }
@@ -41,7 +43,7 @@ impl Scope {
         all.insert("vars".to_owned(), json!(self.vars));
         all.insert("params".to_owned(), json!(self.params));
         all.insert("checks".to_owned(), json!(self.checks));
-        all.insert("run".to_owned(), json!({ "id": self.run }));
+        all.insert("run".to_owned(), labrun_record::run::run_values(&self.run, &self.started));
         all.insert("workload".to_owned(), workload.clone());
         Value::Object(all)
     }

@@ -11,6 +11,7 @@ mod graded;
 mod live;
 mod messages;
 mod mistakes;
+mod own_assignment;
 pub mod project;
 mod services;
 mod variants;
@@ -26,7 +27,12 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 33] = [
+const LIVE: [Test; 35] = [
+    (
+        "own_assignment::the_commands_of_the_page_print_what_it_quotes",
+        own_assignment::the_commands_of_the_page_print_what_it_quotes,
+    ),
+    ("own_assignment::weights_and_imitations_get_final_marks", own_assignment::weights_and_imitations_get_final_marks),
     ("mistakes::a_misspelled_file_is_mounted_as_a_folder", mistakes::a_misspelled_file_is_mounted_as_a_folder),
     ("mistakes::a_standby_that_ends_is_the_labs_node", mistakes::a_standby_that_ends_is_the_labs_node),
     (

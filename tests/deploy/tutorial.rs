@@ -1,11 +1,9 @@
 //! Runs the commands of the tutorial on real servers, and compares their output with what the page quotes.
-//! `docs/contributors/manual.md` describes the notation.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use regex::Regex;
-
+use crate::quotes::{Quote, quotes};
 use crate::support::{CommandResult, Sandbox};
 
 const PAGE: &str = include_str!("../../docs/students/tutorial.md");
@@ -14,46 +12,9 @@ const LABRUN: &str = r#"labrun() { if [ "$1" = run ]; then "$LABRUN" "$@" --no-p
 /// How long `labrun status` is repeated.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// A command of the page, with the lines that it must print.
-#[derive(Debug, PartialEq)]
-struct Quote<'a> {
-    command: &'a str,
-    lines: Vec<&'a str>,
-}
-
-fn quotes(page: &str) -> Vec<Quote<'_>> {
-    let mut quotes = Vec::new();
-    for block in page.split("```console\n").skip(1) {
-        for line in block.lines().take_while(|line| *line != "```").filter(|line| *line != "…") {
-            match line.strip_prefix("$ ") {
-                Some(command) => quotes.push(Quote { command, lines: Vec::new() }),
-                None => quotes.last_mut().expect("a command before its output").lines.push(line),
-            }
-        }
-    }
-    quotes
-}
-
-impl Quote<'_> {
-    fn must_fail(&self) -> bool {
-        self.lines.iter().any(|line| line.starts_with("verdict: fail") || line.starts_with("LR0"))
-    }
-
-    /// The quoted lines that the output lacks. With `swapped`, the PostgreSQL nodes have each other's roles.
-    fn missing(&self, output: &str, swapped: bool) -> Vec<&str> {
-        let output = comparable(&if swapped { swap_nodes(output) } else { output.to_owned() });
-        let is_printed = |line: &str| {
-            let pieces: Vec<_> = comparable(line).split('…').map(regex::escape).collect();
-            Regex::new(&format!("(?m)^{}$", pieces.join(".*"))).unwrap().is_match(&output)
-        };
-        self.lines.iter().copied().filter(|line| !is_printed(line)).collect()
-    }
-}
-
-/// The text without what differs between runs: durations, the names of runs, and the widths of columns.
-fn comparable(text: &str) -> String {
-    let text = Regex::new(r"\d+\.\d+ s\b|\d{8}T\d{6}Z").unwrap().replace_all(text, "TIME");
-    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect::<Vec<_>>().join("\n")
+/// The quoted lines that the output lacks. With `swapped`, the PostgreSQL nodes have each other's roles.
+fn missing<'q>(quote: &'q Quote<'_>, output: &str, swapped: bool) -> Vec<&'q str> {
+    quote.missing(&if swapped { swap_nodes(output) } else { output.to_owned() })
 }
 
 fn swap_nodes(text: &str) -> String {
@@ -92,7 +53,7 @@ fn the_commands_of_the_tutorial_print_what_it_quotes() {
             let result = shell(&sandbox, quote.command);
             let (code, output) = (result.code, result.all());
             assert_eq!(code != 0, quote.must_fail(), "`{}` ended with {code}:\n{output}", quote.command);
-            let fits = |swapped: &bool| quote.missing(&output, *swapped).is_empty();
+            let fits = |swapped: &bool| missing(&quote, &output, *swapped).is_empty();
             if swapped.iter().any(fits) {
                 swapped.retain(fits);
                 break;
@@ -102,7 +63,7 @@ fn the_commands_of_the_tutorial_print_what_it_quotes() {
                 is_repeated,
                 "`{}` did not print {:#?}:\n{output}",
                 quote.command,
-                quote.missing(&output, swapped[0])
+                missing(&quote, &output, swapped[0])
             );
             std::thread::sleep(Duration::from_millis(250));
         }
@@ -116,7 +77,7 @@ fn output_that_differs_from_the_quote_is_found() {
     let [quote, last] = &quotes[..] else { panic!("{quotes:#?}") };
     assert_eq!(*last, Quote { command: "b", lines: Vec::new() });
     let output = "more\n| pg-master   | UP | 200 |\npoints: 5/5, 20.1 s";
-    assert_eq!(quote.missing(output, false), [""; 0]);
-    assert_eq!(quote.missing(output, true), ["| pg-master | UP | …"]);
-    assert_eq!(quote.missing(&output.replace("5/5", "4/5"), false), ["points: 5/5, 1.5 s"]);
+    assert_eq!(missing(quote, output, false), [""; 0]);
+    assert_eq!(missing(quote, output, true), ["| pg-master | UP | …"]);
+    assert_eq!(missing(quote, &output.replace("5/5", "4/5"), false), ["points: 5/5, 1.5 s"]);
 }

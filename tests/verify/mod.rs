@@ -14,6 +14,7 @@ mod encrypted;
 mod entry_points;
 mod faults;
 mod hidden;
+mod hollow;
 mod https;
 mod interrupted;
 mod mistakes;

@@ -15,32 +15,46 @@ struct Assignment<'a> {
     candidates: &'a [Candidate],
     pairs: Vec<(&'a Wanted, &'a Candidate)>,
     doubts: Vec<Doubt>,
+    absent: Vec<String>,
     /// The order that is asked for, and the number of those of the nodes so far.
     order: usize,
     orders: usize,
 }
 
 pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Result<Counterparts, MappingProblem> {
-    let mut all = Assignment { wanted, candidates, pairs: Vec::new(), doubts: Vec::new(), order, orders: 1 };
+    let mut all =
+        Assignment { wanted, candidates, pairs: Vec::new(), doubts: Vec::new(), absent: Vec::new(), order, orders: 1 };
     for node in wanted {
         let has_label = |it: &&Candidate| it.labels.node.as_ref().is_some_and(|label| label.value == node.name);
         let found = candidates.iter().find(has_label).or_else(|| all.namesake(node));
         all.pairs.extend(found.map(|candidate| (node, candidate)));
     }
+    let mut missing = None;
     while let Some(&first) = all.open_nodes().first() {
-        all.assign_nodes_like(first)?;
+        match all.assign_nodes_like(first) {
+            Err(problem @ MappingProblem::Missing { .. }) if first.has_only_ports => {
+                all.absent.push(first.name.clone());
+                missing.get_or_insert(problem);
+            }
+            other => other?,
+        }
+    }
+    // The project certainly lacks a node only if it is an attempt at the lab, and no container is left that could be meant.
+    if let Some(problem) = missing.filter(|_| all.pairs.is_empty() || all.free().next().is_some()) {
+        return Err(problem);
     }
     all.pairs.sort_by_key(|(node, _)| wanted.iter().position(|other| other.name == node.name));
     let mut doubts =
         Vec::from_iter(all.pairs.iter().find_map(|(node, chosen)| all.doubt(node, chosen)).map(Doubt::Choice));
     doubts.append(&mut all.doubts);
     let nodes = all.pairs.iter().map(|(node, candidate)| ports::map(node, candidate, &mut doubts));
-    Ok(Counterparts { nodes: nodes.collect::<Result<_, _>>()?, doubts, orders: all.orders })
+    Ok(Counterparts { nodes: nodes.collect::<Result<_, _>>()?, doubts, absent: all.absent, orders: all.orders })
 }
 
 impl<'a> Assignment<'a> {
     fn open_nodes(&self) -> Vec<&'a Wanted> {
-        self.wanted.iter().filter(|node| self.pairs.iter().all(|(taken, _)| taken.name != node.name)).collect()
+        let open = self.wanted.iter().filter(|node| self.pairs.iter().all(|(taken, _)| taken.name != node.name));
+        open.filter(|node| !self.absent.contains(&node.name)).collect()
     }
 
     fn free(&self) -> impl Iterator<Item = &'a Candidate> {
@@ -106,8 +120,12 @@ impl<'a> Assignment<'a> {
         let (name, service, own) = (&node.name, &chosen.service, node.fit(chosen));
         let is_complete = own.is_some_and(Fit::is_complete);
         let is_stated = chosen.labels.node.is_some() || (name == service && is_complete);
-        let is_rival =
-            |fit: Fit| fit.sign > Sign::Ports && (fit.sign == Sign::Program || fit.is_complete() || !is_complete);
+        let is_rival = |fit: Fit| match fit.sign {
+            Sign::Ports => false,
+            Sign::Published => own.is_none_or(|own| own.sign <= Sign::Published),
+            Sign::Program => true,
+            Sign::Serves => fit.is_complete() || !is_complete,
+        };
         // Nothing shows what a failed service would have run, so any other one that listens can be meant.
         let is_other = |other: &&Candidate| {
             node.fit(other).is_some_and(is_rival) || (own.is_none() && name != service && !other.ports().is_empty())

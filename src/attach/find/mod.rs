@@ -48,6 +48,8 @@ pub fn with_ports(service: &str, ports: &IndexMap<String, u16>) -> String {
 pub struct Counterparts {
     /// In the lab's order.
     pub nodes: Vec<Counterpart>,
+    /// The services that students bring, but that this project does not have. The steps that need one fail.
+    pub absent: Vec<String>,
     /// The choices that only a pass confirms. A failure can be their result.
     pub doubts: Vec<Doubt>,
     /// In how many ways the containers of a [`Doubt::Order`] can be paired with their nodes.

@@ -154,3 +154,24 @@ fn each_order_of_equal_servers_can_be_asked_for() {
     };
     assert_eq!([0, 1, 2, 3, 4, 5].map(in_order), ["xyz", "yxz", "zxy", "xzy", "yzx", "zyx"]);
 }
+
+#[test]
+fn a_service_with_only_ports_is_found_by_its_name_or_as_the_published_one() {
+    let node = json!({"kind": "service", "ports": {"http": 80}});
+    let published = |name, port| Candidate { published: vec![(8000, port)], ..runs(name, "server", &[port]) };
+    let (alone, backend) = (lab(json!({"lb": node})), runs("a", NGINX, &[80]));
+    assert_eq!(found(&alone, &[backend.clone(), published("front", 81)]), "front[81]");
+    assert_eq!(found(&alone, &[published("front", 81), published("a", 80)]), "a[80]?");
+    assert_eq!(found(&alone, &[published("a", 80), runs("lb", "server", &[81])]), "lb[81]");
+    assert_eq!(found(&lab(json!({"nginx": node})), &[published("front", 80), backend]), "a[80]");
+}
+
+#[test]
+fn such_a_service_is_absent_only_if_no_container_is_left() {
+    let node = json!({"kind": "service", "ports": {"http": 80}});
+    let lab = lab(json!({"web": node, "haproxy": node}));
+    let all = [runs("front", "haproxy -f a", &[80]), runs("other", "server", &[5000])];
+    assert_eq!(conclude(&wanted::of_lab(&lab), &all[..1], 0).found.unwrap().absent, ["web"]);
+    assert_eq!(found(&lab, &all[..1]), "front[80]");
+    assert!(found(&lab, &all).contains("`web` was not found") && found(&lab, &[]).contains("was not found"));
+}

@@ -16,6 +16,10 @@ pub struct Wanted {
     pub process: Option<Regex>,
     pub ports: Vec<Port>,
     pub place: Place,
+    /// Whether the lab names no program, so that any can be the right one.
+    pub has_only_ports: bool,
+    /// Whether it is the only node to find.
+    is_alone: bool,
 }
 
 /// What distinguishes a node from others with the same program and ports.
@@ -43,6 +47,8 @@ pub struct Fit {
 pub enum Sign {
     /// Another program listens on the node's ports.
     Ports,
+    /// The node can run any program, and this container is meant for clients, because it publishes a port.
+    Published,
     /// It has the node's program, which has failed or does not listen.
     Program,
     Serves,
@@ -59,7 +65,10 @@ pub fn of_lab(lab: &Topology) -> Vec<Wanted> {
             Node::Postgres(node) if node.empty || node.standby_of.is_some() => (None, Place::Standby),
             _ => (None, Place::Primary),
         };
-        Wanted { name: name.to_owned(), programs: lab.program_names(name), process, ports: lab.ports_of(name), place }
+        let has_only_ports = matches!(node, Node::Service(node) if node.has_only_ports());
+        let (programs, ports, is_alone) =
+            (lab.program_names(name), lab.ports_of(name), lab.nodes_to_find().count() == 1);
+        Wanted { name: name.to_owned(), programs, process, ports, place, has_only_ports, is_alone }
     });
     wanted.collect()
 }
@@ -80,11 +89,14 @@ impl Wanted {
     pub fn fit(&self, candidate: &Candidate) -> Option<Fit> {
         let open = candidate.ports().len();
         let usual_ports = self.ports.iter().filter(|port| !ports::usual(port, candidate).is_empty()).count();
-        let has_program = candidate.commands.iter().any(|command| self.is_its_command(command));
+        let is_any_program = self.has_only_ports && self.process.is_none();
+        let has_program = candidate.commands.iter().any(|command| self.is_its_command(command))
+            || (is_any_program && candidate.service == self.name);
         let sign = match candidate.state {
             State::Finished => return None,
             State::Running if has_program && (open > 0 || self.ports.is_empty()) => Sign::Serves,
             _ if has_program => Sign::Program,
+            _ if is_any_program && self.is_alone && !candidate.published.is_empty() => Sign::Published,
             // Proxies and poolers have PostgreSQL's port, too.
             _ if usual_ports > 0 && usual_ports == self.ports.len() && !self.is_postgres() => Sign::Ports,
             _ => return None,

@@ -9,7 +9,7 @@ use serde_json::Value;
 const REFERENCE: &str = "labs/ha-postgres/lab.yaml";
 /// The endings and names of such settings.
 const ENDINGS: [&str; 6] = ["_command", "_library", "_libraries", "_library_path", "_file", "_directory"];
-const NAMES: [&str; 16] = [
+const NAMES: [&str; 17] = [
     "before_stop",
     "bin_dir",
     "bin_name",
@@ -20,6 +20,8 @@ const NAMES: [&str; 16] = [
     "custom_conf",
     "dir",
     "external_pid_file",
+    // A file of a PostgreSQL node can be a script, or the `.psqlrc` of a step.
+    "files",
     "jit_provider",
     "method",
     "post_bootstrap",
@@ -86,6 +88,9 @@ mod tests {
         assert_eq!(foreign(&archiving, &[&course, &archiving]), None);
         let library = with("shared_preload_libraries", "/tmp/x.so");
         assert_eq!(foreign(&library, &[&course]).as_deref(), Some("shared_preload_libraries"));
+        let mut with_file = serde_json::to_value(&course).unwrap();
+        with_file["nodes"]["pg-master"]["files"] = json!({".psqlrc": {"text": "x"}});
+        assert_eq!(foreign(&serde_json::from_value(with_file).unwrap(), &[&course]).as_deref(), Some("files"));
         assert_eq!(foreign(&with("work_mem", "8MB"), &[&course]), None);
     }
 }

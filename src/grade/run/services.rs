@@ -46,7 +46,8 @@ pub fn replace(student: &mut Topology, dir: &Path, course: &Course) -> Result<()
 
 /// Whether the templates of services would get a superuser from the student that a script could take for a command.
 pub fn has_foreign_login(student: &Loaded, course: &Course) -> bool {
-    if student.lab.file.topology.service_nodes().next().is_none() {
+    let topology = &student.lab.file.topology;
+    if topology.service_nodes().next().is_none() && topology.postgres_nodes().all(|(_, node)| node.files.is_empty()) {
         return false;
     }
     let login = |lab| sketch(lab, 0).ok().map(|plan| [plan.credentials.superuser, plan.credentials.superuser_password]);

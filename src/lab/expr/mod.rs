@@ -16,6 +16,7 @@ pub mod infer;
 mod mismatch;
 mod number;
 mod plain;
+mod search;
 mod strict;
 #[cfg(test)]
 mod strict_tests;
@@ -36,7 +37,7 @@ use infer::{Scope, Unknown};
 use mismatch::Mismatch;
 pub use plain::brief;
 use strict::Strict;
-pub use truth::{Purpose, Truth, subject};
+pub use truth::{Purpose, Truth, constant_parts, subject};
 
 use crate::localized;
 use crate::types::Type;
@@ -92,6 +93,7 @@ fn strict_environment() -> Environment<'static> {
     static STRICT: LazyLock<Environment<'static>> = LazyLock::new(|| {
         let mut env = bounded();
         builtins::install(&mut env);
+        search::install(&mut env);
         extract::install(&mut env);
         env
     });

@@ -7,8 +7,9 @@
 use minijinja::machinery::ast::{BinOp, BinOpKind, CallArg, Expr, Filter, UnaryOpKind};
 use minijinja::syntax::SyntaxConfig;
 
-use super::plain;
+use super::compare::Operator;
 use super::syntax::{self, Comparison, Use};
+use super::{plain, search};
 use crate::types::language::{LAB, Reads};
 
 /// The filters that have a meaning for `none`, or reject it themselves.
@@ -78,18 +79,33 @@ impl<'t> Strict<'t> {
     pub fn print(self, expr: &Expr<'_>) -> String {
         if let Some(Comparison { first, rest }) = syntax::comparison(expr) {
             let side = |expr| (self.tested().defined(expr), syntax::is_given(expr));
+            let filter = match rest[..] {
+                [(Operator::In | Operator::NotIn, whole)] if !self.allows_undefined => {
+                    search::search_filter(whole, &self.print(whole)).unwrap_or_default()
+                }
+                _ => String::new(),
+            };
             let rest = joined(rest.iter().map(|(operator, expr)| {
                 let (value, is_given) = side(expr);
                 format!("{}, {value}, {is_given}", *operator as usize)
             }));
             let (first, is_given) = side(first);
-            return format!("{first}|_compare({is_given}, {rest})");
+            return format!("{first}{filter}|_compare({is_given}, {rest})");
         }
         let all = |items: &[Expr<'_>]| items.iter().map(|item| self.argument(item) + ",").collect::<String>();
         match expr {
             Expr::Var(_) | Expr::Const(_) | Expr::Compare(_) => syntax::source(self.text, expr).to_owned(),
-            Expr::GetAttr(get) => format!("{}.{}", self.owner(&get.expr), get.name),
-            Expr::GetItem(get) => format!("{}[{}]", self.owner(&get.expr), self.argument(&get.subscript_expr)),
+            Expr::GetAttr(get) => {
+                let owner = self.owner(&get.expr);
+                match search::key_filter(&get.expr, &owner) {
+                    Some(filter) => format!("{owner}['{}'{filter}]", get.name),
+                    None => format!("{owner}.{}", get.name),
+                }
+            }
+            Expr::GetItem(get) => {
+                let (owner, key) = (self.owner(&get.expr), self.argument(&get.subscript_expr));
+                format!("{owner}[{key}{}]", search::key_filter(&get.expr, &owner).unwrap_or_default())
+            }
             Expr::Slice(slice) => {
                 let bounds = [&slice.start, &slice.stop, &slice.step];
                 let bounds = bounds.map(|bound| bound.as_ref().map(|bound| self.argument(bound)).unwrap_or_default());

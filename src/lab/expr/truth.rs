@@ -3,6 +3,7 @@
 //! `and`, `or` and `not` follow SQL: a part that is unknown because of `none` matters only if the others do not decide.
 
 use std::fmt;
+use std::ops::Range;
 
 use minijinja::machinery::ast::{Expr, UnaryOpKind};
 use minijinja::{Environment, Error, Value};
@@ -73,6 +74,26 @@ pub fn subject(text: &str) -> Option<&str> {
     });
     let first = subjects.next()??;
     subjects.all(|other| other == Some(first)).then_some(first)
+}
+
+/// The locations of the parts of a condition whose results depend on no value: `2` in `first == 1 or 2`.
+pub fn constant_parts(text: &str) -> Vec<Range<usize>> {
+    fn collect(text: &str, expr: &Expr<'_>, found: &mut Vec<Range<usize>>) {
+        if let Some(inner) = negated(expr).filter(|inner| syntax::terms(inner).is_some()) {
+            return collect(text, inner, found);
+        }
+        if let Some((_, terms)) = syntax::terms(expr) {
+            return terms.into_iter().for_each(|term| collect(text, term, found));
+        }
+        let has_equal_sides =
+            matches!(operands(expr)[..], [left, right] if syntax::source(text, left) == syntax::source(text, right));
+        if has_equal_sides || super::check_expression(syntax::source(text, expr)).is_ok_and(|names| names.is_empty()) {
+            found.push(syntax::exact_range(text, expr));
+        }
+    }
+    let mut found = Vec::new();
+    syntax::expression(text).iter().for_each(|expr| collect(text, expr, &mut found));
+    found
 }
 
 struct Evaluation<'t> {

@@ -129,10 +129,12 @@ impl Meaning<'_> {
             self.values(&value, &[path, &keys].concat(), &OwnScope { own, outer: Some(&before) });
         }
         self.template_text(&step.title, &[path, &["title"]].concat(), &before);
-        let (result, action) = (step.action.result(&shared.workloads), [path, &[step.action.kind()]].concat());
+        let (result, action) = (step.result(&shared.workloads), [path, &[step.action.kind()]].concat());
         step.action.mistakes().into_iter().for_each(|mistake| self.mistake(&action, mistake));
         for (keys, condition) in step.action.conditions() {
             let place = self.value(&[&action[..], &keys].concat());
+            self.constants(condition, &place);
+            self.hidden_captures(condition, &place, captures, &result);
             self.expression(condition, place, &shared.scope(captures, Some(&result)));
         }
         if let StepAction::Wait(wait) = &step.action {
@@ -140,6 +142,17 @@ impl Meaning<'_> {
                 let place = self.value(&[&action[..], &["until", key, "now"]].concat());
                 self.expression(now, place, &shared.scope(captures, Some(&result)));
             }
+        }
+        for (list, conditions) in [("require", &step.require), ("expect", &step.expect), ("never", &step.never)] {
+            for (index, condition) in conditions.iter().enumerate() {
+                let (index, is_plain) = (index.to_string(), matches!(condition, StepCondition::Plain(_)));
+                let place = self.value(&[path, &[list, &index], if is_plain { &[] } else { &["holds"] }].concat());
+                self.constants(condition.as_str(), &place);
+                self.hidden_captures(condition.as_str(), &place, captures, &result);
+            }
+        }
+        for (name, expression) in step.capture.iter().filter(|(name, expression)| *name != expression.trim()) {
+            self.hidden_captures(expression, &self.value(&[path, &["capture", name]].concat()), captures, &result);
         }
         self.captures(shared, step, path, &result, captures);
         self.modes(step, path);
@@ -233,6 +246,19 @@ impl Meaning<'_> {
                     ),
                 ));
             }
+        }
+        let can_repeat = match &step.action {
+            StepAction::Sql(sql) => !sql.blocks && !sql.awaits,
+            other => matches!(other, StepAction::Http(_) | StepAction::Exec(_)),
+        };
+        if step.repeat.is_some() && !can_repeat {
+            wrong.push((
+                "repeat",
+                localized!(
+                    "`repeat` возможен только с `http`, `exec` и с `sql` без `blocks` и `await`",
+                    "`repeat` works only with `http`, `exec`, and `sql` without `blocks` or `await`"
+                ),
+            ));
         }
         if step.credit.is_some_and(|credit| credit == 0 || credit > 100) {
             wrong.push((

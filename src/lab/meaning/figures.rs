@@ -62,7 +62,7 @@ impl Meaning<'_> {
             self.error(Code::UnknownName, message, place).with_help(help);
             return;
         };
-        let result = step.action.result(&workload::started(check.steps.iter().map(|step| &step.action)));
+        let result = step.result(&workload::started(check.steps.iter().map(|step| &step.action)));
         let scope = FigureScope { params: Type::names(check.params.keys()), result, captures: &source.captures };
         for (key, expression) in [("ms", &figure.ms), ("count", &figure.count), ("of", &figure.of)] {
             if let Some(expression) = expression {

@@ -5,6 +5,7 @@ mod about;
 mod certificates;
 mod check;
 mod connections;
+mod constants;
 mod figures;
 mod names;
 mod needs;

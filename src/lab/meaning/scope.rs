@@ -149,7 +149,7 @@ impl Scope for AnswerScope {
 }
 
 fn run() -> Type {
-    static RUN: LazyLock<Type> = LazyLock::new(|| Type::names(&["id".to_owned()]));
+    static RUN: LazyLock<Type> = LazyLock::new(|| Type::names(&["id".to_owned(), "random".to_owned()]));
     RUN.clone()
 }
 

@@ -83,7 +83,7 @@ impl Meaning<'_> {
     }
 
     /// The location of a part of a text, or of the whole text if it is written differently in the file.
-    fn within(&self, text: &str, part: Option<Range<usize>>, place: Range<usize>) -> Range<usize> {
+    pub(super) fn within(&self, text: &str, part: Option<Range<usize>>, place: Range<usize>) -> Range<usize> {
         let written = self.file.text.get(place.clone()).unwrap_or_default();
         let found = part.and_then(|part| located(text, part, written));
         found.map_or(place.clone(), |part| place.start + part.start..place.start + part.end)

@@ -1,11 +1,14 @@
 //! A check of the library: reusable steps with parameters.
 
+use std::sync::Arc;
+
 use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Deadline, StepAction, StepCondition, Text};
+use super::{Deadline, StepAction, StepCondition, Text, WorkloadStart};
+use crate::types::{Type, optional};
 
 /// A file of `checks/`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -56,6 +59,11 @@ pub struct Step {
     /// The action.
     #[serde(flatten)]
     pub action: StepAction,
+    /// Carry out an `http`, `exec` or `sql` action this many times. Conditions must hold for each result, and can count all
+    /// of them with `answers` and `results`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub repeat: Option<u32>,
     /// Repeat the action until `expect` holds, for at most this time. Without `within`, `expect` must hold immediately.
     #[serde(default)]
     pub within: Option<Deadline>,
@@ -89,7 +97,22 @@ pub struct Step {
     pub proves: Option<Text>,
 }
 
+/// The fields that `repeat` adds to a result, with their meanings.
+pub const REPEATED: [(&str, &str); 2] =
+    [("answers", "with `repeat`: how often each answer came"), ("results", "with `repeat`: the list of all results")];
+
 impl Step {
+    /// The type of its result. `started` are the workloads that the check starts.
+    pub fn result(&self, started: &[&WorkloadStart]) -> Type {
+        let one = self.action.result(started);
+        let mut whole = one.clone();
+        if let (Some(_), Type::Record(fields)) = (self.repeat, &mut whole) {
+            let added = REPEATED.into_iter().zip([Type::map(Type::Number), Type::list(one)]);
+            Arc::make_mut(fields).extend(added.map(|((name, about), is)| optional(name, is, about)));
+        }
+        whole
+    }
+
     /// Whether it can fail because of what it observes. Otherwise a pass proves nothing.
     pub fn expects_something(&self) -> bool {
         !self.expect.is_empty() || !self.never.is_empty() || !self.action.expectations().is_empty()

@@ -27,7 +27,7 @@ pub use crate::kinds::{
 };
 pub use crate::steps::*;
 pub use certificate::Certificate;
-pub use check::{CheckFile, Param, Step, named_steps};
+pub use check::{CheckFile, Param, REPEATED, Step, named_steps};
 pub use condition::{DescribedCondition, StepCondition};
 pub use duration::{Budget, Deadline, Span};
 pub use lab::{About, CheckUse, Experiment, Figure, LabFile, Part, Question};

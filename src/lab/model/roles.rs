@@ -1,11 +1,13 @@
 //! The roles of services, which a lab defines itself.
 
+use std::time::Duration;
+
 use indexmap::IndexMap;
 use regex::{Regex, RegexBuilder};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Topology;
+use super::{Span, Topology};
 
 /// Services that have roles, and the command that shows the role of one of them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -23,13 +25,21 @@ pub struct RoleGroup {
     /// The role that only one service should have, such as `master`. While several have it, it selects no node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub single: Option<String>,
+    /// The time limit of the command [default: 2s].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub within: Option<Span>,
 }
 
 impl RoleGroup {
-    /// The role of a service that does not run, or for which the command fails.
+    /// The role of a service that does not run or cannot be reached.
     pub const DOWN: &str = "down";
-    /// The role of a service whose answer matches no pattern.
+    /// The role of a service whose answer matches no pattern, or for which the command fails.
     pub const UNKNOWN: &str = "unknown";
+
+    /// The time limit of its command.
+    pub fn limit(&self) -> Duration {
+        self.within.map_or(Duration::from_secs(2), |span| span.0)
+    }
 
     /// Whether the node is one of its services.
     pub fn has(&self, node: &str) -> bool {

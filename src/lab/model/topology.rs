@@ -73,6 +73,7 @@ impl Topology {
     /// The names that a node's program can have in a project.
     pub fn program_names(&self, name: &str) -> Vec<String> {
         match self.nodes.get(name) {
+            Some(Node::Service(service)) if service.has_only_ports() => vec![name.to_owned()],
             Some(Node::Service(service)) => service.program_names(),
             other => Vec::from_iter(other.map(|node| node.kind().name.to_owned())),
         }

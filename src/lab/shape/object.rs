@@ -61,14 +61,22 @@ impl<'a> Shape<'a> {
 
     /// Reports an unknown key, and returns the key that was probably meant.
     fn unknown_key(&mut self, node: &Node, entry: &Entry, schema: &'a Value) -> Option<&'a str> {
-        let known: Vec<&str> = properties(schema).map(|(name, _)| name).collect();
-        // Of several similar keys, suggest one that is still missing.
+        let known = Vec::from_iter(properties(schema).map(|(name, _)| name).filter(|key| node.entry(key).is_none()));
         let mut by_need = known.clone();
-        by_need.sort_by_key(|key| (node.entry(key).is_some(), !is_required(schema, key)));
-        let near = nearest(&entry.key, by_need);
-        let elsewhere = places::of(self.root, &entry.key);
+        by_need.sort_by_key(|key| !is_required(schema, key));
+        let kinds = places::kinds_with(self.root, schema, &entry.key);
+        let near = nearest(&entry.key, by_need).filter(|_| kinds.is_empty());
+        let elsewhere = places::of(self.root, &entry.key, schema);
         let help = match near {
             Some(near) => did_you_mean(near),
+            None if !kinds.is_empty() => {
+                localized!(
+                    "ключ `{1}` есть только у узлов вида {0}",
+                    "only nodes of kind {} have `{}`",
+                    listed(kinds),
+                    entry.key
+                )
+            }
             None if !elsewhere.is_empty() => {
                 localized!(
                     "место ключа `{}` — в {}",
@@ -77,6 +85,7 @@ impl<'a> Shape<'a> {
                     listed(elsewhere.iter().map(String::as_str))
                 )
             }
+            None if known.is_empty() => localized!("уберите его", "remove it"),
             None => localized!("возможные ключи: {}", "possible keys: {}", listed(known)),
         };
         let finding =

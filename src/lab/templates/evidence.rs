@@ -123,7 +123,7 @@ impl LabEvidence {
 fn steps(check: &CheckFile) -> Steps {
     let workloads = workload::started(check.steps.iter().chain(&check.finally).map(|step| &step.action));
     let all = named_steps(&check.steps, "").chain(named_steps(&check.finally, "finally-"));
-    all.map(|(step, id)| (id, step.action.result(&workloads))).collect()
+    all.map(|(step, id)| (id, step.result(&workloads))).collect()
 }
 
 fn in_checks<'a>(

@@ -60,11 +60,13 @@ impl Page {
             ("vars.NAME", "a value of the lab"),
             ("checks.ID.NAME", "a value captured by an earlier check"),
             ("run.id", "the id of the run"),
+            ("run.random", "a word of letters and digits that is new in each run, and that a server cannot guess"),
             ("nodes.NAME", "the address and the folders of a node; a captured value named `nodes` hides it"),
             ("workload.NAME.PATH", "the counts of a workload so far"),
         ]
         .into_iter()
         .chain(crate::steps::TIMES)
+        .chain(crate::model::REPEATED)
         {
             self.row(&[&format!("`{name}`"), about]);
         }

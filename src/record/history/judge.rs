@@ -120,6 +120,15 @@ pub struct PathJudgement {
     pub back: Option<Back>,
 }
 
+impl PathJudgement {
+    /// Whether writes had not resumed when the clients stopped, so that the length of the gap is only a lower bound.
+    pub fn is_gap_ongoing(&self) -> bool {
+        let Some(gap) = self.gap else { return false };
+        let has_ended = gap.closed || self.during_gap.iter().any(|op| op.acked_by().is_some());
+        !has_ended || (self.back.is_some() && self.acked_after_fault == 0)
+    }
+}
+
 impl Judgement {
     /// Writes acknowledged on all paths.
     pub fn acked(&self) -> u64 {

@@ -274,9 +274,9 @@ count_writes() {
       FROM unnest(ARRAY[$(grep . "/tmp/$0.ids" | paste -sd,)]::bigint[]) AS id) AS writes"' "$@"
 }
 
-#ru answer_of КОНТЕЙНЕР ПРОГРАММА…: её вывод; если она не выполнилась за 2 с, последняя строка — DOWN.
-#en answer_of CONTAINER PROGRAM…: its output; unless it succeeds within 2 s, the last line is DOWN.
-answer_of() { docker exec "$1" timeout 2 "${@:2}" 2>&1 || printf '\nDOWN'; }
+#ru answer_of КОНТЕЙНЕР СЕКУНДЫ ПРОГРАММА…: её вывод; если она не выполнилась в этот срок, последняя строка — DOWN.
+#en answer_of CONTAINER SECONDS PROGRAM…: its output; unless it succeeds in that time, the last line is DOWN.
+answer_of() { docker exec "$1" timeout "$2" "${@:3}" 2>&1 || printf '\nDOWN'; }
 
 #ru role_in ОТВЕТ РОЛЬ ВЫРАЖЕНИЕ…: первая роль, выражению которой соответствует ответ.
 #en role_in ANSWER ROLE PATTERN…: the first role whose pattern matches the answer.

@@ -33,7 +33,9 @@ impl Writer<'_> {
                 let command = self.words_for(&group.argv, Some((node, node)))?;
                 let (on, patterns) = (self.nodes.container(group.on.as_ref().unwrap_or(node)), group.matches.iter());
                 let patterns = words(patterns.flat_map(|(role, pattern)| [role, pattern]));
-                cases += &format!("    {}) role_in \"$(answer_of {on} {command})\" {patterns} ;;\n", word(node));
+                let seconds = group.limit().as_secs_f64();
+                cases +=
+                    &format!("    {}) role_in \"$(answer_of {on} {seconds} {command})\" {patterns} ;;\n", word(node));
             }
             self.script.note(&localized!(
                 "Роль может достаться не тому узлу, что в прогоне, поэтому узлы названы переменными.",

@@ -169,6 +169,10 @@ impl Writer<'_> {
 
     /// Writes a command with the tests of its output. It is repeated until they hold if labrun did so.
     pub(super) fn command(&mut self, done: &Done<'_>, command: &str, tests: &[String]) {
+        if let Some(count) = done.step.repeat {
+            self.script.run(format!("for _ in $(seq {count}); do {command}; done"));
+            return;
+        }
         // Without a condition, `within` is the time limit of a program.
         let is_time_limit = matches!(done.fact.source, Source::Exec { .. }) && done.conditions().is_empty();
         if done.has_waited() && !is_time_limit {

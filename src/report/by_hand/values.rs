@@ -45,7 +45,7 @@ impl Values {
             ("vars", json!(run.lab.vars)),
             ("params", json!(check.params)),
             ("checks", Value::Object(checks)),
-            ("run", json!({"id": run.id})),
+            ("run", labrun_record::run::run_values(&run.id, &run.started)),
         ];
         let origins = all.iter().map(|(name, _)| ((*name).to_owned(), Origin::Fixed)).collect();
         Values { recorded: all.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(), origins }

@@ -1,15 +1,9 @@
 //! A disk with a limited size for a node: a file system in memory (tmpfs) that only the node's processes see.
-//!
-//! It is mounted in a separate mount namespace, which the switch keeps open. So the data survives a stop of the node, but not
-//! the end of the switch, and nothing has to be unmounted.
 
-use std::fs::File;
 use std::net::Ipv4Addr;
-use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use nix::mount::{MsFlags, mount};
-use nix::sched::{CloneFlags, setns, unshare};
 use nix::unistd::{Gid, Uid, User};
 use serde::{Deserialize, Serialize};
 
@@ -30,29 +24,14 @@ pub struct Disk {
     pub user: Option<String>,
 }
 
-/// Creates the disk, and returns the namespace in which it is mounted.
-pub(super) fn create(disk: &Disk) -> Result<File, Error> {
-    // Each thread can have its own mount namespace. This process stays in the usual one.
-    std::thread::scope(|scope| scope.spawn(|| mount_alone(disk)).join()).unwrap_or_else(|_| {
-        let what = format!("create the disk {}", disk.folder.display());
-        Err(Error::Network { what, why: "a thread ended unexpectedly".to_owned() })
-    })
-}
-
-fn mount_alone(disk: &Disk) -> Result<File, Error> {
+/// Creates the disk in the mount namespace of this thread.
+pub(super) fn mount_here(disk: &Disk) -> Result<(), Error> {
     std::fs::create_dir_all(&disk.folder).map_err(Error::file("create", &disk.folder))?;
     let (uid, gid) = owner(disk)?;
-    unshare(CloneFlags::CLONE_NEWNS).map_err(Error::system("create a mount namespace"))?;
-    // Mounts of the machine still appear here, but not the other way round.
-    let nothing = None::<&str>;
-    mount(nothing, "/", nothing, MsFlags::MS_REC | MsFlags::MS_SLAVE, nothing)
-        .map_err(Error::system("separate a mount namespace"))?;
     let options = format!("size={}m,mode=0700,uid={uid},gid={gid}", disk.mib);
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     mount(Some("tmpfs"), &disk.folder, Some("tmpfs"), flags, Some(options.as_str()))
-        .map_err(Error::system("mount a disk with a limited size"))?;
-    let own = "/proc/thread-self/ns/mnt";
-    File::open(own).map_err(Error::file("open", own))
+        .map_err(Error::system("mount a disk with a limited size"))
 }
 
 fn owner(disk: &Disk) -> Result<(Uid, Gid), Error> {
@@ -65,22 +44,10 @@ fn owner(disk: &Disk) -> Result<(Uid, Gid), Error> {
     Ok((user.uid, user.gid))
 }
 
-/// Moves this process, which must have only one thread, into a mount namespace, unless it is already there. The working
-/// directory stays the same path.
-pub(super) fn enter(namespace: &File) -> Result<(), Error> {
-    let own = "/proc/self/ns/mnt";
-    let inode = |meta: std::fs::Metadata| (meta.dev(), meta.ino());
-    let there = namespace.metadata().map(inode).map_err(Error::file("examine", own))?;
-    if std::fs::metadata(own).map(inode).map_err(Error::file("examine", own))? == there {
-        return Ok(());
-    }
-    let folder = std::env::current_dir().map_err(Error::file("examine", "."))?;
-    setns(namespace, CloneFlags::CLONE_NEWNS).map_err(Error::system("enter a mount namespace"))?;
-    std::env::set_current_dir(&folder).map_err(Error::file("enter", folder))
-}
-
 #[cfg(test)]
 mod tests {
+    use nix::sched::{CloneFlags, setns, unshare};
+
     use super::*;
 
     #[test]
@@ -88,7 +55,7 @@ mod tests {
     fn only_the_namespace_of_a_disk_contains_it() {
         let dir = tempfile::tempdir().unwrap();
         let disk = Disk { address: [10, 0, 0, 1].into(), mib: 3, folder: dir.path().join("data"), user: None };
-        let namespace = create(&disk).unwrap();
+        let namespace = super::super::mounts::create(Some(&disk), None).unwrap();
         std::fs::write(disk.folder.join("outside"), "").unwrap();
         let within = std::thread::scope(|scope| {
             let look = || {

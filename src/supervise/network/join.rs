@@ -10,11 +10,11 @@ use nix::sched::{CloneFlags, setns};
 use nix::unistd::Uid;
 
 use super::node::Kind;
-use super::{Network, caps, command_line, disk, namespace, node};
+use super::{Network, caps, command_line, mounts, namespace, node};
 use crate::{Error, pidfile};
 
-/// Moves this process into the node's network, which is connected to the switch, and to its disk, if that is
-/// limited. The process must have only one thread.
+/// Moves this process into the node's network, which is connected to the switch, and to its mounts.
+/// The process must have only one thread.
 pub fn join(network: &Network) -> Result<(), Error> {
     let path = network.switch.join(pidfile::PID_FILE);
     let pidfile::Pidfile::HeldBy(pid) = pidfile::read(&path).map_err(Error::file("read", &path))? else {
@@ -22,7 +22,7 @@ pub fn join(network: &Network) -> Result<(), Error> {
         return Err(Error::Network { what, why });
     };
     let (switch, kept) = (namespace(pid, "net")?, node::find(Kind::Network, pid, network.address)?);
-    let disk = node::find(Kind::Mounts, pid, network.address)?;
+    let mounts = node::find(Kind::Mounts, pid, network.address)?;
     let is_root = Uid::effective().is_root();
     if !is_root {
         enter_user_namespace(pid)?;
@@ -32,7 +32,7 @@ pub fn join(network: &Network) -> Result<(), Error> {
         // The switch was started by an older version, which did not keep the nodes' namespaces.
         None => drop(node::create(network.address, &switch)?),
     }
-    disk.as_ref().map_or(Ok(()), disk::enter)?;
+    mounts.as_ref().map_or(Ok(()), mounts::enter)?;
     if is_root { Ok(()) } else { caps::give_up() }
 }
 
@@ -81,7 +81,7 @@ pub fn enter(place: Place, admin: bool, user: Option<&str>, argv: &[String]) -> 
         enter_user_namespace(place.pid())?;
     }
     node::enter(&network)?;
-    mounts.as_ref().map_or(Ok(()), disk::enter)?;
+    mounts.as_ref().map_or(Ok(()), mounts::enter)?;
     match user.filter(|_| is_root) {
         Some(user) => crate::become_user(user)?,
         None if !is_root && !admin => caps::give_up()?,

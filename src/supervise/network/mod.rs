@@ -10,13 +10,15 @@
 //! Root creates the network namespaces directly. Other users create them inside a user namespace, if the kernel allows
 //! that. Only their own user exists there, with its usual uid.
 //!
-//! Files in the switch's folder: `supervisor.pid`, locked while the switch is running.
+//! Files in the switch's folder: `supervisor.pid`, locked while the switch is running, and `hosts`, which the nodes
+//! see as `/etc/hosts`.
 
 mod caps;
 mod delay;
 mod disk;
 mod join;
 mod lose;
+mod mounts;
 mod node;
 mod switch;
 
@@ -36,6 +38,8 @@ pub use join::{Place, enter, join};
 pub use lose::{lose, lost};
 pub use switch::{check, hold};
 
+/// The file with the names of the nodes in the switch's folder.
+pub const HOSTS: &str = "hosts";
 /// The bridge, in its own namespace.
 pub const BRIDGE: &str = "br0";
 /// The node's network interface.

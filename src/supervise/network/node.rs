@@ -19,7 +19,7 @@ use crate::Error;
 pub(super) enum Kind {
     /// The network.
     Network,
-    /// The mounts, if the node has a disk with a limited size.
+    /// The mounts.
     Mounts,
 }
 

@@ -8,7 +8,7 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::{Gid, Uid};
 
 use super::node::Kind;
-use super::{BRIDGE, Disk, caps, disk, ip, namespace, node, run};
+use super::{BRIDGE, Disk, HOSTS, caps, ip, mounts, namespace, node, run};
 use crate::{Error, pidfile};
 
 /// The address that [`check`] uses. It exists only in a namespace that disappears with the process.
@@ -24,8 +24,16 @@ pub fn hold(dir: &Path, nodes: &[Ipv4Addr], disks: &[Disk]) -> Result<(), Error>
     let ends: SigSet = [Signal::SIGTERM, Signal::SIGINT].into_iter().collect();
     ends.thread_block().map_err(Error::system("wait for signals"))?;
     let _networks = create(nodes)?;
-    let keep = |disk: &Disk| node::keep(Kind::Mounts, disk.address, &disk::create(disk)?);
-    let _disks = disks.iter().map(keep).collect::<Result<Vec<_>, _>>()?;
+    let (hosts, mut kept) = (Some(Path::new(HOSTS)).filter(|hosts| hosts.exists()), Vec::new());
+    for address in nodes {
+        let disk = disks.iter().find(|disk| disk.address == *address);
+        match mounts::create(disk, hosts) {
+            Ok(namespace) => kept.push(node::keep(Kind::Mounts, *address, &namespace)?),
+            // A container may allow networks but no mounts, and most labs need no names.
+            Err(error) if disk.is_none() => tracing::warn!("{address} cannot find other nodes by name: {error}"),
+            Err(error) => return Err(error),
+        }
+    }
     let path = dir.join(pidfile::PID_FILE);
     let held = pidfile::hold(&path).map_err(Error::file("hold", &path))?;
     let _held = held.map_err(|pid| Error::AlreadyRunning { node: "switch".to_owned(), pid })?;

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use self::plan::{Planned, plan};
 use super::Observation;
-use super::steps::{ActionResult, Attempt, StepEnv, Trouble};
+use super::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
 use labrun_record::Source;
 use labrun_record::texts::exact_seconds;
@@ -49,6 +49,7 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
     let output = format!("seed {seed}: {} faults planned\n{}", planned.len(), results.lines.join("\n"));
     let count = results.injected.len();
     Ok(ActionResult {
+        answer: None,
         caveat: None,
         observation: Observation {
             node: None,
@@ -75,7 +76,11 @@ async fn hit(one: &Planned, env: &StepEnv<'_>) -> Attempt {
     };
     let ends = Instant::now() + TARGET_LIMIT;
     loop {
-        match env.faults.inject(&fault, env).await {
+        let attempt = env.faults.inject(&fault, env).await.and_then(|seen| match &seen.unmet {
+            Some(unmet) if seen.caveat == Some(Caveat::NoEffect) => Err(Trouble::NotThere(unmet.text())),
+            _ => Ok(seen),
+        });
+        match attempt {
             Err(Trouble::NotThere(_)) if Instant::now() < ends => sleep(TARGET_INTERVAL).await,
             attempt => return attempt,
         }

@@ -4,6 +4,7 @@
 //! A step or the end of the run undoes it, and labrun verifies that too.
 
 pub mod act;
+mod futile;
 pub mod heal;
 pub mod journal;
 pub mod rules;
@@ -18,9 +19,10 @@ use jiff::Timestamp;
 use self::act::Failed;
 use self::journal::{Entry, FaultSpec, Journal, State};
 use super::steps::target::{self, Target};
-use super::steps::{ActionResult, Attempt, StepEnv, Trouble};
+use super::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet};
 use super::workload::Workloads;
 use super::world::World;
+use labrun_deploy::NodeStatus;
 use labrun_lab::expr;
 use labrun_lab::model::{FaultKind, FaultStep, Text};
 use labrun_observe::ClusterView;
@@ -51,6 +53,8 @@ pub struct Injected {
     pub target: Target,
     /// When, in µs since the run's start.
     pub at_us: u64,
+    /// `part/check/step`.
+    step: String,
     entry: Entry,
     undone: bool,
 }
@@ -80,12 +84,19 @@ impl Faults {
         if step.kind == FaultKind::Heal {
             return self.heal(&spec, target, at_us, env).await;
         }
+        let others = self.pending_beside("").map_err(Trouble::Infra)?;
+        if let Some(why) = futile::why(&spec, &others, &self.injected(), env.world).await {
+            let observation = shown::left_out(&spec, &target, &why, at_us);
+            let unmet = Some(Unmet { is_undefined: true, ..why.into() });
+            return Ok(ActionResult { answer: None, caveat: Some(Caveat::NoEffect), observation, unmet });
+        }
+        let is_running = |status: &NodeStatus| matches!(status, NodeStatus::Running { .. });
+        let was_running = step.kind == FaultKind::Start && futile::all_have(&spec, is_running, env.world).await;
         let fault = self.plan(spec, target, env).map_err(|error| {
             Trouble::Infra(format!(
                 "the fault was not injected, because it could not be recorded in the journal: {error}"
             ))
         })?;
-        let others = self.pending_beside(&fault.entry.id).map_err(Trouble::Infra)?;
         let done = act::inject(fault.spec(), &others, env.world).await;
         self.settle(&fault).map_err(|error| Trouble::Infra(format!("{words}: {error}")))?;
         let unmet = match done {
@@ -97,8 +108,9 @@ impl Faults {
             Err(failed) => return Err(Trouble::Infra(format!("{words}: {}", failed.words()))),
         };
         let took_ms = (env.recorder.now_us() - fault.at_us) / 1000;
-        let observation = shown::observation(&fault, took_ms, unmet.as_deref());
-        Ok(ActionResult { caveat: None, observation, unmet: unmet.map(|why| displayed(why).into()) })
+        let observation =
+            shown::observation(&fault, took_ms, unmet.as_deref().or(was_running.then_some("it was already running")));
+        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(|why| displayed(why).into()) })
     }
 
     /// Undoes all active faults that affect one of the nodes.
@@ -127,7 +139,7 @@ impl Faults {
         }
         let took_ms = (env.recorder.now_us() - at_us) / 1000;
         let observation = shown::healed(spec, &target, &undone, at_us, took_ms);
-        Ok(ActionResult { caveat: None, observation, unmet: None })
+        Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
     }
 
     fn plan(&self, spec: FaultSpec, target: Target, env: &StepEnv<'_>) -> io::Result<Injected> {
@@ -140,7 +152,8 @@ impl Faults {
             at: Timestamp::now().to_string(),
         };
         self.journal.write(&entry)?;
-        let fault = Injected { target, at_us: env.recorder.now_us(), entry, undone: false };
+        let fault =
+            Injected { target, at_us: env.recorder.now_us(), step: env.scope_name.to_owned(), entry, undone: false };
         injected.push(fault.clone());
         drop(injected);
         if fault.spec().kind.hits() {

@@ -6,24 +6,30 @@ use super::Injected;
 use super::journal::FaultSpec;
 use crate::Observation;
 use crate::steps::target::Target;
-use labrun_lab::model::FaultKind;
+use labrun_lab::model::{FaultKind, Lang, Text};
 use labrun_record::Source;
 use labrun_record::texts::exact_seconds;
 
-/// An injected fault; `unmet` is the effect that was not observed.
-pub(super) fn observation(fault: &Injected, took_ms: u64, unmet: Option<&str>) -> Observation {
+/// An injected fault; `instead` is what was observed, if not its effect.
+pub(super) fn observation(fault: &Injected, took_ms: u64, instead: Option<&str>) -> Observation {
     let Target { role, timeline, lease_holder, .. } = &fault.target;
     let mut was = Vec::new();
     was.extend(role.as_ref().map(|role| role.replace('_', " ")));
     was.extend(timeline.map(|timeline| format!("timeline {timeline}")));
     was.extend(lease_holder.as_ref().map(|holder| format!("the leader key was held by {holder}")));
     let was = if was.is_empty() { String::new() } else { format!(" ({})", was.join(", ")) };
-    let effect = match unmet {
+    let effect = match instead {
         None => format!("took effect after {}", exact_seconds(took_ms)),
         Some(why) => why.to_owned(),
     };
     let output = format!("{}{was}: {effect}", fault.spec().words());
     seen(fault.spec(), &fault.target, output, fault.at_us, took_ms)
+}
+
+/// A fault that was not injected. Reports must not show it as one.
+pub(super) fn left_out(spec: &FaultSpec, target: &Target, why: &Text, at_us: u64) -> Observation {
+    let source = Source::Step { action: "fault".to_owned(), command: None };
+    Observation { source, ..seen(spec, target, why.get(Lang::En).to_owned(), at_us, 0) }
 }
 
 /// The faults that a step undid.

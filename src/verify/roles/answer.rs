@@ -1,8 +1,11 @@
 //! What the answers of services say about their roles.
 
+use std::time::Duration;
+
 use regex::Regex;
 
 use crate::steps::Trouble;
+use crate::steps::limit::shown;
 use labrun_deploy::Reply;
 use labrun_lab::locale::in_each;
 use labrun_lab::localized;
@@ -13,8 +16,10 @@ use labrun_lab::model::RoleGroup;
 pub enum Answer {
     /// It has this role, as the text shows.
     Role(String, String),
-    /// It does not run, or the command failed with this message.
+    /// It does not run, or cannot be reached, as this text shows.
     Down(String),
+    /// The command failed with this message. The service can have any role.
+    Failed(String),
     /// Its output matches no pattern.
     Unmatched(String),
     /// Why it could not be asked. This says nothing about the service.
@@ -22,7 +27,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    pub(super) fn of(reply: Reply, patterns: &[(String, Regex)]) -> Answer {
+    pub(super) fn of(reply: Reply, patterns: &[(String, Regex)], limit: Duration) -> Answer {
         match reply {
             Reply::Exited { code: 0, output } => {
                 let found =
@@ -30,10 +35,14 @@ impl Answer {
                 found.map_or(Answer::Unmatched(output), |(role, text)| Answer::Role(role, text))
             }
             Reply::Exited { code, output } if output.is_empty() => {
-                Answer::Down(localized!("код завершения {code}", "exit code {code}"))
+                Answer::Failed(localized!("код завершения {code}", "exit code {code}"))
             }
-            Reply::Exited { output, .. } => Answer::Down(output),
-            Reply::TimedOut => Answer::Down(localized!("ответа в срок не было", "no answer within the time limit")),
+            Reply::Exited { output, .. } => Answer::Failed(output),
+            Reply::TimedOut => Answer::Failed(localized!(
+                "нет ответа за {}; этот срок задаёт `within` в `topology.roles`",
+                "no answer within {}; `within` in `topology.roles` sets this limit",
+                shown(limit)
+            )),
             Reply::Lost => {
                 Answer::Unasked(localized!("результат команды не получен", "the command's result was not received"))
             }
@@ -45,13 +54,17 @@ impl Answer {
         match self {
             Answer::Role(role, _) => role,
             Answer::Down(_) => RoleGroup::DOWN,
-            Answer::Unmatched(_) | Answer::Unasked(_) => RoleGroup::UNKNOWN,
+            Answer::Failed(_) | Answer::Unmatched(_) | Answer::Unasked(_) => RoleGroup::UNKNOWN,
         }
     }
 
     /// The start of the text behind it, in one line. No word is cut, so that a secret in it is still found.
     pub fn evidence(&self) -> String {
-        let (Answer::Role(_, text) | Answer::Down(text) | Answer::Unmatched(text) | Answer::Unasked(text)) = self;
+        let (Answer::Role(_, text)
+        | Answer::Down(text)
+        | Answer::Failed(text)
+        | Answer::Unmatched(text)
+        | Answer::Unasked(text)) = self;
         let words = text.lines().take(3).flat_map(|line| line.split(char::is_control));
         words.collect::<Vec<_>>().join(" ")
     }
@@ -61,6 +74,10 @@ impl Answer {
         let text = self.evidence();
         match self {
             Answer::Role(..) | Answer::Down(_) => None,
+            Answer::Failed(_) => Some(localized!(
+                "узел {node} работает, но команда для его роли не сработала: {text}",
+                "{node} is running, but the command for its role failed: {text}"
+            )),
             Answer::Unmatched(_) => Some(localized!(
                 "ответ {node} не соответствует ни одной роли: `{text}`",
                 "the answer of {node} matches no role: `{text}`"
@@ -108,16 +125,16 @@ mod tests {
     fn answer(code: i32, output: &str) -> Answer {
         let patterns =
             [("master", "master$"), ("other", "^role:")].map(|(role, it)| (role.into(), output_pattern(it).unwrap()));
-        Answer::of(Reply::Exited { code, output: output.to_owned() }, &patterns)
+        Answer::of(Reply::Exited { code, output: output.to_owned() }, &patterns, Duration::ZERO)
     }
 
     #[test]
     fn the_first_pattern_decides_and_an_error_message_is_no_role() {
         assert_eq!(answer(0, "# Replication\r\nrole:master\r\nx").role(), "master");
         assert_eq!(answer(0, "# Replication\r\nrole:slave").role(), "other");
-        assert_eq!(answer(1, "cannot connect to master").role(), "down");
+        assert_eq!(answer(1, "cannot connect to master").role(), "unknown");
         assert_eq!(answer(0, "NOAUTH").role(), "unknown");
-        assert_eq!(Answer::of(Reply::Lost, &[]).role(), "unknown");
+        assert_eq!(Answer::of(Reply::Lost, &[], Duration::ZERO).role(), "unknown");
     }
 
     #[test]
@@ -125,7 +142,8 @@ mod tests {
         let two = [("a", answer(0, "master")), ("b", answer(0, "master"))];
         assert_eq!(holder("master", false, &two), Ok("a".to_owned()));
         assert!(matches!(holder("master", true, &two), Err(Trouble::NotThere(_))));
-        assert!(matches!(holder("master", true, &[("a", answer(1, ""))]), Err(Trouble::NotThere(_))));
+        assert!(matches!(holder("master", true, &[("a", Answer::Down(String::new()))]), Err(Trouble::NotThere(_))));
+        assert!(matches!(holder("master", true, &[("a", answer(1, ""))]), Err(Trouble::NoValue(_))));
         let unknown = holder("master", true, &[("a", answer(0, "NOAUTH"))]);
         assert!(matches!(unknown, Err(Trouble::NoValue(why)) if why.contains("NOAUTH")));
     }

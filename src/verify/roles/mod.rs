@@ -3,6 +3,7 @@
 
 mod answer;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -14,14 +15,12 @@ use tokio::time::Instant;
 pub use self::answer::Answer;
 use crate::Recorder;
 use crate::deadlines::millis;
+use crate::faults::journal::Journal;
 use crate::steps::Trouble;
-use labrun_deploy::{Backend, Deployment, NodeStatus, Reply, Shell};
+use labrun_deploy::{Backend, Deployment, NodeStatus, Reply, Shell, accepts_connections};
 use labrun_lab::model::{RoleGroup, output_pattern};
 use labrun_lab::{expr, locale, localized};
 use labrun_record::run::RoleChange;
-
-/// A service that does not answer within this time counts as down.
-const LIMIT: Duration = Duration::from_secs(2);
 
 /// The services of a deployment that have roles.
 #[derive(Clone, Default)]
@@ -37,6 +36,8 @@ pub(crate) struct Member {
     backend: Arc<dyn Backend>,
     shell: tokio::sync::Mutex<Shell>,
     last: Mutex<Option<Answer>>,
+    /// Whether the command has ever shown a role of this service.
+    has_answered: AtomicBool,
     recorder: Option<Arc<Recorder>>,
 }
 
@@ -58,6 +59,7 @@ impl ServiceRoles {
                 backend: Arc::clone(&backend),
                 shell: Shell::new(Arc::clone(&backend), group.on.as_ref().unwrap_or(node)).into(),
                 last: Mutex::default(),
+                has_answered: AtomicBool::new(false),
                 recorder: recorder.cloned(),
             })
         });
@@ -77,6 +79,11 @@ impl ServiceRoles {
     pub async fn look(&self) -> Vec<(&str, Answer)> {
         let answers = join_all(self.0.iter().map(|member| member.ask())).await;
         self.0.iter().map(|member| member.node.as_str()).zip(answers).collect()
+    }
+
+    /// Whether the command for this node is known to work, because it has shown a role of a service of its group.
+    pub(crate) fn has_working_command(&self, node: &str) -> bool {
+        self.0.iter().any(|member| member.group.has(node) && member.has_answered.load(Ordering::Relaxed))
     }
 
     /// The node that has the role now.
@@ -119,6 +126,7 @@ impl Member {
             let (node, role) = (self.node.clone(), answer.role().to_owned());
             recorder.role_changed(RoleChange { at_ms, node, role, timeline: None });
         }
+        self.has_answered.fetch_or(matches!(answer, Answer::Role(..)), Ordering::Relaxed);
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer.clone());
         answer
     }
@@ -133,13 +141,33 @@ impl Member {
         }
         let began = Instant::now();
         let reply = match &self.argv {
-            Ok(argv) => shell.run(argv, LIMIT).await,
+            Ok(argv) => shell.run(argv, self.group.limit()).await,
             Err(why) => Err(why.clone()),
         };
         let age = if matches!(reply, Ok(Reply::TimedOut | Reply::Lost)) { began.elapsed() } else { Duration::ZERO };
-        match reply.map_or_else(Answer::Unasked, |reply| Answer::of(reply, &self.patterns)) {
+        match reply.map_or_else(Answer::Unasked, |reply| Answer::of(reply, &self.patterns, self.group.limit())) {
             unasked @ Answer::Unasked(_) => (self.stopped(shell).await.unwrap_or(unasked), age),
+            Answer::Failed(why)
+                if self.is_cut_off() || self.stopped(shell).await.is_some() || self.is_closed().await =>
+            {
+                (Answer::Down(why), age)
+            }
             answer => (answer, age),
+        }
+    }
+
+    /// Whether a fault of the service, or of the node that asks it, is in effect.
+    fn is_cut_off(&self) -> bool {
+        let faults = Journal::of(&self.backend.deployment().dir).pending().unwrap_or_default();
+        let mut nodes = faults.iter().flat_map(|fault| fault.spec.nodes.iter().chain(&fault.spec.to));
+        nodes.any(|node| *node == self.node || Some(node) == self.group.on.as_ref())
+    }
+
+    /// Whether its first port accepts no connections, as while a server starts.
+    async fn is_closed(&self) -> bool {
+        match self.backend.deployment().node(&self.node).filter(|node| !node.service.named_ports().is_empty()) {
+            Some(node) => !accepts_connections(node.main).await,
+            None => false,
         }
     }
 

@@ -176,6 +176,7 @@ fn prepare<'a>(
         vars: run.lab.get().lab.file.vars.clone(),
         checks: before.iter().map(|other| (other.id.clone(), other.captures.clone())).collect(),
         run: run.id.clone(),
+        started: run.started.clone(),
         nodes: run.world.deployment().layout(),
         ..Scope::default()
     };

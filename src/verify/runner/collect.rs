@@ -155,6 +155,7 @@ fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
 
 fn question(action: StepAction) -> Step {
     Step {
+        repeat: None,
         id: None,
         title: Text::default(),
         when: None,

@@ -195,7 +195,12 @@ mod tests {
 
     fn seen(value: Value, unmet: Option<&str>) -> Attempt {
         let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
-        Ok(ActionResult { caveat: None, observation, unmet: unmet.map(|words| texts::displayed(words).into()) })
+        Ok(ActionResult {
+            answer: None,
+            caveat: None,
+            observation,
+            unmet: unmet.map(|words| texts::displayed(words).into()),
+        })
     }
 
     fn ruled(step: &Step, attempt: &Attempt) -> (Verdict, String) {
@@ -304,6 +309,7 @@ mod tests {
     fn an_expression_that_needs_a_truncated_part_is_inconclusive() {
         let result = json!({"rows": [[1], [2]], "count": 9});
         let part = Ok(ActionResult {
+            answer: None,
             caveat: None,
             unmet: None,
             observation: Observation {

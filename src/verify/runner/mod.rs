@@ -14,6 +14,8 @@ mod judge;
 mod needs;
 #[cfg(test)]
 mod operate_tests;
+mod repeat;
+mod review;
 #[cfg(test)]
 mod schema_tests;
 mod step;
@@ -25,6 +27,7 @@ mod time;
 #[cfg(test)]
 mod types_tests;
 mod unobserved;
+mod unread;
 
 pub use self::blocked::Blocked;
 pub use self::explain::first;
@@ -51,6 +54,8 @@ use labrun_record::{CheckResult, Event, PartResult, Run, Verdict, texts};
 pub struct ActiveRun<'a> {
     /// The run's id.
     pub id: String,
+    /// When it started (RFC 3339).
+    pub started: String,
     /// The lab.
     pub lab: &'a CurrentLab,
     /// The deployment and its environment.

@@ -3,16 +3,16 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use serde_json::Value;
 use tokio::time::Instant;
 
 use super::check::CheckRun;
+use super::collect;
 use super::judge::{Ruling, judged_workload, rule};
+use super::repeat::{self, Repetitions};
+use super::review::Flaw;
 use super::time::{Observations, Stability};
-use super::{collect, unobserved};
-use crate::conditions::{Assertion, first_unmet, with_remedy};
+use crate::conditions::with_remedy;
 use crate::deadlines::{Allowed, allowed, millis};
-use crate::scope::Scope;
 use crate::steps;
 use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
 use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
@@ -144,6 +144,20 @@ impl CheckRun<'_> {
             let note = texts::both(
                 "запись могла выполниться, поэтому она не повторяется",
                 "the write may have taken effect, so it is not repeated",
+            );
+            ruling.reason = ruling.reason.map(|reason| texts::and(reason, "; ", &note));
+        }
+        if let StepAction::Http(http) = &step.action
+            && step.within.is_some()
+            && http.once.is_none()
+            && !step.action.is_repeatable()
+            && attempt.is_ok()
+            && !is_unanswered_write
+        {
+            let method = http.method.word();
+            let note = texts::both(
+                format!("запрос {method} не повторялся, потому что у шага нет `once: false`"),
+                format!("the {method} request was not sent again, because the step lacks `once: false`"),
             );
             ruling.reason = ruling.reason.map(|reason| texts::and(reason, "; ", &note));
         }
@@ -300,24 +314,51 @@ impl CheckRun<'_> {
             library: Some(loaded.report_library()),
         };
         let began_ms = self.run.recorder.now_ms();
-        let mut attempt = Box::pin(steps::attempt(step, &env, &Limit::new(time, stop))).await;
-        if let Ok(seen) = &mut attempt {
-            steps::evidence::add_times(&mut seen.observation, step, self.step_began_ms, self.run.recorder.now_ms());
+        let observe = async || {
+            let mut attempt = Box::pin(steps::attempt(step, &env, &Limit::new(time, stop))).await;
+            if let Ok(seen) = &mut attempt {
+                steps::evidence::add_times(&mut seen.observation, step, self.step_began_ms, self.run.recorder.now_ms());
+            }
+            attempt
+        };
+        let Some(count) = step.repeat else { return self.judged(step, began_ms, observe().await) };
+        let (mut repetitions, each) = (Repetitions::new(step), repeat::for_each(step));
+        loop {
+            let mut tried = self.judged(&each, began_ms, observe().await);
+            let Ok(seen) = &mut tried.attempt else { return tried };
+            repetitions.add(seen, |text| self.run.recorder.masked(text));
+            let has_passed = tried.ruling.verdict == Verdict::Pass;
+            if !has_passed || seen.unmet.is_some() || repetitions.count() >= count {
+                repetitions.complete(seen, count);
+                return if has_passed { self.judged(step, began_ms, tried.attempt) } else { tried };
+            }
         }
-        let (counts, has_store) = (self.run.workloads.counts(), !self.run.world.deployment().is_plain());
+    }
+
+    fn judged(&self, step: &Step, began_ms: u64, mut attempt: Attempt) -> Try {
+        let is_cleanup = self.check.check.finally.iter().any(|other| std::ptr::eq(other, step));
+        if let Some(seen) = attempt.as_mut().ok().filter(|seen| is_cleanup && seen.caveat == Some(Caveat::NoEffect)) {
+            seen.unmet = None;
+        }
+        let counts = self.run.workloads.counts();
         let mut ruling = rule(step, &attempt, &self.scope, &counts);
-        let passed = attempt.as_ref().ok().filter(|_| ruling.verdict == Verdict::Pass);
-        let unobserved = passed.and_then(|seen| {
-            unobserved::why(step, seen, has_store, |value| passes_with(step, seen, value, &self.scope, &counts))
+        // With `during`, an unknown role is only a gap, unless the known ones break a condition.
+        let mut is_unobserved = attempt.as_ref().is_ok_and(|seen| {
+            seen.caveat == Some(Caveat::UnknownRole)
+                && rule(step, &Ok(ActionResult { unmet: None, ..seen.clone() }), &self.scope, &counts).verdict
+                    == Verdict::Pass
         });
-        let is_unobserved = unobserved.is_some();
-        if let Some(words) = unobserved {
-            ruling = Ruling {
-                verdict: Verdict::Inconclusive,
-                reason: Some(texts::unproved(words.clone())),
-                words,
-                ..ruling
-            };
+        let passed = attempt.as_mut().ok().filter(|_| ruling.verdict == Verdict::Pass);
+        match passed.and_then(|seen| Some((self.flaw(step, seen, &counts)?, seen))) {
+            Some((Flaw::UnreadError(words), seen)) => {
+                seen.unmet = Some(words.into());
+                ruling = rule(step, &attempt, &self.scope, &counts);
+            }
+            Some((Flaw::Unobserved(words), _)) => {
+                let reason = Some(texts::unproved(words.clone()));
+                (ruling, is_unobserved) = (Ruling { verdict: Verdict::Inconclusive, reason, words, ..ruling }, true);
+            }
+            None => {}
         }
         Try { began_ms, attempt, ruling, is_unobserved, unanswered: 0 }
     }
@@ -334,18 +375,6 @@ fn words_of(last: &Mutex<Option<Try>>) -> Text {
         ),
         ruling => ruling.map(|ruling| ruling.words.clone()).unwrap_or_default(),
     }
-}
-
-/// Whether the step would pass with another result.
-pub(super) fn passes_with(step: &Step, seen: &ActionResult, value: Value, scope: &Scope, workload: &Value) -> bool {
-    let context = scope.with_result(workload, &value);
-    let mut other = seen.clone();
-    other.observation.value = value;
-    let until = match &step.action {
-        StepAction::Wait(wait) => first_unmet(wait.until.iter().map(Assertion::until), &context),
-        _ => None,
-    };
-    until.is_none() && rule(step, &Ok(other), scope, workload).verdict == Verdict::Pass
 }
 
 /// Stores the last attempt. One that the end of the step has cut short says less than the one before it, unless it may have

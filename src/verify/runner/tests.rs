@@ -76,6 +76,7 @@ async fn run_lab(world: &Simulated, lab: &CurrentLab, control: &dyn StepControl,
     let log = Arc::new(HistoryLog::over(Box::new(std::io::sink())));
     let active_run = ActiveRun {
         id: "20261123T061240Z".to_owned(),
+        started: String::new(),
         lab,
         world,
         recorder: Arc::clone(&recorder),

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use crate::steps::evidence::mentions;
+use crate::steps::evidence::{conditions, mentions};
 use crate::steps::{ActionResult, Caveat};
 use labrun_lab::model::{HttpMethod, Step, StepAction, Text, WorkloadStep};
 use labrun_record::texts::both;
@@ -44,6 +44,39 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
         StepAction::Http(http) if http.method == HttpMethod::Head && needs(&["/body", "/json"]) => {
             Some(both("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
         }
+        StepAction::Http(_) | StepAction::Operate(_) if !result["body"].is_object() && !result["body"].is_array() => {
+            let reads_field = |name: &&str| reads_field_of(step, name) && needs(&[&format!("/{name}")]);
+            ["json", "body"].into_iter().find(reads_field).map(|name| {
+                both(
+                    format!("шаг читает поле из `{name}`, но в ответе нет объекта JSON; сначала проверьте `json is not none`"),
+                    format!("the step reads a field of `{name}`, but the response has no JSON object; first expect `json is not none`"),
+                )
+            })
+        }
+        StepAction::Dcs(dcs) if result["exists"] == false && !tests(&["exists"]) => {
+            let is_hollow =
+                dcs.delete || needs(&["/children"]) || (reads_field_of(step, "value") && needs(&["/value"]));
+            is_hollow.then(|| {
+                both(
+                    "такого ключа нет; если это допустимо, добавьте условие на `exists`",
+                    "there is no such key; if that is allowed, add a condition about `exists`",
+                )
+            })
+        }
+        // Only a step that searches the output passes with any further text, but not with that of the error output.
+        StepAction::Exec(_) if !tests(&["stderr"]) => {
+            let (stdout, stderr) = (result["stdout"].as_str()?, result["stderr"].as_str().filter(|it| !it.is_empty())?);
+            let passes_after = |more: &str| passes(with(result, "stdout", json!(format!("{stdout}{more}"))));
+            let unrelated = stderr.replace(|c: char| c != '\n', "\u{1}");
+            (passes_after(&unrelated) && !passes_after(stderr) && conditions(step).any(searches_for_absence)).then(
+                || {
+                    both(
+                        "текст, которого не должно быть в `stdout`, есть в `stderr`; добавьте условие на `stderr`",
+                        "a text that must not be in `stdout` is in `stderr`; add a condition about `stderr`",
+                    )
+                },
+            )
+        }
         StepAction::Haproxy(_) if is_empty(&result["servers"]) && !tests(&["servers"]) && needs(&["/up", "/down"]) => {
             Some(both("в статистике HAProxy нет ни одного сервера", "HAProxy's statistics list no server"))
         }
@@ -70,10 +103,14 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
             let kept = result["lines"].as_array()?.len() as u64;
             // A part of a log can show that a line is there, but not that there is none.
             let no_lines = with(result, "lines", json!([]));
-            if seen.caveat == Some(Caveat::MissingLog)
-                && needs(&["/lines", "/count"])
-                && passes(with(&no_lines, "count", json!(0)))
-            {
+            let is_about_absence = || needs(&["/lines", "/count"]) && passes(with(&no_lines, "count", json!(0)));
+            if seen.caveat == Some(Caveat::StoppedLog) && is_about_absence() {
+                return Some(both(
+                    format!("узел {node} остановлен и за это время ничего не записал в журнал"),
+                    format!("{node} is stopped, and has logged nothing in this time"),
+                ));
+            }
+            if seen.caveat == Some(Caveat::MissingLog) && is_about_absence() {
                 return Some(both(
                     format!("журнал {node} или его часть недоступны"),
                     format!("the log of {node}, or a part of it, is not available"),
@@ -99,6 +136,11 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 Some(both("реплики не ответили ни на одно чтение", "no standby answered a read"))
             } else if lacks("requests", &["/failed"]) {
                 Some(both("не отправлен ни один запрос", "no request was sent"))
+            } else if lacks("acked", &["/answers"]) && !tests(&["failed"]) {
+                Some(both("ни один запрос не был успешным", "no request has succeeded"))
+            } else if let Some(words) = ongoing_gap(result, &passes).filter(|_| !tests(&["gap_closed", "gap_ongoing"]))
+            {
+                Some(words)
             } else {
                 let (lost, count) = (result["lost"].as_array()?, usize::try_from(result["lost_count"].as_u64()?).ok()?);
                 let all = || with(result, "lost", lost.iter().cycle().take(count).cloned().collect());
@@ -113,6 +155,42 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
         // The other actions fail by themselves if they get no answer.
         _ => None,
     }
+}
+
+/// Why a limit for a gap proves nothing: the gap had not ended, and the step would not pass with a longer one.
+fn ongoing_gap(result: &Value, passes: impl Fn(Value) -> bool) -> Option<Text> {
+    let mut ongoing = result["paths"].as_object()?.iter().filter(|(_, path)| path["gap_ongoing"] == true);
+    let (name, _) = ongoing.find(|(name, path)| {
+        let mut longer = result.clone();
+        for field in ["gap_ms", "gap_to", "read_only_ms"] {
+            if let Some(ms) = path[field].as_u64().filter(|ms| *ms > 0 || field != "read_only_ms") {
+                longer["paths"][name][field] = json!(ms + u64::from(u32::MAX));
+            }
+        }
+        !passes(longer)
+    })?;
+    Some(both(
+        format!(
+            "перерыв на пути `{name}` не закончился до остановки нагрузки, поэтому его длина неизвестна; сначала \
+             дождитесь `acked_after_fault > 0` или добавьте в `expect` условие `gap_closed`"
+        ),
+        format!(
+            "the gap on the path `{name}` had not ended when the workload stopped, so its length is unknown; first \
+             wait for `acked_after_fault > 0`, or also expect `gap_closed`"
+        ),
+    ))
+}
+
+/// Whether a condition reads a field of this value, although none asks whether there is such a value.
+fn reads_field_of(step: &Step, name: &str) -> bool {
+    let compact = Vec::from_iter(conditions(step).map(|text| text.replace(char::is_whitespace, "")));
+    let is_followed_by =
+        |ends: &[&str]| ends.iter().any(|end| compact.iter().any(|text| text.contains(&format!("{name}{end}"))));
+    is_followed_by(&[".", "['", "[\""]) && !is_followed_by(&["is", "==", "!="])
+}
+
+fn searches_for_absence(condition: &str) -> bool {
+    ["in stdout", "matching", "match_all", "match("].iter().any(|search| condition.contains(search))
 }
 
 /// The result without the fields at these JSON pointers.
@@ -134,7 +212,7 @@ fn with(result: &Value, field: &str, value: Value) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::super::step::passes_with;
+    use super::super::review::passes_with;
     use super::*;
     use crate::Observation;
     use crate::scope::Scope;
@@ -143,7 +221,7 @@ mod tests {
     /// All conditions are true for the result, but only the `sound` ones prove something.
     fn assert_proves(action: Value, (value, caveat): (Value, Option<Caveat>), empty: &[&str], sound: &[&str]) {
         let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
-        let seen = ActionResult { observation, unmet: None, caveat };
+        let seen = ActionResult { answer: None, observation, unmet: None, caveat };
         for condition in empty.iter().chain(sound) {
             for (key, text) in [("expect", (*condition).to_owned()), ("never", format!("not ({condition})"))] {
                 let step: Step = serde_json::from_value(with(&action, key, json!([text]))).unwrap();
@@ -175,6 +253,35 @@ mod tests {
     }
 
     #[test]
+    fn a_field_is_not_absent_from_what_has_no_fields() {
+        let (get, page) =
+            (json!({"http": {"on": "a", "path": "/"}}), json!({"status": 200, "body": "<h1>", "json": null}));
+        let empty = ["json.error is not defined", "body['error'] is not defined", "not json.error | default(false)"];
+        assert_proves(get, (page, None), &empty, &["json is none", "status == 200 or json.error is not defined"]);
+        let no_key = json!({"exists": false, "value": null, "children": []});
+        let (empty, sound) = (["value.pause is not defined", "children == []"], ["value is none", "not exists"]);
+        assert_proves(json!({"dcs": {"get": "a"}}), (no_key.clone(), None), &empty, &sound);
+        assert_proves(json!({"dcs": {"get": "a", "delete": true}}), (no_key, None), &sound[..1], &sound[1..]);
+    }
+
+    #[test]
+    fn a_text_in_the_error_output_is_not_absent() {
+        let ran = json!({"code": 0, "stdout": "7\n", "stderr": "ERROR 2\n"});
+        let empty = ["'ERROR' not in stdout", "stdout is not matching('^ERR')"];
+        let sound = ["'FATAL' not in stdout", "stdout | trim == 7", "'ERROR' not in stdout and stderr != ''"];
+        assert_proves(json!({"exec": {"on": "a", "argv": []}}), (ran, None), &empty, &sound);
+    }
+
+    #[test]
+    fn a_gap_that_has_not_ended_has_no_upper_limit() {
+        let path = |is_ongoing| json!({"gap_ms": 900, "gap_closed": false, "gap_ongoing": is_ongoing});
+        let result = json!({"acked": 9, "paths": {"a": path(true), "b": path(false)}});
+        let sound =
+            ["paths.a.gap_ms > 500", "paths.b.gap_ms < 5000", "not paths.a.gap_closed and paths.a.gap_ms < 5000"];
+        assert_proves(json!({"workload": {"stop": "w"}}), (result, None), &["paths.a.gap_ms < 5000"], &sound);
+    }
+
+    #[test]
     fn a_server_that_is_starting_has_rejected_no_statement() {
         let starting = json!({"sqlstate": NOT_READY, "error": "the database system is starting up"});
         let sound = ["sqlstate == '57P03'", "'starting' in error"];
@@ -199,6 +306,8 @@ mod tests {
             &["'PANIC' not in lines"],
             &["'ready' in lines", "count < 99"],
         );
+        let nothing = json!({"node": "a", "lines": [], "count": 0});
+        assert_proves(logs.clone(), (nothing, Some(Caveat::StoppedLog)), &["count == 0"], &[]);
         assert_proves(logs, (part, Some(Caveat::MissingLog)), &["count < 99"], &["count > 0"]);
     }
 
@@ -209,6 +318,8 @@ mod tests {
         let empty = ["lost == []", "overlap == []", "stale_reads == []"];
         assert_proves(stop.clone(), (idle, None), &empty, &["unexpected == []", "acked == 0 and lost == []"]);
         assert_proves(stop.clone(), (json!({"requests": 0, "failed": 0}), None), &["failed == 0"], &[]);
+        let dead = json!({"requests": 9, "acked": 0, "answers": {}});
+        assert_proves(stop.clone(), (dead, None), &["'old' not in answers"], &["requests > 5"]);
         let cut = json!({"acked": 9, "lost": [1, 2], "lost_count": 5});
         assert_proves(stop, (cut, None), &["lost | length <= 2"], &["lost != []", "lost | length < 9"]);
     }

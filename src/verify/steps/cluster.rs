@@ -13,7 +13,7 @@ use labrun_record::Source;
 
 pub(super) async fn run(step: &ClusterStep, env: &StepEnv<'_>) -> Attempt {
     let view = target::view(of(step.of.as_deref(), env)?.as_deref(), env.world).await?;
-    Ok(ActionResult { caveat: None, observation: observation(&view, env.world).await, unmet: None })
+    Ok(ActionResult { answer: None, caveat: None, observation: observation(&view, env.world).await, unmet: None })
 }
 
 /// The cluster that a step names; none for the first one.

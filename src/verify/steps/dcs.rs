@@ -46,6 +46,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
         None => Source::Dcs { path, tls },
     };
     Ok(ActionResult {
+        answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: Observation {
@@ -80,6 +81,7 @@ async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
     let member = env.world.deployment().members_of(scope).next().map(|node| node.name.as_str());
     let url = url(member.unwrap_or_default(), path, env);
     Ok(ActionResult {
+        answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: Observation {

@@ -36,5 +36,5 @@ pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
         role: target.role,
         source: Source::Edit { file },
     };
-    Ok(ActionResult { caveat: None, observation, unmet: None })
+    Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
 }

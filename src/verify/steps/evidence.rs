@@ -10,18 +10,26 @@ use labrun_lab::steps::{TIMES, is_secret_name};
 /// The longest value that is added, in characters.
 const MAX_VALUE: usize = 2_000;
 
-/// All conditions of a step, and the expressions of its captured values.
-pub fn expressions(step: &Step) -> Vec<&str> {
-    let conditions = step.require.iter().chain(&step.expect).chain(&step.never).map(|condition| condition.as_str());
-    let of_action = step.action.conditions().into_iter().map(|(_, holds)| holds);
-    conditions.chain(of_action).chain(step.capture.values().map(String::as_str)).collect()
+/// All conditions of a step.
+pub fn conditions(step: &Step) -> impl Iterator<Item = &str> {
+    let own = step.require.iter().chain(&step.expect).chain(&step.never).map(|condition| condition.as_str());
+    own.chain(step.action.conditions().into_iter().map(|(_, holds)| holds))
 }
 
-/// Whether an expression of the step contains this name or number. A field can also be named in a text, as in
-/// `map(attribute='lsn')`.
+/// These, and the expressions of its captured values.
+pub fn expressions(step: &Step) -> Vec<&str> {
+    conditions(step).chain(step.capture.values().map(String::as_str)).collect()
+}
+
+/// Whether an expression of the step contains this name or number.
 pub fn mentions(step: &Step, name: &str) -> bool {
+    expressions(step).iter().any(|text| has_word(text, name))
+}
+
+/// The same for one expression. A field can also be named in a text, as in `map(attribute='lsn')`.
+pub fn has_word(expression: &str, name: &str) -> bool {
     let is_separator = |c: char| !(c.is_alphanumeric() || c == '_' || (c == '-' && name.contains('-')));
-    expressions(step).iter().flat_map(|text| text.split(is_separator)).any(|word| word == name)
+    expression.split(is_separator).any(|word| word == name)
 }
 
 /// The output of an action with these values of its `result`.
@@ -70,7 +78,8 @@ pub(crate) fn add_times(seen: &mut Observation, step: &Step, began_ms: u64, now_
 fn with_headers(output: String, step: &Step, result: &Value) -> String {
     let mut headers = Vec::from_iter(result["headers"].as_object().into_iter().flatten());
     let Some((status, body)) = output.split_once('\n').filter(|_| !headers.is_empty()) else { return output };
-    headers.sort_by_key(|(name, _)| !mentions(step, name));
+    let written = expressions(step).join(" ").to_lowercase();
+    headers.sort_by_key(|(name, _)| !has_word(&written, name));
     let line = |(name, value): (&String, &Value)| match is_secret_name(name) {
         true => format!("{name}: {MASK}\n"),
         false => format!("{name}: {}\n", plain(value)),

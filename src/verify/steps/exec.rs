@@ -74,6 +74,7 @@ pub(super) async fn run(
         .copied()
         .collect::<Vec<_>>();
     Ok(ActionResult {
+        answer: Some(ran.stdout.clone()),
         caveat,
         unmet,
         observation: Observation {

@@ -17,6 +17,7 @@ pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
     let answer = env.world.statistics(&target.node).await;
     super::http::admitted(&answer)?;
     Ok(ActionResult {
+        answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: observation(&target.node, answer, env),

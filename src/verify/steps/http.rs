@@ -35,7 +35,7 @@ pub(crate) struct Prepared {
 
 pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
     let Prepared { target, call, pattern, curl } = limit.unless_stopped(prepare(step, env)).await??;
-    let is_safe = step.method.is_safe();
+    let is_safe = !step.is_sent_once();
     // HTTP has no other way to cancel a request than to close its connection.
     let answer = limit.unless_stopped(send(&call, is_safe, &target.node, env, limit.time)).await.unwrap_or_else(|_| {
         let (what, ms) = (format!("{} {}", call.method, call.url()), limit.elapsed().min(limit.time).as_millis());
@@ -50,10 +50,15 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     value["json"] = json!(response.and_then(Answer::json));
     value["headers"] = response.map_or_else(|| json!({}), |answer| json!(answer.headers));
     env.recorder.hide([secrets_in(&value["json"]), secrets_in(&value["headers"])].concat());
+    let counted = response.and_then(|answer| match &pattern {
+        Some(pattern) => Some(pattern.find(&answer.body)?.as_str().to_owned()),
+        None => Some(answer.body.clone()),
+    });
     let missing = pattern.filter(|pattern| response.is_some_and(|answer| !pattern.is_match(&answer.body)));
     let missing = missing
         .map(|pattern| both(format!("в ответе нет `{pattern}`"), format!("the body does not match `{pattern}`")));
     Ok(ActionResult {
+        answer: counted,
         caveat,
         unmet: unmet(step.expect_status, asked, &answer).or(missing).map(Unmet::from),
         observation: Observation {

@@ -49,7 +49,7 @@ impl Limit {
 }
 
 /// A time in the current language.
-pub(super) fn shown(time: Duration) -> String {
+pub(crate) fn shown(time: Duration) -> String {
     texts::time(millis(time), locale::lang())
 }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, bounded, target};
 use crate::Observation;
-use labrun_deploy::{LogPart, NodeLocation};
+use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
 use labrun_lab::model::LogsStep;
 use labrun_lab::{expr, localized};
 use labrun_record::Source;
@@ -35,7 +35,8 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
     };
     let pattern = step.matches.as_deref().map(|pattern| expr::render(pattern, &context)).transpose()?;
     let mut lines = Lines::new(pattern.as_deref(), step.last.unwrap_or(LAST).min(MOST)).map_err(Trouble::NoValue)?;
-    let mut bytes = if let LogPart::After(mark) = part { mark } else { 0 };
+    let start = if let LogPart::After(mark) = part { mark } else { 0 };
+    let mut bytes = start;
     let mut take = |piece: &[u8]| {
         bytes += piece.len() as u64;
         lines.push(piece);
@@ -59,7 +60,8 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
         // There is no command for the log, or it has failed.
         Some(NodeLocation::Elsewhere) | None => end == 0,
     };
-    let caveat = is_missing.then_some(Caveat::MissingLog);
+    let is_stopped = bytes == start && matches!(env.world.status(&target.node).await, Ok(NodeStatus::Stopped));
+    let caveat = is_missing.then_some(Caveat::MissingLog).or(is_stopped.then_some(Caveat::StoppedLog));
     let mut value = json!({ "lines": found.lines, "count": found.count, "node": target.node });
     if let Some((kept, all)) = found.cut {
         value = truncated::note(value, "lines", Missing::Text, kept, all);
@@ -68,6 +70,7 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
         value = truncated::note(value, "count", Missing::Items, found.count, found.count + found.unsearched);
     }
     Ok(ActionResult {
+        answer: None,
         caveat,
         unmet: None,
         observation: Observation {

@@ -45,6 +45,8 @@ pub struct ActionResult {
     pub unmet: Option<Unmet>,
     /// What the observation does not show.
     pub caveat: Option<Caveat>,
+    /// The text by which a step with `repeat` counts this result.
+    pub answer: Option<String>,
 }
 
 /// What an observation does not show.
@@ -56,6 +58,12 @@ pub enum Caveat {
     UnansweredWrite,
     /// The log, or a part of it, is not available.
     MissingLog,
+    /// The node is stopped, and has logged nothing in the time that was searched.
+    StoppedLog,
+    /// The command for the role of a running service has failed.
+    UnknownRole,
+    /// The fault was not injected, because it would have changed nothing.
+    NoEffect,
 }
 
 /// An expected result that was not met.
@@ -159,6 +167,10 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         }
         StepAction::Workload(WorkloadStep::Stop(name)) => limit.unless_stopped(env.workloads.stop(name, env)).await?,
     }?;
+    if let (StepAction::Sql(_), Value::Null) = (&step.action, &seen.observation.value["error"]) {
+        let first = &seen.observation.value["first"];
+        seen.answer = Some(first.as_str().map_or_else(|| first.to_string(), str::to_owned));
+    }
     seen.observation.output = evidence::completed(seen.observation.output, step, &seen.observation.value);
     Ok(seen)
 }
@@ -168,7 +180,14 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
 fn names_read(step: &Step) -> BTreeSet<String> {
     let expressions = step.require.iter().chain(&step.expect);
     let names = expressions.filter_map(|expression| expr::check_expression(expression.as_str()).ok()).flatten();
-    names.map(|name| name.strip_prefix("result.").unwrap_or(&name).to_owned()).collect()
+    let of_all = ["sqlstate", "status", "code"].into_iter().filter(|name| {
+        let reads_all = |text: &str| evidence::has_word(text, "results") && evidence::has_word(text, name);
+        step.repeat.is_some() && evidence::conditions(step).any(reads_all)
+    });
+    names
+        .map(|name| name.strip_prefix("result.").unwrap_or(&name).to_owned())
+        .chain(of_all.map(str::to_owned))
+        .collect()
 }
 
 /// Shortens long output in the middle, because the start and the end are most useful.

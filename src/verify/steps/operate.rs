@@ -61,6 +61,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
         value.extend(more);
     }
     Ok(ActionResult {
+        answer: None,
         caveat: None,
         unmet: unmet(step.expect_status, asked, &answer).map(|text| with_reason(text, answer.as_ref().ok()).into()),
         observation: Observation {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::evidence::{expressions, mentions};
-use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::roles::{self, Answer};
 use labrun_lab::expr;
@@ -15,7 +15,13 @@ use labrun_record::Source;
 
 pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
     let services = env.world.service_roles();
-    let answers = services.look().await;
+    let mut answers = services.look().await;
+    // A step that names `down` asks for nodes on which the command fails.
+    for (node, answer) in answers.iter_mut().filter(|_| mentions(step, RoleGroup::DOWN)) {
+        if matches!(answer, Answer::Failed(_)) && services.has_working_command(node) {
+            *answer = Answer::Down(answer.evidence());
+        }
+    }
     if answers.is_empty() {
         return Err(Trouble::NoValue("the deployment has no roles of services; deploy the lab again".to_owned()));
     }
@@ -28,17 +34,18 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
     });
     // Such a node can have any role, so neither a pass nor a failure would be proved.
     let in_doubt = answers.iter().find(|(_, answer)| match answer {
-        Answer::Unmatched(_) => !mentions(step, RoleGroup::UNKNOWN),
+        Answer::Failed(_) | Answer::Unmatched(_) => !mentions(step, RoleGroup::UNKNOWN),
         other => matches!(other, Answer::Unasked(_)),
     });
     let unmet = in_doubt.map(|(node, answer)| Unmet {
         is_undefined: true,
         ..in_each(|| answer.doubt(node).unwrap_or_default()).into()
     });
+    let caveat = matches!(in_doubt, Some((_, Answer::Failed(_)))).then_some(Caveat::UnknownRole);
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
     let observation =
         Observation { node: None, role: None, source, output: roles::print(&answers) + &counts(step, env), value };
-    Ok(ActionResult { observation, unmet, caveat: None })
+    Ok(ActionResult { answer: None, observation, caveat, unmet })
 }
 
 /// A line for each count of a workload that the step reads.

@@ -14,5 +14,5 @@ pub(super) async fn run(step: &WaitStep, env: &StepEnv<'_>) -> Attempt {
         is_undefined: condition.is_unknown,
         condition: Some(condition),
     });
-    Ok(ActionResult { observation, unmet, caveat: None })
+    Ok(ActionResult { answer: None, observation, unmet, caveat: None })
 }

@@ -146,6 +146,7 @@ impl Workloads {
         self.spawn(start, &table, resolved, env)?;
         let source = Source::Workload { name: start.name.clone() };
         Ok(ActionResult {
+            answer: None,
             caveat: None,
             observation: Observation { node: None, role: None, source, output, value },
             unmet: None,
@@ -172,7 +173,12 @@ impl Workloads {
             (1..=start.clients).map(|number| tokio::spawn(Arc::clone(&requests).run(number, cancel.clone()))).collect()
         })?;
         let (node, role, source) = (Some(target.node), target.role, Source::Workload { name: start.name.clone() });
-        Ok(ActionResult { caveat: None, observation: Observation { node, role, source, output, value }, unmet: None })
+        Ok(ActionResult {
+            answer: None,
+            caveat: None,
+            observation: Observation { node, role, source, output, value },
+            unmet: None,
+        })
     }
 
     fn spawn(
@@ -409,6 +415,7 @@ impl Workloads {
         workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, fault_us, cut_short });
         let source = Source::Workload { name: name.to_owned() };
         Ok(ActionResult {
+            answer: None,
             caveat: None,
             observation: Observation { node: None, role: None, source, output, value },
             unmet: None,

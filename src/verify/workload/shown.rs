@@ -164,6 +164,7 @@ pub(super) fn path_value(path: &PathJudgement) -> Value {
         "gap_from": path.gap.map(|gap| gap.from_us / 1000),
         "gap_to": path.gap.map(|gap| gap.to_us / 1000),
         "gap_closed": path.gap.is_some_and(|gap| gap.closed),
+        "gap_ongoing": path.is_gap_ongoing(),
         "clients": path.clients,
         "clients_back": path.back.map(|back| back.clients),
         "clients_back_ms": path.back.and_then(|back| back.all_us).map(|us| us / 1000),

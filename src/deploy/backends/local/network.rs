@@ -5,7 +5,7 @@
 //!
 //! A node's disk with a limited size is kept by the switch, too. Its data disappears when the switch ends.
 //!
-//! `nodes/.switch/` contains the switch's pidfile and log. The rules are in the kernel and disappear with the switch.
+//! `nodes/.switch/` contains the switch's pidfile and log, and the nodes' `hosts`. The rules are in the kernel and disappear with the switch.
 //! Delays are implemented by processes that run in that folder.
 
 use std::fs::DirBuilder;
@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use labrun_supervise::network::{Delay, Disk};
+use labrun_supervise::network::{Delay, Disk, HOSTS};
 use labrun_supervise::pids_in;
-use labrun_topology::NodePlan;
+use labrun_topology::{ConfigFile, NodePlan};
 use nix::sys::signal::Signal;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
@@ -96,6 +96,7 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
     }
     supervisor::kill_all(&dir).await?;
     DirBuilder::new().recursive(true).mode(0o755).create(&dir).map_err(DeployError::io(FileAct::Create, &dir))?;
+    node::write_files(&[hosts(deployment)], &dir)?;
     let log = node::supervisor_log(&dir, None)?;
     let failed = |why: String| DeployError::Network { deployment: deployment.name.clone(), why };
     let mut command = Command::new(&placement.programs.agent);
@@ -132,6 +133,12 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
         Unmet::Never(why) => failed(why),
         timed_out => failed(timed_out.to_string()),
     })
+}
+
+/// The nodes' `/etc/hosts`: their names, then those of this machine.
+fn hosts(deployment: &Deployment) -> ConfigFile {
+    let nodes = deployment.plan.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name));
+    ConfigFile::plain(HOSTS, nodes.chain(std::fs::read_to_string("/etc/hosts")).collect())
 }
 
 /// The disks with a limited size, for the data directories of their nodes.

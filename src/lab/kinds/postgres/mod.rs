@@ -11,9 +11,13 @@ mod validate;
 pub use container::{bin_dir, volume_of};
 pub use settings::{AgentKind, Credentials, PostgresDefaults, PostgresNode, PostgresPublish, PostgresUser};
 
+use super::service::NodeFiles;
 use super::{
     Container, Kind, Layer, LocalFolders, LocalNode, NodeKind, Port, Probe, Purpose, Service, Site, TemplateError,
 };
+use crate::diagnostic::Code;
+use crate::localized;
+use crate::meaning::Meaning;
 use crate::model::{FaultKind, Topology};
 use crate::types::{Type, field};
 
@@ -38,6 +42,18 @@ pub const KIND: Kind = Kind {
     ..Kind::SMALL
 };
 
+/// What labrun and the server keep in a node's folder.
+const RESERVED: [&str; 9] = [
+    "data",
+    "certificates",
+    "locks",
+    "pgpass",
+    "server.log",
+    "node.conf",
+    "pg_hba.conf",
+    plain::SCRIPT,
+    backups::CONFIG,
+];
 const IMAGE: &str = "postgres:15";
 /// The port of PostgreSQL and of HAProxy's entry point.
 pub const SQL_PORT: u16 = 5432;
@@ -103,11 +119,32 @@ impl NodeKind for PostgresNode {
     }
 
     fn local(&self, site: &Site<'_>, name: &str, folders: LocalFolders<'_>) -> Result<LocalNode, TemplateError> {
-        local::plan(site, name, self, folders)
+        let (process, mut files) = local::plan(site, name, self, folders)?;
+        files.extend(NodeFiles::new(site, name, &self.files).local(folders)?);
+        Ok((process, files))
     }
 
     fn container(&self, site: &Site<'_>, name: &str, purpose: Purpose) -> Result<Container, TemplateError> {
-        container::plan(site, name, self, purpose)
+        let mut container = container::plan(site, name, self, purpose)?;
+        let folder = container.working_dir.as_deref().unwrap_or_default();
+        container.mounts.extend(NodeFiles::new(site, name, &self.files).mounts(folder)?);
+        Ok(container)
+    }
+
+    fn validate(&self, meaning: &mut Meaning<'_>, site: &Site<'_>, name: &str) {
+        NodeFiles::new(site, name, &self.files).validate(meaning);
+        let is_reserved = |first: &str| RESERVED.contains(&first) || first == config_name(site, name);
+        for path in self.files.keys().filter(|path| path.split('/').next().is_some_and(is_reserved)) {
+            let message = localized!("имя `{path}` использует сам labrun", "labrun itself uses the name `{path}`");
+            let place = meaning.key(&["topology", "nodes", name, "files", path]);
+            meaning
+                .error(Code::BadName, message, place)
+                .with_help(localized!("выберите другое имя", "choose another name"));
+        }
+    }
+
+    fn secrets(&self, site: &Site<'_>, name: &str, folders: Option<LocalFolders<'_>>) -> Vec<String> {
+        NodeFiles::new(site, name, &self.files).secrets(folders)
     }
 
     fn ready(&self, site: &Site<'_>, _: &str, _: Option<LocalFolders<'_>>) -> Result<Option<Probe>, TemplateError> {
@@ -115,10 +152,11 @@ impl NodeKind for PostgresNode {
     }
 
     fn project_files(&self, site: &Site<'_>, name: &str) -> Vec<String> {
-        match self.is_plain(site.topology()) {
+        let of_server = match self.is_plain(site.topology()) {
             true => plain::project_files(name),
             false => container::project_files(site, name, self),
-        }
+        };
+        [of_server, NodeFiles::new(site, name, &self.files).in_project()].concat()
     }
 }
 

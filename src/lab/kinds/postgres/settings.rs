@@ -1,9 +1,11 @@
 //! The settings of PostgreSQL nodes.
 
+use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::kinds::service::ServiceFile;
 use crate::model::{DiskSize, PostgresVersion};
 
 /// The HA agent of a PostgreSQL node.
@@ -41,6 +43,9 @@ pub struct PostgresNode {
     /// The size of the disk for the data directory [default: the size from `defaults`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskSize>,
+    /// Files for `exec` steps, by their path in the folder in which these run. They have the forms of a service's files.
+    #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
+    pub files: IndexMap<String, ServiceFile>,
     /// Ports to publish on the host.
     #[serde(default)]
     pub publish: PostgresPublish,

@@ -1,5 +1,6 @@
 //! `kind: service`: any program, which the lab describes itself.
 
+mod files;
 mod secrets;
 mod settings;
 mod templates;
@@ -11,6 +12,7 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
+pub(super) use files::NodeFiles;
 pub use settings::{
     FileSource, InProject, Readiness, ReadinessRequest, Scalar, ServiceFile, ServiceNode, ServiceProgram, StopSignal,
 };
@@ -181,6 +183,16 @@ impl ServiceProgram {
 }
 
 impl ServiceNode {
+    /// Whether the lab does not say how to run it, so that only a student's project can bring it.
+    pub fn has_only_ports(&self) -> bool {
+        let is_described = self.program.is_some() || self.image.is_some() || self.build.is_some();
+        let has_settings = !(self.command.is_empty()
+            && self.files.is_empty()
+            && self.environment.is_empty()
+            && self.volumes.is_empty());
+        !self.ports.is_empty() && !self.client && !is_described && !has_settings
+    }
+
     /// The names that its program can have in a project: those of its command, its package and its image.
     pub fn program_names(&self) -> Vec<String> {
         let program = self.program.as_ref();

@@ -95,7 +95,7 @@ fn an_image_keeps_its_own_command_and_folder() {
 fn mistakes_are_reported_before_anything_starts() {
     let files = [("bad", "{{ nodes.cach.address }}"), ("app/main.py", "")];
     for (settings, code, words) in [
-        ("ports: {http: 8080}", Code::MissingKey, "nothing to run"),
+        ("ports: {http: 8080}, environment: {A: b}", Code::MissingKey, "nothing to run"),
         ("program: {command: ['caddy run']}", Code::UnknownValue, "first word"),
         ("program: {command: [a], package: 'a; rm x'}", Code::BadName, "Debian package"),
         ("program: {command: [a]}, ports: {http: 80}", Code::UnknownValue, "without root"),

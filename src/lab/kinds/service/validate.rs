@@ -40,14 +40,20 @@ pub fn validate(node: &ServiceNode, meaning: &mut Meaning<'_>, site: &Site<'_>, 
     validator.volumes();
 }
 
+/// Validates only the `files`, for a node of another kind.
+pub fn files(node: &ServiceNode, meaning: &mut Meaning<'_>, site: &Site<'_>, name: &str) {
+    let values = Values(type_of(&Templates::new(site, name, node, None).private));
+    Validator { node, name, site, meaning }.files(&values);
+}
+
 impl Validator<'_, '_> {
     fn program(&mut self, values: &Values) {
         let node = self.node;
-        if node.program.is_none() && node.image.is_none() && node.build.is_none() {
+        if node.program.is_none() && node.image.is_none() && node.build.is_none() && !node.has_only_ports() {
             let message = localized!("не указано, что запускает `{}`", "`{}` has nothing to run", self.name);
             self.error(&[], Code::MissingKey, message).with_help(localized!(
-                "добавьте `program: {{command: […], package: …}}`, `image:` или `build:`",
-                "add `program: {{command: […], package: …}}`, `image:` or `build:`"
+                "добавьте `program: {{command: […], package: …}}`, `image:` или `build:`; у сервиса, который приносит студент, есть только `ports`",
+                "add `program: {{command: […], package: …}}`, `image:` or `build:`; a service that students bring has only `ports`"
             ));
         }
         match &node.build {

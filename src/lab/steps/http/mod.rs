@@ -29,9 +29,13 @@ pub struct HttpStep {
     /// Parameters of the query, which labrun encodes. A list repeats its parameter. Strings are templates.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub query: Map<String, Value>,
-    /// The method [default: GET]. A request with POST, PUT, PATCH or DELETE is sent only once.
+    /// The method [default: GET].
     #[serde(default)]
     pub method: HttpMethod,
+    /// Whether the request is sent only once. `within` is then only its time limit [default: true for POST, PUT, PATCH and
+    /// DELETE].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub once: Option<bool>,
     /// Headers. Strings are templates.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub headers: Map<String, Value>,
@@ -176,7 +180,7 @@ impl Action for HttpStep {
         Properties {
             targets: &["on"],
             templates: templates!(""),
-            runs_once: !self.method.is_safe(),
+            runs_once: self.is_sent_once(),
             is_long: true,
             ..default()
         }
@@ -313,6 +317,11 @@ impl Action for HttpStep {
 }
 
 impl HttpStep {
+    /// Whether the request must not be sent again.
+    pub fn is_sent_once(&self) -> bool {
+        self.once.unwrap_or(!self.method.is_safe())
+    }
+
     /// The node of a role or a template is not known yet, so then the port of any node is accepted.
     fn unknown_port(&self, topology: &Topology) -> Option<Mistake> {
         let (on, port) = (&self.on, self.port.as_deref().filter(|port| !expr::is_template(port))?);

@@ -408,6 +408,7 @@ fn path() -> Type {
         or_none("gap_from", Type::Number, "its start, in ms since the start of the run"),
         or_none("gap_to", Type::Number, "its end"),
         field("gap_closed", Type::Bool, "whether it ended with an acknowledged write"),
+        optional("gap_ongoing", Type::Bool, "whether writes had not resumed when the clients stopped"),
         field("clients", Type::Number, "the number of writing clients"),
         or_none("clients_back", Type::Number, "how many of them had an acknowledged write after the first fault"),
         or_none("clients_back_ms", Type::Number, "the time from the first fault until all clients had one"),

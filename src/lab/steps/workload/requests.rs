@@ -83,6 +83,7 @@ pub(super) fn stopped() -> Type {
         or_none("gap_from", Type::Number, "its start, in ms since the start of the run"),
         or_none("gap_to", Type::Number, "its end"),
         field("gap_closed", Type::Bool, "whether there was a successful request before and after it"),
+        optional("gap_ongoing", Type::Bool, "whether successful requests had not resumed when the clients stopped"),
         field("clients", Type::Number, "the number of clients"),
         or_none("clients_back", Type::Number, "how many of them had a successful request after the first fault"),
         or_none("clients_back_ms", Type::Number, "the time from the first fault until all clients had one"),

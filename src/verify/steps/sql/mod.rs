@@ -46,7 +46,7 @@ pub(super) async fn run(
     if unmet.is_some() {
         reply.admitted(&request, env)?;
     }
-    Ok(ActionResult { caveat, observation: reply.observation(&request, stage, shows_notices), unmet })
+    Ok(ActionResult { answer: None, caveat, observation: reply.observation(&request, stage, shows_notices), unmet })
 }
 
 /// The end of a statement, with the server's remarks.

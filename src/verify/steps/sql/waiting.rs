@@ -51,7 +51,7 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
     let (output, value) = add_notices((output, value), &session.remarks(), shows_notices);
     let observation = request.observation(SqlStage::Blocked, &output, value);
     env.sessions.leave(Waiting { step: env.scope_name.to_owned(), request, session, running, blocked_by }, wait.server);
-    Ok(ActionResult { observation, unmet: None, caveat: None })
+    Ok(ActionResult { answer: None, observation, unmet: None, caveat: None })
 }
 
 fn why_not(reply: &Reply, is_unseen: bool) -> Unmet {
@@ -73,7 +73,7 @@ fn not_blocked(request: &Request, reply: &Reply, unmet: Unmet) -> ActionResult {
     let mut observation = reply.observation(request, SqlStage::Whole, true);
     observation.value["blocked_by"] = json!([]);
     observation.value["wait_event"] = json!(null);
-    ActionResult { observation, unmet: Some(unmet), caveat: None }
+    ActionResult { answer: None, observation, unmet: Some(unmet), caveat: None }
 }
 
 /// Waits for the end of the statement in the step's session. Its target is not resolved again, because a role can have moved.

@@ -70,7 +70,7 @@ impl Workloads {
         self.lock().entry(start.name.clone()).and_modify(|workload| workload.commands = Some(commands));
         let source = Source::Workload { name: start.name.clone() };
         let observation = Observation { node: Some(on), role: None, source, output, value };
-        Ok(ActionResult { caveat: None, observation, unmet: None })
+        Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
     }
 }
 

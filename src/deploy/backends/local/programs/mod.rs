@@ -210,7 +210,7 @@ impl Search {
     /// A program that a node requires.
     pub fn program(&self, program: &Program) -> Result<PathBuf, Missing> {
         let install = || match program.install.as_str() {
-            "" => localized!("установите {}", "install {}", program.file),
+            "" => localized!("пакет в лабораторной не указан", "the lab names no package for it"),
             command => command.to_owned(),
         };
         let missing = |looked| Missing { program: program.file.clone(), looked, install: install() };

@@ -1,0 +1,79 @@
+//! Warns about a condition that does not read what its author means: a constant, or a captured value that is hidden.
+
+use std::ops::Range;
+
+use super::Meaning;
+use super::scope::{ADDED_FIELDS, Captures};
+use crate::diagnostic::Code;
+use crate::types::Type;
+use crate::{expr, localized};
+
+impl Meaning<'_> {
+    pub(super) fn constants(&mut self, condition: &str, place: &Range<usize>) {
+        let Some(part) = expr::constant_parts(condition).into_iter().next() else { return };
+        let constant = expr::brief(condition.get(part.clone()).unwrap_or(condition));
+        let help = if part.len() < condition.trim().len() {
+            localized!(
+                "каждая сторона `and` и `or` — отдельное условие: пишите `x == 1 or x == 2` или `x in [1, 2]`",
+                "each side of `and` and `or` is a condition of its own: write `x == 1 or x == 2`, or `x in [1, 2]`"
+            )
+        } else if constant.starts_with(['\'', '"']) {
+            localized!("уберите кавычки вокруг выражения", "remove the quotes around the expression")
+        } else {
+            localized!("сравните значение из результата шага", "compare a value of the step's result")
+        };
+        let message = localized!(
+            "`{constant}` не зависит от того, что наблюдалось",
+            "`{constant}` does not depend on what is observed"
+        );
+        let span = self.within(condition, Some(part), place.clone());
+        self.warning(Code::Vacuous, message, span).with_help(help);
+    }
+
+    /// `earlier` are the values that earlier steps have captured, and `result` is the type of this step's result.
+    pub(super) fn hidden_captures(&mut self, text: &str, place: &Range<usize>, earlier: &Captures, result: &Type) {
+        let names = expr::check_expression(text).unwrap_or_default();
+        let is_hidden = |name: &&str| {
+            earlier.contains_key(*name)
+                && !ADDED_FIELDS.contains(name)
+                && result.fields().is_some_and(|fields| fields.contains_key(*name))
+        };
+        let Some(name) = names.iter().filter_map(|name| name.split('.').next()).find(is_hidden) else { return };
+        let message = localized!(
+            "здесь `{name}` — поле результата этого шага, а не сохранённое значение с тем же именем",
+            "here `{name}` is a field of this step's result, and not the captured value with the same name"
+        );
+        self.warning(Code::Vacuous, message, place.clone()).with_help(localized!(
+            "переименуйте сохранённое значение или напишите `result.{name}`, если нужно поле",
+            "rename the captured value, or write `result.{name}` if you mean the field"
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::in_place::tests::lab;
+
+    fn warnings(conditions: &str) -> Vec<String> {
+        let first = "{sql: {on: db, run: SELECT 9}, capture: {count: first, n: count}}";
+        let parts =
+            format!("- {{id: a, title: A, steps: [{first}, {{sql: {{on: db, run: SELECT 3}}, {conditions}}}]}}");
+        crate::load_text("mine", &lab(&parts)).unwrap().warnings.into_iter().map(|it| it.message).collect()
+    }
+
+    #[test]
+    fn constants_and_hidden_values_are_reported() {
+        for (conditions, expected) in [
+            ("expect: [first == 1 or 2]", "`2` does not depend"),
+            ("expect: [not (first == 1 and 'a')]", "`'a'` does not depend"),
+            ("expect: [\"'first > 1'\"]", "`'first > 1'` does not depend"),
+            ("expect: [n == 1], require: [first == first]", "`first == first` does not depend"),
+            ("expect: [first >= count]", "here `count` is a field"),
+            ("expect: [n == 1], capture: {twice: count * 2}", "here `count` is a field"),
+        ] {
+            let found = warnings(conditions);
+            assert!(found.len() == 1 && found[0].starts_with(expected), "{conditions}: {found:?}");
+        }
+        assert_eq!(warnings("expect: [result.count == n, first > 1 if n else true, \"'a' not in columns\"]"), [""; 0]);
+    }
+}
