@@ -141,10 +141,13 @@ steps:
 
   - id: follows
     title:
-      ru: Узел убитого сервера снова выполняет команды
-      en: The killed server's node runs commands again
-    exec:
-      on: "{{ killed }}"
-      argv: ["true"]
+      ru: Убитый сервер снова входит в ансамбль
+      en: The killed server is in the ensemble again
+    dcs:
+      get: leader
+      server: "{{ killed }}"
+    within: failover
     expect:
-      - code == 0
+      - holds: role in ['follower', 'leader']
+        ru: "{{ killed }} сообщает свою роль в ансамбле"
+        en: "{{ killed }} reports its role in the ensemble"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the missing ones of the programs that labrun needs, from the packages of Debian or Ubuntu. Needs root or sudo,
 # but only if something is missing.
-# usage: packages.sh reference|all|browser   what the reference lab needs, what all labs and tests need, or that and Chromium
+# usage: packages.sh reference|all|browser   what the reference lab needs, what all labs and tests need, or that, Chromium and bindfs
 set -eu
 wanted=${1:-all}
 
@@ -20,6 +20,8 @@ command -v cc >/dev/null 2>&1 || missing="$missing gcc libc6-dev"
 command -v java >/dev/null 2>&1 || missing="$missing default-jre-headless"
 if [ "$wanted" = browser ]; then
     { command -v chromium || command -v chromium-browser || command -v google-chrome; } >/dev/null 2>&1 || missing="$missing chromium"
+    # For the test in a folder without modes.
+    command -v bindfs >/dev/null 2>&1 || missing="$missing bindfs"
 fi
 if [ "$wanted" != reference ]; then
     { command -v pgbouncer >/dev/null 2>&1 || [ -x /usr/sbin/pgbouncer ]; } || missing="$missing pgbouncer"
@@ -40,10 +42,16 @@ if [ "$wanted" != reference ]; then
     command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
     # For nodes with a network of their own.
     { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
+    # For the agent's conformance tests.
     { command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
     # For the base images of labs in containers.
     if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
         command -v mmdebstrap >/dev/null 2>&1 || missing="$missing mmdebstrap"
+        [ "$(id -u)" = 0 ] || command -v newuidmap >/dev/null 2>&1 || missing="$missing uidmap"
+        # For Compose in labrun's image.
+        for program in curl unzip zstd; do
+            command -v "$program" >/dev/null 2>&1 || missing="$missing $program"
+        done
     fi
 fi
 # For the installer of Rust (scripts/rust.sh).

@@ -11,14 +11,18 @@ trap 'exit 130' INT TERM
 # This also builds labrun, labrun-agent and the runner. `cargo build` would compile most crates again, with other features.
 "${CARGO:-cargo}" test --workspace --locked --no-run --message-format json-render-diagnostics >"$programs"
 # The images are built once, before the tests that share them. That mostly waits for downloads and the disk, so the simulator
-# is compiled at the same time.
+# is compiled at the same time. They get names of their own, so that no other project of this user is built on them.
+export LABRUN_IMAGE_PREFIX=labrun-test/
 if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
     "$target/debug/labrun" images build </dev/null >/dev/null 2>&1 &
     images=$!
 fi
 sh scripts/simulate.sh --no-run --message-format json-render-diagnostics >>"$programs"
 if [ -n "$images" ]; then
-    wait "$images" || echo "The base images could not be built. To see why: $target/debug/labrun images build" >&2
+    if ! wait "$images"; then
+        echo "The tests pull the official images, because this command fails: LABRUN_IMAGE_PREFIX=$LABRUN_IMAGE_PREFIX $target/debug/labrun images build" >&2
+        unset LABRUN_IMAGE_PREFIX
+    fi
     images=''
 fi
 

@@ -19,6 +19,7 @@ mod first_build;
 mod fixture;
 mod linted;
 mod mutants;
+mod newest;
 #[path = "common/quotes.rs"]
 mod quotes;
 #[path = "common/support.rs"]
@@ -41,6 +42,7 @@ fn main() {
         first_build::trials,
         linted::trials,
         mutants::trials,
+        newest::trials,
     ];
     run(&Arguments::from_args(), groups.iter().flat_map(|trials| trials()).collect()).exit();
 }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use libtest_mimic::Trial;
 
-use crate::docker::support::{Sandbox, engine_answers};
+use crate::docker::support::{build_base_image, engine_answers};
 
 /// The image from which `labrun images build` makes the others. It needs no registry.
 const BASE: &str = "labrun/debian:bookworm";
@@ -26,7 +26,7 @@ fn build_and_install(parts: &[&str]) {
     // They all write to target/dist, and `cargo test` runs them on several threads.
     static DIST: Mutex<()> = Mutex::new(());
     let _only_one = DIST.lock().unwrap_or_else(PoisonError::into_inner);
-    let _images = Sandbox::new();
+    build_base_image();
     for (script, arguments) in [("scripts/dist.sh", &[][..]), ("scripts/dist/test.sh", parts)] {
         let mut command = Command::new("sh");
         command.arg(script).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));

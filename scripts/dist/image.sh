@@ -13,6 +13,7 @@ context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 cp scripts/dist/image/* LICENSE-APACHE LICENSE-MIT "$programs/labrun" "$programs/THIRD-PARTY-LICENCES" "$context"
 chmod 755 "$context/labrun-in-container"
+sh scripts/dist/compose.sh "$context/docker-compose"
 
 if ! docker build --build-arg "BASE=$base" -t "labrun:$version" -t labrun:latest "$context" >"$context.log" 2>&1; then
     tail -20 "$context.log" >&2

@@ -54,6 +54,9 @@ test_course() {
 
 test_image() {
     docker load --quiet --input "$(ls "$dist"/labrun-*-image-*.tar.gz)"
+    docker run --rm --interactive labrun sh -eu <scripts/dist/test/settings.sh || fail "the image has settings of this machine"
+    # A removed file would still be in an earlier layer.
+    if docker history --no-trunc labrun | grep -q 'apt-get\|Imported'; then fail "the image has the layers of its base"; fi
     mkdir "$work/output"
     chown 1234:1234 "$work/output" 2>/dev/null || true
 

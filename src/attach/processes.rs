@@ -109,7 +109,7 @@ fn process(record: &str) -> Option<Process<'_>> {
     }
     let mut lines = record.splitn(3, '\n');
     let (folder, owner, command) = (lines.next()?, lines.next()?, lines.next()?);
-    let words: Vec<_> = command.split_terminator('\0').collect();
+    let words = labrun_engine::emulator::native(&Vec::from_iter(command.split_terminator('\0'))).to_vec();
     let mut operands = words.iter().copied().filter(|word| !word.starts_with('-'));
     let (program, files) = match name(operands.find(|word| !name(word).starts_with("python"))?) {
         _ if words.iter().any(|word| ["-c", "--validate-config", "--version"].contains(word)) => return None,

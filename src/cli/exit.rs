@@ -52,6 +52,7 @@ Environment:
   LABRUN_POSTGRES_BIN, LABRUN_JAVA, LABRUN_ZOOKEEPER, LABRUN_ETCD, LABRUN_HAPROXY, LABRUN_PATRONI, LABRUN_AGENT
                             paths of these programs, if they are not installed from packages
   LABRUN_NEW_POSTGRES_BIN   the newer version of PostgreSQL, for labs with an upgrade
+  LABRUN_IMAGE_PREFIX       precedes the names of the default base images, for a mirror or for own replacements
   LABRUN_LOOPBACK=127.X     take the nodes' addresses from 127.X.0.0/16 [default: 127.64 to 127.127]";
 
 #[cfg(test)]

@@ -1,13 +1,18 @@
 //! `labrun export`.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::local::programs::Search;
+use labrun_deploy::portable::{self, PortableProgram};
 use labrun_deploy::{DeployError, exported_certificates, sketch};
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, uses_agent, whole_project};
+
+/// The folder for the libraries of a labrun-agent that is not static.
+const LIBRARIES: &str = "labrun-agent-libs";
 
 /// Write a lab as a project that runs without labrun.
 #[derive(Debug, clap::Args)]
@@ -41,11 +46,16 @@ impl Args {
         let needs_agent = uses_agent(&plan.project);
         let agent =
             needs_agent.then(|| Search::from_env().agent_for_images()).transpose().map_err(DeployError::from)?;
+        let agent = agent.as_deref().map(PortableProgram::read).transpose()?;
+        if agent.as_ref().is_some_and(|agent| !agent.libraries.is_empty()) {
+            plan.project.iter_mut().for_each(|file| file.content = with_libraries(&file.content));
+        }
         let mut written = labrun_import::write_project(&dir, &plan)?;
-        if let Some(agent) = agent {
-            let copy = dir.join(AGENT_FILE);
-            std::fs::copy(&agent, &copy).map_err(DeployError::io(FileAct::Write, &copy))?;
-            written.push(copy);
+        if let Some(agent) = &agent {
+            written.push(write_program(dir.join(AGENT_FILE), &agent.program)?);
+            for (name, content) in &agent.libraries {
+                written.push(write_program(dir.join(LIBRARIES).join(name), content)?);
+            }
         }
         if globals.json {
             output::json(&serde_json::json!({"dir": dir, "files": written}))?;
@@ -62,4 +72,24 @@ impl Args {
         }
         Ok(exit::OK)
     }
+}
+
+/// Mounts the libraries wherever the compose file mounts labrun-agent.
+fn with_libraries(compose: &str) -> String {
+    let mount = format!("- ./{AGENT_FILE}:");
+    let extend = |line: &str| match line.split_once(&mount) {
+        Some((indent, _)) => format!("{line}{indent}- ./{LIBRARIES}:{}:ro\n", portable::FOLDER),
+        None => line.to_owned(),
+    };
+    compose.split_inclusive('\n').map(extend).collect()
+}
+
+fn write_program(path: PathBuf, content: &[u8]) -> Result<PathBuf, DeployError> {
+    let write = || {
+        path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        std::fs::write(&path, content)?;
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))
+    };
+    write().map_err(DeployError::io(FileAct::Write, &path))?;
+    Ok(path)
 }

@@ -80,7 +80,7 @@ fn shown(listed: &[Listed]) -> String {
         |bytes: Option<u64>| bytes.map_or(String::new(), |bytes| localized!("{} МБ", "{} MB", bytes / 1_000_000));
     let rows: Vec<Vec<String>> = listed
         .iter()
-        .map(|one| vec![one.image.to_owned(), words(one.state), one.inside.to_owned(), size(one.size)])
+        .map(|one| vec![one.image.clone(), words(one.state), one.inside.to_owned(), size(one.size)])
         .collect();
     let header = match locale::lang() {
         Lang::Ru => ["образ", "состояние", "замена", "размер"],

@@ -225,11 +225,10 @@ pub enum DeployError {
     #[diagnostic(
         code(LR0317),
         help("{}", localized!(
-                "для сетевых сбоев нужны `ip`, `nft` и право создавать сетевые пространства имён: запустите labrun \
-                 от имени root или разрешите пользовательские пространства имён; в контейнере добавьте привилегии \
-                 SYS_ADMIN и NET_ADMIN",
-                "network faults need `ip`, `nft` and permission to create network namespaces: run labrun as root, or \
-                 enable user namespaces; in a container, add the capabilities SYS_ADMIN and NET_ADMIN"))
+                "для сетевых сбоев нужны `ip` и право создавать сетевые пространства имён: запустите ту же команду через \
+                 sudo или с `--backend docker`; в контейнере добавьте `--cap-add SYS_ADMIN --cap-add NET_ADMIN`",
+                "network faults need `ip` and permission to create network namespaces: run the same command with sudo, or \
+                 with `--backend docker`; in a container, add `--cap-add SYS_ADMIN --cap-add NET_ADMIN`"))
     )]
     Network {
         /// The deployment.

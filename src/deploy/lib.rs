@@ -17,6 +17,7 @@ pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
 pub use backends::containers::client;
+pub use backends::containers::portable;
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::shell::{Reply, Shell};

@@ -88,7 +88,12 @@ impl Container<'_> {
     pub async fn commands(&self) -> Result<Vec<String>, EngineError> {
         let listed = self.engine.docker().top_processes(self.name, None).await;
         let listed = listed.map_err(self.failed(localized!("получить список процессов", "list the processes of")))?;
-        Ok(listed.processes.into_iter().flatten().filter_map(|row| Some(row.last()?.trim().to_owned())).collect())
+        Ok(listed
+            .processes
+            .into_iter()
+            .flatten()
+            .filter_map(|row| Some(crate::emulator::native_line(row.last()?.trim())))
+            .collect())
     }
 
     /// Starts it; no error if it is already running.

@@ -4,6 +4,7 @@
 
 pub mod address;
 pub mod container;
+pub mod emulator;
 pub mod error;
 mod images;
 mod pipes;

@@ -1,11 +1,10 @@
 //! Runs one of labrun's programs in the network of a container, in a temporary container that shares the network.
 //!
 //! The temporary container uses the other container's image, which is always available, and the program is copied into
-//! it. So the program should be linked statically. If labrun is killed, the leftover container can be found by its
+//! it with all that it needs. If labrun is killed, the leftover container can be found by its
 //! labels.
 
 use std::collections::HashMap;
-use std::path::Path;
 use std::time::Duration;
 
 use bollard::body_full;
@@ -23,7 +22,7 @@ use labrun_locale::localized;
 /// The time limit for the program.
 const LIMIT: Duration = Duration::from_secs(30);
 /// The path of the program. The name makes labrun act as the agent, if it is used as one.
-const PROGRAM: &str = "/labrun-agent-visitor";
+pub const PROGRAM: &str = "/labrun-agent-visitor";
 
 impl Engine {
     /// Runs `program` with `args` in the network of the container `host`, as root, with permission to change only that
@@ -87,14 +86,15 @@ impl Engine {
     }
 }
 
-/// Packs the program into an archive for the engine.
-pub fn pack(program: &Path) -> std::io::Result<bytes::Bytes> {
-    let content = std::fs::read(program)?;
-    let mut archive = tar::Builder::new(Vec::with_capacity(content.len() + 4096));
-    let mut header = tar::Header::new_gnu();
-    header.set_size(content.len() as u64);
-    header.set_mode(0o755);
-    archive.append_data(&mut header, PROGRAM.trim_start_matches('/'), content.as_slice())?;
+/// Packs the program and its libraries, with their paths, into an archive for the engine.
+pub fn pack(files: &[(String, &[u8])]) -> std::io::Result<bytes::Bytes> {
+    let mut archive = tar::Builder::new(Vec::new());
+    for (path, content) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(content.len() as u64);
+        header.set_mode(0o755);
+        archive.append_data(&mut header, path.trim_start_matches('/'), *content)?;
+    }
     Ok(archive.into_inner()?.into())
 }
 

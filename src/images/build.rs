@@ -9,7 +9,7 @@ use futures_util::StreamExt;
 use super::host::Host;
 use super::list::{Known, known};
 use super::recipe::{base_digest, is_program};
-use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, StandIn, base, import, scratch};
+use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, StandIn, base, import, name_in_engine, scratch};
 use labrun_engine::Engine;
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
@@ -62,7 +62,7 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     for one in STAND_INS {
         let there = known(engine, one.image).await?;
         if let (Known::Foreign, false) = (&there, force) {
-            return Err(ImageError::Foreign { image: one.image.to_owned() });
+            return Err(ImageError::Foreign { image: name_in_engine(one.image) });
         }
         wanted.push((one, one.digest(&base_digest), there));
     }
@@ -76,11 +76,11 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     for (one, digest, there) in wanted {
         let built = !there.is(&digest);
         if built {
-            progress.stage(&localized!("собирается {} ({})", "building {} ({})", one.image, one.inside));
+            progress.stage(&localized!("собирается {} ({})", "building {} ({})", name_in_engine(one.image), one.inside));
             build_one(engine, &one, &digest, progress).await?;
             drop_former(engine, &there).await;
         }
-        done.push(Built { image: one.image.to_owned(), built });
+        done.push(Built { image: name_in_engine(one.image), built });
     }
     Ok(done)
 }
@@ -106,7 +106,8 @@ async fn make_base(
 
 async fn build_one(engine: &Engine, one: &StandIn, digest: &str, progress: &dyn Progress) -> Result<(), ImageError> {
     let labels = HashMap::from([(STAND_IN, one.image), (RECIPE, digest)]);
-    let options = BuildImageOptionsBuilder::new().t(one.image).rm(true).forcerm(true).labels(&labels).build();
+    let name = name_in_engine(one.image);
+    let options = BuildImageOptionsBuilder::new().t(&name).rm(true).forcerm(true).labels(&labels).build();
     let context = context(one).map_err(ImageError::io(FileAct::Pack, one.image))?;
     let mut last = Last::default();
     let mut stream = engine.docker().build_image(options, None, Some(body_full(context.into())));
@@ -142,9 +143,11 @@ fn context(one: &StandIn) -> std::io::Result<Vec<u8>> {
     archive.into_inner()
 }
 
-/// The previous image that labrun built for this name is now untagged. Remove it unless it is in use.
+/// The previous image that labrun built for this name is now untagged. Remove it unless it is in use or has another name.
 async fn drop_former(engine: &Engine, former: &Known) {
-    if let Known::Ours { id, .. } = former {
+    if let Known::Ours { id, .. } = former
+        && engine.docker().inspect_image(id).await.is_ok_and(|image| image.repo_tags.unwrap_or_default().is_empty())
+    {
         let options = RemoveImageOptionsBuilder::new().force(false).noprune(false).build();
         let _ = engine.docker().remove_image(id, Some(options), None).await;
     }

@@ -19,7 +19,7 @@ mod scratch;
 pub use build::{Built, build};
 pub use error::ImageError;
 pub use list::{Listed, State, list};
-pub use recipe::{BASE, STAND_INS, StandIn};
+pub use recipe::{BASE, STAND_INS, StandIn, name_in_engine};
 pub use remove::remove;
 
 /// The label with the name that an image was built for.

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::host::Host;
 use super::recipe::base_digest;
-use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS};
+use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, name_in_engine};
 use labrun_engine::Engine;
 use labrun_lab::localized;
 
@@ -36,7 +36,7 @@ impl Known {
 
 /// Looks up the image that the engine has under this name.
 pub async fn known(engine: &Engine, image: &str) -> Result<Known, ImageError> {
-    match engine.docker().inspect_image(image).await {
+    match engine.docker().inspect_image(&name_in_engine(image)).await {
         Ok(found) => Ok(meant(image, &found)),
         Err(bollard::errors::Error::DockerResponseServerError { status_code: 404, .. }) => Ok(Known::Missing),
         Err(error) => {
@@ -76,7 +76,7 @@ pub enum State {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Listed {
     /// The name.
-    pub image: &'static str,
+    pub image: String,
     /// The contents of the replacement.
     pub inside: &'static str,
     /// Its state.
@@ -105,7 +105,7 @@ pub async fn list(engine: &Engine) -> Result<Vec<Listed>, ImageError> {
             Known::Ours { id, size, .. } => (Some(id), Some(size)),
             _ => (None, None),
         };
-        listed.push(Listed { image, inside, state, id, size });
+        listed.push(Listed { image: name_in_engine(image), inside, state, id, size });
     }
     Ok(listed)
 }

@@ -26,8 +26,17 @@ pub const STAND_INS: [StandIn; 6] = [
     StandIn { image: "quay.io/coreos/etcd:v3.5.21", folder: "etcd", inside: "etcd 3.4" },
     StandIn { image: "edoburu/pgbouncer:v1.23.1-p3", folder: "pgbouncer", inside: "PgBouncer 1.18" },
     StandIn { image: labrun_lab::kinds::service::BASE_IMAGE, folder: "debian", inside: "Debian 12" },
-    StandIn { image: "postgres:15", folder: "postgres", inside: "PostgreSQL 15, pgBackRest 2.45" },
+    StandIn { image: "postgres:15", folder: "postgres", inside: "PostgreSQL 15" },
 ];
+
+/// The name under which the engine has an image. `LABRUN_IMAGE_PREFIX` precedes the names that have a replacement.
+pub fn name_in_engine(image: &str) -> String {
+    prefixed(&std::env::var("LABRUN_IMAGE_PREFIX").unwrap_or_default(), image)
+}
+
+fn prefixed(prefix: &str, image: &str) -> String {
+    if STAND_INS.iter().any(|one| one.image == image) { format!("{prefix}{image}") } else { image.to_owned() }
+}
 
 /// A file below `templates/images/`: its name and text.
 type File = (&'static str, &'static str);
@@ -99,6 +108,12 @@ mod tests {
             let has_program = files.iter().any(|(_, text)| is_program(text.as_bytes()));
             assert_eq!(has_program, text.contains("\nCOPY "), "{}", one.image);
         }
+    }
+
+    #[test]
+    fn only_the_names_of_replacements_get_the_prefix() {
+        let names = ["postgres:15", "postgres:16", BASE].map(|image| prefixed("mine/", image));
+        assert_eq!(names, ["mine/postgres:15", "postgres:16", BASE]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use bollard::query_parameters::RemoveImageOptionsBuilder;
 
 use super::list::{Known, known};
-use super::{BASE, ImageError, STAND_INS, scratch};
+use super::{BASE, ImageError, STAND_INS, name_in_engine, scratch};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::localized;
 
@@ -16,6 +16,7 @@ pub async fn remove(engine: &Engine) -> Result<Vec<String>, ImageError> {
         if !matches!(known(engine, image).await?, Known::Ours { .. }) {
             continue;
         }
+        let image = &name_in_engine(image);
         let options = RemoveImageOptionsBuilder::new().force(false).noprune(false).build();
         let answer = engine.docker().remove_image(image, Some(options), None).await;
         match answer.map_err(engine.failed(localized!("удалить образ {image}", "remove the image {image}")))

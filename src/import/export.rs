@@ -14,6 +14,11 @@ HAProxy would wait for several health checks, and PgBouncer would always connect
 
 ";
 
+const AIRPLAY: &str = "
+On macOS, the AirPlay Receiver can occupy the ports 5000 and 7000. Turn it off in the System Settings, or change the first number of
+these ports in `docker-compose.yml`.
+";
+
 /// The published ports of a project without Patroni, which may have none.
 const TABLE: &str = "
 | what | where |
@@ -49,7 +54,9 @@ fn readme(plan: &Plan) -> String {
     let table = if ports.is_empty() { String::new() } else { TABLE.replace("PORTS", &ports.join("\n")) };
     let text = builtin(template).unwrap_or_default().replace("SERVICES", &names.join(", ")).replace("TABLE", &table);
     let agent = if uses_agent(&plan.project) { AGENT } else { "" };
-    text.replace("LAB_NAME", &plan.lab).replace("PORTS", &ports.join("\n")).replace("AGENT", agent)
+    let text = text.replace("LAB_NAME", &plan.lab).replace("PORTS", &ports.join("\n")).replace("AGENT", agent);
+    let mut published = plan.nodes.iter().flat_map(|node| &node.publish);
+    if published.any(|port| [5000, 7000].contains(&port.host_port)) { text + AIRPLAY } else { text }
 }
 
 fn what(node: &NodePlan, port: u16) -> String {

@@ -32,8 +32,15 @@ pub fn files(site: &Site<'_>, purpose: Purpose) -> Result<Vec<ConfigFile>, PlanE
     let mut files: Vec<_> = dockerfiles.into_iter().chain(others).filter(|it| paths.insert(it.path.clone())).collect();
     volumes.retain(|volume| names.insert(*volume));
     let checked: HashSet<&str> = containers.iter().filter(|it| !it.1.health.is_empty()).map(|it| it.0).collect();
-    let services: Vec<_> =
-        containers.iter().map(|(name, container)| service(site, name, container, &checked)).collect();
+    let (mut services, mut built) = (Vec::new(), HashSet::new());
+    for (name, container) in &containers {
+        let mut service = service(site, name, container, &checked);
+        // Two builds that write one name at the same time fail on the containerd store. Compose names the later ones itself.
+        if container.build.is_some() && !built.insert(&container.image) {
+            service["repeats_build"] = json!(true);
+        }
+        services.push(service);
+    }
     let context = json!({"services": services, "volumes": volumes, "disks": disks(site)});
     let compose = site.render("docker-compose.yml", &context)?;
     let is_last = |file: &ConfigFile| file.path.ends_with(".cfg") || file.path.ends_with(".ini");

@@ -19,4 +19,6 @@ esac
 
 terminal=''
 if [ -t 0 ] && [ -t 2 ]; then terminal=-it; fi
+# Git Bash would turn the paths into those of Windows.
+export MSYS_NO_PATHCONV=1
 exec docker run --rm $terminal -v /var/run/docker.sock:/var/run/docker.sock -v "$PWD:/work" "$image" check "$@"

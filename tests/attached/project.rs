@@ -194,16 +194,19 @@ fn find_missing() -> Option<&'static str> {
     (!runs("docker-compose")).then_some("docker-compose is not installed")
 }
 
-/// Builds replacements for the base images if one is missing.
+/// Pulls the images that students' projects name. No test gives their names to replacements.
 pub fn with_base_images() {
     static MADE: Once = Once::new();
     MADE.call_once(|| {
-        let images = ["postgres:15", "haproxy:2.4", "confluentinc/cp-zookeeper:7.7.1"];
-        if images.iter().all(|image| !docker(&["images", "--quiet", image]).is_empty()) {
-            return;
+        for image in ["postgres:15", "haproxy:2.4", "confluentinc/cp-zookeeper:7.7.1"] {
+            let exists = || !docker(&["images", "--quiet", image]).is_empty();
+            if !exists() {
+                docker(&["pull", "--quiet", image]);
+                assert!(
+                    exists(),
+                    "{image} cannot be pulled; `labrun images build` creates a replacement with this name"
+                );
+            }
         }
-        let built =
-            CommandResult::of(Command::new(env!("CARGO_BIN_EXE_labrun")).args(["images", "build"]).output().unwrap());
-        assert_eq!(built.code, 0, "{}", built.all());
     });
 }

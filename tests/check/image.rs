@@ -31,7 +31,8 @@ fn succeeds(command: &mut Command) {
 fn build() {
     let lock = File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("tested-image.lock")).unwrap();
     lock.lock().unwrap();
-    succeeds(Command::new(env!("CARGO_BIN_EXE_labrun")).args(["images", "build"]));
+    crate::docker::support::build_base_image();
+    project::with_base_images();
     let context = tempfile::tempdir().unwrap();
     for file in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/dist/image")).unwrap().flatten() {
         fs::copy(file.path(), context.path().join(file.file_name())).unwrap();
@@ -40,10 +41,14 @@ fn build() {
     for licence in ["LICENSE-APACHE", "LICENSE-MIT", "THIRD-PARTY-LICENCES"] {
         fs::write(context.path().join(licence), "").unwrap();
     }
+    let download = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/dist/compose.sh");
+    succeeds(Command::new("sh").arg(download).arg(context.path().join("docker-compose")));
     succeeds(Command::new("strip").arg("-o").arg(context.path().join("labrun")).arg(env!("CARGO_BIN_EXE_labrun")));
     let options =
         ["build", "--build-arg", "BASE=labrun/debian:bookworm", "--label", "org.labrun.tested", "--tag", IMAGE];
     succeeds(Command::new("docker").args(options).arg(context.path()));
+    let settings = include_str!("../../scripts/dist/test/settings.sh");
+    succeeds(Command::new("docker").args(["run", "--rm", IMAGE, "sh", "-euc", settings]));
     docker(&["image", "prune", "--force", "--filter", "label=org.labrun.tested"]);
 }
 

@@ -13,3 +13,4 @@ mod places;
 mod services;
 mod settings;
 mod tutorial;
+mod without_modes;

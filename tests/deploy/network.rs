@@ -1,6 +1,7 @@
 //! Tests the nodes' own network.
 
 use std::net::{SocketAddr, TcpListener};
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use crate::support::{CommandResult, Sandbox};
@@ -11,9 +12,13 @@ const STANDARD: [u16; 4] = [2181, 5432, 7000, 8008];
 #[test]
 fn a_lab_leaves_the_standard_ports_free_and_supports_network_faults() {
     let sandbox = Sandbox::new();
-    // `nft` is in /usr/sbin, which is not in the PATH of ordinary users.
-    let labrun =
-        |args: &[&str]| CommandResult::of(sandbox.command(args).env("PATH", "/usr/bin:/bin").output().unwrap());
+    // The `nft` of WSL2 refuses the family `bridge`. `ip` is in /usr/sbin, which is not in the PATH of ordinary users.
+    let nft = sandbox.dir().join("nft");
+    std::fs::write(&nft, "#!/bin/sh\necho 'Error: Could not process rule: Operation not supported' >&2\nexit 1\n")
+        .unwrap();
+    std::fs::set_permissions(nft, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let path = format!("{}:/usr/bin:/bin", sandbox.dir().display());
+    let labrun = |args: &[&str]| CommandResult::of(sandbox.command(args).env("PATH", &path).output().unwrap());
     labrun(&["deploy", "--no-publish"]).ends(0);
     let state = sandbox.state("ha-postgres");
     for node in state["nodes"].as_array().unwrap() {
@@ -24,7 +29,11 @@ fn a_lab_leaves_the_standard_ports_free_and_supports_network_faults() {
     }
 
     labrun(&["fault", "isolate", "replica"]).ends(0);
+    let store = state["plan"]["nodes"][0]["address"].as_str().unwrap();
+    let connect = format!("exec 3<>/dev/tcp/{store}/2181");
+    labrun(&["exec", "pg-slave", "--", "timeout", "1", "bash", "-c", &connect]).ends(124);
     assert!(labrun(&["heal"]).ends(0).out.contains("undone: isolate pg-slave"));
+    labrun(&["exec", "pg-slave", "--", "timeout", "30", "bash", "-c", &connect]).ends(0);
 
     // The other nodes and HAProxy must not wait for a timeout when they connect to a stopped node.
     sandbox.labrun(&["kill", "pg-slave"]).ends(0);

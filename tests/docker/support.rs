@@ -23,16 +23,12 @@ pub struct Sandbox {
 }
 
 impl Sandbox {
-    /// A sandbox with the required base images.
+    /// It uses the replacement images that scripts/test.sh has built, or else pulls the official ones.
     pub fn new() -> Sandbox {
         let dir = tempfile::Builder::new().prefix("labrun-test-").tempdir().unwrap();
         let output = dir.path().canonicalize().unwrap().join("output");
         let offset = free_offset();
-        let sandbox = Sandbox { dir, output, name: format!("test-{}-{offset}", std::process::id()), offset };
-        let built = sandbox.labrun(&["images", "build"]);
-        // Official images can also be used.
-        assert!(built.code == 0 || built.err.contains("LR0855"), "{}", built.err);
-        sandbox
+        Sandbox { dir, output, name: format!("test-{}-{offset}", std::process::id()), offset }
     }
 
     pub fn dir(&self) -> &Path {
@@ -116,6 +112,13 @@ impl Drop for Sandbox {
             assert_eq!(self.in_engine(), Vec::<String>::new());
         }
     }
+}
+
+/// Builds `labrun/debian:bookworm`, and the replacements under the names that tests use.
+pub fn build_base_image() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_labrun"));
+    command.args(["images", "build"]).env("LABRUN_IMAGE_PREFIX", "labrun-test/");
+    CommandResult::of(command.output().unwrap()).ends(0);
 }
 
 /// Whether there is an engine to test on.

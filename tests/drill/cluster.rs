@@ -31,9 +31,7 @@ pub struct Cluster {
 impl Cluster {
     /// A healthy cluster that `db1` leads. The mode is `async`, `sync` or `quorum`.
     pub fn start(mode: &str, agent: Agent) -> Cluster {
-        let built = CommandResult::of(Command::new(LABRUN).args(["images", "build"]).output().unwrap());
-        // Official images can also be used.
-        assert!(built.code == 0 || built.err.contains("LR0855"), "{}", built.err);
+        crate::attached::project::with_base_images();
         let cluster = Cluster { dir: tempfile::Builder::new().prefix("labrun-drill-").tempdir().unwrap() };
         let mut up = cluster.script("up");
         up.arg(mode).args((agent == Agent::Labrun).then(|| Path::new(LABRUN).with_file_name("labrun-agent")));

@@ -186,3 +186,8 @@ fn a_long_file_is_found() {
     let files = given(&[("full.rs", &"\n".repeat(LONGEST_FILE)), ("long.rs", &"\n".repeat(LONGEST_FILE + 1))]);
     assert_eq!(long_files(&files), ["long.rs has 501 lines, more than 500: split it"]);
 }
+
+#[test]
+fn a_clone_on_windows_gets_the_line_ends_of_linux() {
+    assert!(crate::files::read(".gitattributes").lines().any(|line| line == "* text=auto eol=lf"));
+}

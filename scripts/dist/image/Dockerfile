@@ -1,16 +1,16 @@
 # labrun and the servers of its labs in one image. scripts/dist/image.sh builds it.
 ARG BASE=debian:12-slim
 
-# `labrun check` needs Docker's client, Compose 2 and Buildx. Those of Debian 13 also run on Debian 12, whose own are too old for
-# today's compose files and for Docker Desktop.
+# `labrun check` needs Docker's client, Compose and Buildx. The client and Buildx of Debian 13 also run on Debian 12, whose own are
+# too old for Docker Desktop.
 FROM $BASE AS client
 WORKDIR /packages
 RUN sed -i 's/bookworm/trixie/g' /etc/apt/sources.list.d/* && \
     apt-get update && \
-    apt-get download docker-buildx docker-cli docker-compose && \
+    apt-get download docker-buildx docker-cli && \
     for package in *.deb; do dpkg --extract "$package" /client; done
 
-FROM $BASE
+FROM $BASE AS installed
 
 # Without LLVM, which is a quarter of the image: PostgreSQL then works without JIT. The installation creates no cluster.
 # Java's package needs the folder of man pages, which slim images lack.
@@ -20,7 +20,7 @@ RUN printf 'path-exclude=%s\n' '/usr/lib/*/libLLVM*' '/usr/lib/*/libz3*' '/usr/l
     echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.d/labrun.conf && \
     apt-get update && \
     apt-get install -y --no-install-recommends \
-        default-jre-headless etcd-server haproxy iproute2 libzookeeper-java nftables openssh-client openssl pgbackrest \
+        default-jre-headless etcd-server haproxy iproute2 libzookeeper-java openssh-client openssl pgbackrest \
         pgbouncer postgresql-15 tini && \
     apt-get clean && \
     rm -rf /var/lib/apt/lists/*
@@ -28,7 +28,13 @@ RUN printf 'path-exclude=%s\n' '/usr/lib/*/libLLVM*' '/usr/lib/*/libz3*' '/usr/l
 COPY --from=client /client/usr/bin/docker /usr/bin/
 COPY --from=client /client/usr/libexec/docker/ /usr/libexec/docker/
 COPY --from=client /client/usr/share/doc/ /usr/share/doc/
-RUN mkdir /work && docker compose version && docker buildx version
+COPY docker-compose /usr/libexec/docker/cli-plugins/
+COPY remove-settings /tmp/
+RUN mkdir /work && docker compose version && docker buildx version && sh /tmp/remove-settings && rm /tmp/remove-settings
+
+# Without the earlier layers, which still contain the removed files.
+FROM scratch
+COPY --from=installed / /
 
 COPY labrun labrun-in-container /usr/local/bin/
 COPY LICENSE-APACHE LICENSE-MIT THIRD-PARTY-LICENCES /usr/share/doc/labrun/

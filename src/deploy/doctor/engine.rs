@@ -1,9 +1,5 @@
 //! Checks for labs in containers: the engine, the images, and labrun-agent.
 
-use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::path::Path;
-
 use super::{Finding, Level, machine};
 use crate::backends::containers;
 use crate::backends::local::programs::Search;
@@ -104,60 +100,7 @@ async fn of_image(engine: &Engine, image: &str) -> Finding {
 
 fn of_agent() -> Finding {
     match Search::from_env().agent_for_images() {
-        Ok(path) if is_static(&path) => {
-            Finding::ok("labrun-agent", localized!("собран статически ({})", "static ({})", path.display()))
-        }
-        Ok(path) => {
-            let found = localized!(
-                "{} собран не статически, поэтому в образах нужна библиотека C не старее, чем на этой машине",
-                "{} is not static, so the images need a C library at least as new as this machine's",
-                path.display()
-            );
-            Finding::of(
-                Level::Warning,
-                "labrun-agent",
-                found,
-                localized!("соберите статически: make build", "build a static one: make build"),
-            )
-        }
+        Ok(path) => Finding::ok("labrun-agent", path.display().to_string()),
         Err(missing) => Finding::of(Level::Error, "labrun-agent", missing.looked, missing.install),
-    }
-}
-
-/// Whether a program is static: a 64-bit ELF file without an interpreter.
-fn is_static(path: &Path) -> bool {
-    interpreted(path).is_ok_and(|interpreted| !interpreted)
-}
-
-/// Whether a program header of the ELF file specifies an interpreter (`PT_INTERP`, see elf(5)).
-fn interpreted(path: &Path) -> std::io::Result<bool> {
-    const INTERPRETER: u32 = 3;
-    let mut file = File::open(path)?;
-    let mut head = [0; 64];
-    file.read_exact(&mut head)?;
-    if head[..5] != *b"\x7fELF\x02" {
-        return Err(std::io::Error::other("not a 64-bit ELF file"));
-    }
-    let number = |at: usize| u64::from(u16::from_le_bytes([head[at], head[at + 1]]));
-    let offset = u64::from_le_bytes(head[32..40].try_into().unwrap_or_default());
-    for header in 0..number(56) {
-        let mut kind = [0; 4];
-        file.seek(SeekFrom::Start(offset + header * number(54)))?;
-        file.read_exact(&mut kind)?;
-        if u32::from_le_bytes(kind) == INTERPRETER {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_program_with_an_interpreter_is_not_static() {
-        assert!(interpreted(Path::new("/bin/sh")).unwrap());
-        assert!(interpreted(Path::new("/etc/passwd")).is_err() && !is_static(Path::new("/etc/passwd")));
     }
 }

@@ -2,7 +2,9 @@
 
 use std::time::Instant;
 
-/// Linux' measurement of the time in which programs waited for a processor. Some machines do not have it.
+use super::load::Load;
+
+/// Linux' measurement of the time in which programs waited for a processor. WSL2 and some other kernels do not have it.
 const PRESSURE: &str = "/proc/pressure/cpu";
 
 /// The beginning of a measurement.
@@ -10,20 +12,27 @@ const PRESSURE: &str = "/proc/pressure/cpu";
 pub struct Begun {
     at: Instant,
     waited_us: Option<u64>,
+    load: Option<Load>,
 }
 
 /// Begins a measurement.
 pub fn begin() -> Begun {
-    Begun { at: Instant::now(), waited_us: waited() }
+    Begun { at: Instant::now(), waited_us: waited(), load: Load::now() }
 }
 
 impl Begun {
     /// The part of the time since the beginning in which programs waited for a processor, in percent. `None` if this is
     /// unknown.
     pub fn percent(&self) -> Option<u64> {
-        let waited = waited()?.checked_sub(self.waited_us?)?;
+        let Some(before) = self.waited_us else { return Some(estimate(&self.load?, &Load::now()?)) };
+        let waited = waited()?.checked_sub(before)?;
         Some(u128::from(waited * 100).checked_div(self.at.elapsed().as_micros())?.min(100) as u64)
     }
+}
+
+/// Programs hardly wait while half of the processors are idle, and always when none is.
+fn estimate(before: &Load, now: &Load) -> u64 {
+    if now.total == before.total { 0 } else { 100_u64.saturating_sub(2 * now.idle_percent_since(before)) }
 }
 
 fn waited() -> Option<u64> {
@@ -38,6 +47,14 @@ fn total(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn without_the_pressure_file_the_idle_time_is_used() {
+        let load = |idle, total| Load { idle, total, available_mib: 0 };
+        let estimates = [0, 5, 30, 90].map(|idle| estimate(&load(0, 0), &load(idle, 100)));
+        assert_eq!(estimates, [100, 90, 40, 0]);
+        assert!(Begun { waited_us: None, ..begin() }.percent().is_some());
+    }
 
     #[test]
     fn the_total_time_of_waiting_is_read() {

@@ -19,12 +19,22 @@ pub struct DcsStep {
     /// The cluster (its `scope`) whose key is read; a template [default: the first one].
     #[serde(default)]
     pub of: Option<String>,
+    /// A server of the store that is also asked for its `role`; a template.
+    #[serde(default)]
+    pub server: Option<String>,
 }
 
 impl Action for DcsStep {
     fn properties(&self) -> Properties {
         let needs = Needs { dcs: 1, ..default() };
-        Properties { templates: &["get", "of"], clusters: &["of"], needs, runs_once: self.delete, ..default() }
+        Properties {
+            targets: &["server"],
+            templates: &["get", "of"],
+            clusters: &["of"],
+            needs,
+            runs_once: self.delete,
+            ..default()
+        }
     }
 
     fn result_type() -> Type {
@@ -37,6 +47,11 @@ impl Action for DcsStep {
                 "the session or lease that the key disappears with, otherwise 0; none if the key is derived from the REST API",
             ),
             field("children", Type::list(Type::Text), "the names of the keys below it"),
+            or_none(
+                "role",
+                Type::Text,
+                "with `server`: `leader`, `follower` or `standalone`; none if it does not answer",
+            ),
             optional("error", Type::Text, "the error, if there was no answer"),
         ])
     }

@@ -34,6 +34,7 @@ fn compose() -> Type {
         optional("command", Type::Text, "its command"),
         optional("user", Type::Text, "its user"),
         optional("working_dir", Type::Text, "its working directory"),
+        optional("repeats_build", Type::Bool, "whether an earlier service builds the same image"),
         optional("init", Type::Bool, "whether it has an init process"),
         optional("stop_signal", Type::Text, "the signal that stops it"),
         optional("health", Type::list(Type::Text), "its health check"),

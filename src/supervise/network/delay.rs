@@ -1,8 +1,9 @@
 //! `labrun-agent delay JSON`: delays packets from one node to another.
 //!
-//! A rule in the switch drops the packets from the first node to the second. This process reads them at the first
-//! node's port before they are dropped, holds them for the configured time, and sends them out at the second node's
-//! port, except for those that are to be lost. This works wherever namespaces are available, without a kernel module.
+//! The first node sends its packets for the second to a wrong MAC address, so the switch drops them. This process reads
+//! them at the first node's port, holds them for the configured time, and sends them out with the right address at the second
+//! node's port, except for those that are to be lost.
+//! This works wherever namespaces are available, without a kernel module.
 //! The packets are in the form in which the nodes' kernels send them: larger than a frame and without checksums.
 //! PACKET_VNET_HDR provides the header that is needed to forward them unchanged.
 
@@ -32,6 +33,8 @@ pub struct Delay {
     pub from: Ipv4Addr,
     /// The node that receives.
     pub to: Ipv4Addr,
+    /// Its MAC address, which replaces the wrong one.
+    pub hardware: String,
     /// Additional delay of each packet, in ms.
     pub ms: u64,
     /// Percentage of packets that are lost.
@@ -88,12 +91,14 @@ type Waiting = Reverse<(Instant, u64, Vec<u8>)>;
 fn forward(delay: &Delay, input: &OwnedFd, output: &OwnedFd) -> Result<(), Error> {
     let mut waiting: BinaryHeap<Waiting> = BinaryHeap::new();
     let (mut buffer, mut number, mut random) = (vec![0; BUFFER_SIZE], 0, Random(0x9e37_79b9_7f4a_7c15));
+    let hardware = Vec::from_iter(delay.hardware.split(':').filter_map(|byte| u8::from_str_radix(byte, 16).ok()));
     loop {
         let now = Instant::now();
         while let Some(Reverse((due, ..))) = waiting.peek()
             && *due <= now
         {
-            let Some(Reverse((_, _, packet))) = waiting.pop() else { break };
+            let Some(Reverse((_, _, mut packet))) = waiting.pop() else { break };
+            packet[ETHERNET..IP].iter_mut().zip(&hardware).for_each(|(byte, right)| *byte = *right);
             // If the port is gone or its buffer is full, the packet is lost, as on a real line.
             let _ = send(output.as_raw_fd(), &packet, MsgFlags::empty());
         }

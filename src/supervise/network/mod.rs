@@ -2,8 +2,8 @@
 //!
 //! The switch is a bridge in the namespace of a small process (`labrun-agent switch DIR ADDRESS…`), which also creates
 //! the nodes' namespaces. A node's supervisor enters its namespace, and all processes of the node inherit it. Only
-//! processes refer to the namespaces, so the kernel removes them when these processes end, for whatever reason. Network
-//! faults are rules in the switch, because all traffic between nodes passes through it.
+//! processes refer to the namespaces, so the kernel removes them when these processes end, for whatever reason. A network
+//! fault is a wrong neighbour entry in the sender's namespace: src/deploy/backends/local/links.rs.
 //!
 //! A node can also have a disk with a limited size, which is kept in the same way.
 //!
@@ -36,6 +36,7 @@ pub use delay::{Delay, delay};
 pub use disk::Disk;
 pub use join::{Place, enter, join};
 pub use lose::{lose, lost};
+pub use node::is_kept;
 pub use switch::{check, hold};
 
 /// The file with the names of the nodes in the switch's folder.
@@ -43,7 +44,7 @@ pub const HOSTS: &str = "hosts";
 /// The bridge, in its own namespace.
 pub const BRIDGE: &str = "br0";
 /// The node's network interface.
-const NIC: &str = "eth0";
+pub const NIC: &str = "eth0";
 
 /// How a node is connected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,23 +63,17 @@ pub fn port(address: Ipv4Addr) -> String {
 
 /// The MAC address. It is derived from the IP address, so that neighbours with a cached entry can reach a node that was
 /// restarted.
-fn hardware(address: Ipv4Addr) -> String {
+pub fn hardware(address: Ipv4Addr) -> String {
     let [a, b, c, d] = address.octets();
     format!("02:00:{a:02x}:{b:02x}:{c:02x}:{d:02x}")
 }
 
-/// Runs commands of `ip` in one process.
+/// Runs commands of `ip` in one process. Its output is the error message.
 fn ip(commands: &[&[&str]]) -> Result<(), Error> {
-    run("ip", &commands.iter().map(|words| words.join(" ")).collect::<Vec<_>>())
-}
-
-/// Runs a program with commands on its standard input. Its output is the error message.
-fn run(program: &str, commands: &[impl AsRef<str>]) -> Result<(), Error> {
-    let args: &[&str] = if program == "ip" { &["-batch", "-"] } else { &["-f", "-"] };
-    let input = commands.iter().map(|command| format!("{}\n", command.as_ref())).collect::<String>();
-    let unusable = |source| Error::Program { program: program.into(), source };
-    let mut command = Command::new(program);
-    command.args(args).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let input = commands.iter().map(|words| words.join(" ") + "\n").collect::<String>();
+    let unusable = |source| Error::Program { program: "ip".into(), source };
+    let mut command = Command::new("ip");
+    command.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(unusable)?;
     if let Some(mut stdin) = child.stdin.take() {
         // If the program ends early, its exit status and output tell why.
@@ -89,7 +84,7 @@ fn run(program: &str, commands: &[impl AsRef<str>]) -> Result<(), Error> {
         return Ok(());
     }
     let why = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    Err(Error::Network { what: format!("{program} {}", input.trim().replace('\n', "; ")), why })
+    Err(Error::Network { what: format!("ip {}", input.trim().replace('\n', "; ")), why })
 }
 
 /// A namespace of a process.

@@ -53,6 +53,11 @@ pub(super) fn find(kind: Kind, switch: i32, address: Ipv4Addr) -> Result<Option<
     }
 }
 
+/// Whether the switch keeps the network of this address. That of an older version does not.
+pub fn is_kept(switch: i32, address: Ipv4Addr) -> bool {
+    !matches!(find(Kind::Network, switch, address), Ok(None))
+}
+
 /// Creates a namespace for this address, connects it to the switch, and leaves this process in it.
 pub(super) fn create(address: Ipv4Addr, switch: &File) -> Result<File, Error> {
     // `ip` inherits the switch's namespace, so that it can move the other end of the connection there.

@@ -8,7 +8,7 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::{Gid, Uid};
 
 use super::node::Kind;
-use super::{BRIDGE, Disk, HOSTS, caps, ip, mounts, namespace, node, run};
+use super::{BRIDGE, Disk, HOSTS, caps, ip, mounts, namespace, node};
 use crate::{Error, pidfile};
 
 /// The address that [`check`] uses. It exists only in a namespace that disappears with the process.
@@ -44,8 +44,7 @@ pub fn hold(dir: &Path, nodes: &[Ipv4Addr], disks: &[Disk]) -> Result<(), Error>
 /// Checks that this user can create the network of a lab on this machine, by creating one with all its parts. It
 /// disappears when the process ends.
 pub fn check() -> Result<(), Error> {
-    create(&[TRIED])?;
-    run("nft", &["add table bridge labrun"])
+    create(&[TRIED]).map(drop)
 }
 
 /// Creates the switch and the networks of the nodes, and leaves this process in the switch's namespace.

@@ -49,8 +49,10 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
         questions.push(("roles".to_owned(), StepAction::Roles(Default::default())));
     }
     for key in KEYS.into_iter().filter(|_| run.world.deployment().dcs_nodes().next().is_some()) {
-        questions
-            .push((format!("dcs-{key}"), StepAction::Dcs(DcsStep { get: key.to_owned(), delete: false, of: None })));
+        questions.push((
+            format!("dcs-{key}"),
+            StepAction::Dcs(DcsStep { get: key.to_owned(), delete: false, of: None, server: None }),
+        ));
     }
     for node in nodes {
         questions.extend(of_node(node));

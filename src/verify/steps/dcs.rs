@@ -45,13 +45,18 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
         None if step.delete => Source::Deletion { path, tls },
         None => Source::Dcs { path, tls },
     };
+    let mut value = value(&answer);
+    if let Some(server) = &step.server {
+        let server = target::resolve(&expr::render(server, &env.context())?, env.world).await?;
+        value["role"] = json!(env.world.dcs_role(&server.node).await);
+    }
     Ok(ActionResult {
         answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| displayed(error).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
-            value: value(&answer),
+            value,
             node: Some(target.node),
             role: None,
             source,
@@ -61,7 +66,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
 
 /// The same for an attached cluster whose store is not known.
 async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
-    if step.delete || !is_shown_by_rest(key) {
+    if step.delete || step.server.is_some() || !is_shown_by_rest(key) {
         return Err(Trouble::NoValue(localized!(
             "для этого шага с ключом `{key}` нужен доступ к хранилищу, а его серверы не указаны",
             "this step with the key `{key}` needs access to the store, but its servers are not named"

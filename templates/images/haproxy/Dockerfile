@@ -7,11 +7,12 @@ RUN apt-get update && \
     ln -s /usr/sbin/haproxy /usr/local/sbin/haproxy && \
     mkdir -p /usr/local/etc/haproxy && \
     ln -s /etc/haproxy/errors /usr/local/etc/haproxy/errors && \
+    groupmod --gid 99 haproxy && \
+    usermod --uid 99 haproxy && \
     chown haproxy:haproxy /var/lib/haproxy
 
 COPY docker-entrypoint.sh /usr/local/bin/
 USER haproxy
-WORKDIR /var/lib/haproxy
 ENTRYPOINT ["docker-entrypoint.sh"]
 STOPSIGNAL SIGUSR1
 CMD ["haproxy", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]

@@ -1,4 +1,4 @@
-# Replaces the official image postgres:15, with the same user, paths, variables, volume and stop signal, and with pgBackRest.
+# Replaces the official image postgres:15, with the same user, paths, variables, volume and stop signal.
 FROM labrun/debian:bookworm
 
 RUN groupadd --system --gid 999 postgres && \
@@ -12,7 +12,7 @@ RUN printf 'path-exclude=%s\n' '/usr/lib/*/libLLVM*' '/usr/lib/llvm*' '/usr/lib/
     apt-get update && \
     apt-get install -y --no-install-recommends gosu locales postgresql-common && \
     sed -ri 's/#(create_main_cluster) .*$/\1 = false/' /etc/postgresql-common/createcluster.conf && \
-    apt-get install -y --no-install-recommends postgresql-15 pgbackrest && \
+    apt-get install -y --no-install-recommends postgresql-15 && \
     localedef -i en_US -c -f UTF-8 -A /usr/share/locale/locale.alias en_US.UTF-8 && \
     rm -rf /etc/dpkg/dpkg.cfg.d/no-llvm /var/lib/apt/lists/* /var/cache/apt/*.bin
 

@@ -18,6 +18,7 @@ pub fn in_output(output: &str) -> impl Iterator<Item = (&str, &str)> {
 pub fn is_met(need: &str) -> Option<bool> {
     Some(match need {
         "root" => Uid::effective().is_root(),
+        "root and bindfs" => may_mount() && is_installed("bindfs") && std::path::Path::new("/dev/fuse").exists(),
         "the right to mount" => may_mount(),
         "IPv6" => TcpListener::bind("[::1]:0").is_ok(),
         "creation times of files" => env::temp_dir().metadata().is_ok_and(|folder| folder.created().is_ok()),

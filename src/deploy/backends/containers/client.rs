@@ -87,12 +87,11 @@ async fn provide_image(engine: &Engine, client: &Client) -> Result<String, Deplo
     static BUILDING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let _alone = BUILDING.lock().await;
     let base = client.image.as_ref().map_or(&client.plan.image, |plan| &plan.base);
-    let mut found = Default::default();
     if !base.is_empty() {
         image::fetch(engine, base, &Quiet).await?;
-        found = engine.docker().inspect_image(base).await.map_err(engine.failed(base))?;
     }
-    let Some(plan) = &client.image else { return Ok(base.clone()) };
+    let Some(plan) = &client.image else { return Ok(labrun_images::name_in_engine(base)) };
+    let found = image::inspect_base(engine, base).await?;
     let context = context::pack(plan, &found, None)?;
     let tag = format!("labrun-client:{}", &image::digest(&[found.id.unwrap_or_default().as_bytes(), &context])[..12]);
     if image::id(engine, &tag).await?.is_none() {

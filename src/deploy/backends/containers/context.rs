@@ -5,15 +5,18 @@ use std::path::Path;
 
 use bollard::models::ImageInspect;
 
+use super::portable::{self, PortableProgram};
 use crate::DeployError;
-use labrun_images::STAND_IN;
 use labrun_images::host::{HandedIn, Host};
+use labrun_images::{STAND_IN, name_in_engine};
 use labrun_lab::model::AgentKind;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, ImagePlan};
 
 /// The folder in the context for this machine's settings.
 const HANDED_IN: &str = ".labrun";
+/// The folder in the context for the libraries of labrun-agent.
+const LIBRARIES: &str = ".labrun-libs";
 /// Adds the copied certificates to the trusted ones, even in an image without `update-ca-certificates`.
 const TRUST: &str = "RUN if command -v update-ca-certificates; then update-ca-certificates; else \
                      mkdir -p /etc/ssl/certs && cat /usr/local/share/ca-certificates/labrun/*.crt \
@@ -25,8 +28,8 @@ pub fn pack(image: &ImagePlan, base: &ImageInspect, agent: Option<&Path>) -> Res
     let uses_apt = image.files.first().is_some_and(|dockerfile| dockerfile.content.contains("apt-get"));
     let needs_packages = (image.agent == Some(AgentKind::Patroni) || uses_apt) && !is_stand_in(&image.base, base);
     let handed_in = if needs_packages { Host::this().gather()? } else { HandedIn::default() };
-    let agent = agent.map(|path| std::fs::read(path).map_err(DeployError::io(FileAct::Read, path))).transpose()?;
-    archive(image, &handed_in, agent.as_deref()).map_err(DeployError::io(FileAct::Pack, &image.name))
+    let agent = agent.map(PortableProgram::read).transpose()?;
+    archive(image, &handed_in, agent.as_ref()).map_err(DeployError::io(FileAct::Pack, &image.name))
 }
 
 /// Whether labrun built the image. Images that are built from it inherit the label, but do not count.
@@ -35,11 +38,12 @@ fn is_stand_in(name: &str, image: &ImageInspect) -> bool {
     labels.and_then(|labels| labels.get(STAND_IN)).is_some_and(|made_for| made_for == name)
 }
 
-fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&[u8]>) -> std::io::Result<Vec<u8>> {
+fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgram>) -> std::io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
+    let libraries = agent.map(|agent| agent.libraries.as_slice()).unwrap_or_default();
     for file in &image.files {
         let text = match file.path.as_str() {
-            "Dockerfile" => with_handed_in(&file.content, handed_in),
+            "Dockerfile" => with_handed_in(&adapted(&file.content, !libraries.is_empty()), handed_in),
             _ => file.content.clone(),
         };
         add(&mut archive, &file.path, text.as_bytes(), file.mode())?;
@@ -47,8 +51,11 @@ fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&[u8]>) -> std
     for (path, content) in &handed_in.files {
         add(&mut archive, &format!("{HANDED_IN}/{path}"), content, 0o644)?;
     }
+    for (name, content) in libraries {
+        add(&mut archive, &format!("{LIBRARIES}/{name}"), content, 0o755)?;
+    }
     if let Some(agent) = agent {
-        add(&mut archive, AGENT_FILE, agent, 0o755)?;
+        add(&mut archive, AGENT_FILE, &agent.program, 0o755)?;
     }
     archive.into_inner()
 }
@@ -60,6 +67,18 @@ fn add(archive: &mut tar::Builder<Vec<u8>>, path: &str, content: &[u8], mode: u3
     // Always use the same time, because the engine's build cache compares it.
     header.set_mtime(0);
     archive.append_data(&mut header, path, content)
+}
+
+/// Gives the base of each stage its name in the engine, and copies the libraries of labrun-agent into it.
+fn adapted(dockerfile: &str, has_libraries: bool) -> String {
+    let adapt = |line: &str| {
+        if !line.trim_start().to_ascii_uppercase().starts_with("FROM ") || line.trim_end().ends_with('\\') {
+            return line.to_owned();
+        }
+        let from = Vec::from_iter(line.split(' ').map(name_in_engine)).join(" ");
+        if has_libraries { format!("{from}\nCOPY {LIBRARIES}/ {}/", portable::FOLDER) } else { from }
+    };
+    Vec::from_iter(dockerfile.split('\n').map(adapt)).join("\n")
 }
 
 /// Inserts the copy of this machine's settings after the first `FROM` of the Dockerfile.
@@ -100,10 +119,11 @@ mod tests {
 
     #[test]
     fn the_context_contains_only_the_files_and_the_agent() {
-        let packed = archive(&image(), &HandedIn::default(), Some(b"agent")).unwrap();
-        let expected = [("Dockerfile", 0o644), ("a.yml", 0o600), (AGENT_FILE, 0o755)];
+        let agent = PortableProgram { program: b"agent".into(), libraries: vec![("ld.so".into(), Vec::new())] };
+        let packed = archive(&image(), &HandedIn::default(), Some(&agent)).unwrap();
+        let expected = [("Dockerfile", 0o644), ("a.yml", 0o600), (".labrun-libs/ld.so", 0o755), (AGENT_FILE, 0o755)];
         assert_eq!(unpacked(&packed), expected.map(|(path, mode)| (path.to_owned(), mode)));
-        assert_eq!(packed, archive(&image(), &HandedIn::default(), Some(b"agent")).unwrap());
+        assert_eq!(packed, archive(&image(), &HandedIn::default(), Some(&agent)).unwrap());
     }
 
     #[test]

@@ -14,6 +14,7 @@ use bollard::query_parameters::{CreateContainerOptionsBuilder, InspectNetworkOpt
 
 use super::addresses::whose;
 use super::files::{File, ROOT, put, put_beside};
+use super::portable::PortableProgram;
 use super::stop_limit;
 use super::{DockerError, image, names};
 use crate::backends::local::addresses::endpoints;
@@ -21,7 +22,6 @@ use crate::start::certificates;
 use crate::{DeployError, DeployedNode, Deployment, DockerPlacement, Progress};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::kinds;
-use labrun_operation::file_error::FileAct;
 use labrun_topology::{ContainerPlan, NodePlan, volume_of};
 
 const SECOND_NS: i64 = 1_000_000_000;
@@ -107,10 +107,8 @@ pub async fn container(
     progress: &dyn Progress,
 ) -> Result<(), DeployError> {
     let Some(wanted) = &plan.container else { return Ok(()) };
-    let program = match (&wanted.agent, agent) {
-        (Some(at), Some(path)) => Some((at, std::fs::read(path).map_err(DeployError::io(FileAct::Read, path))?)),
-        _ => None,
-    };
+    let agent = agent.filter(|_| wanted.agent.is_some()).map(PortableProgram::read).transpose()?;
+    let program = wanted.agent.iter().zip(&agent).flat_map(|(at, agent)| agent.files(at)).collect::<Vec<_>>();
     let node = deployment.known(&plan.name)?;
     let name = names::container(placement, &deployment.plan.lab, &plan.name);
     let tag = image_of(deployment, placement, wanted);
@@ -119,8 +117,8 @@ pub async fn container(
     let spec = spec.map_err(|error| {
         DeployError::process(localized!("записать план контейнера", "write a container's plan"), error)
     })?;
-    let sources = [Some(spec.as_slice()), program.as_ref().map(|(_, content)| content.as_slice())];
-    let recipe = image::digest(&sources.into_iter().flatten().collect::<Vec<_>>());
+    let sources = [spec.as_slice()].into_iter().chain(program.iter().map(|(_, content)| *content));
+    let recipe = image::digest(&sources.collect::<Vec<_>>());
     match engine.container(&name).inspect().await {
         Ok(there) => {
             let labels = there.config.and_then(|config| config.labels).unwrap_or_default();
@@ -145,7 +143,7 @@ pub async fn container(
     let made = engine.docker().create_container(Some(options), body).await;
     made.map_err(engine.failed(localized!("создать контейнер {name}", "create the container {name}")))?;
     let container = engine.container(&name);
-    put(&container, &files(plan, wanted, program.as_ref()), ROOT).await?;
+    put(&container, &files(plan, wanted, &program), ROOT).await?;
     let certificates = certificates::of_node(deployment, plan)?;
     if let Some(config) = plan.config().filter(|_| !certificates.is_empty()) {
         return put_beside(&container, (&plan.name, &config.path), &certificates).await;
@@ -169,7 +167,7 @@ pub async fn remove(engine: &Engine, name: &str) -> Result<(), EngineError> {
 
 fn image_of(deployment: &Deployment, placement: &DockerPlacement, wanted: &ContainerPlan) -> String {
     let built = deployment.plan.images.iter().any(|image| image.name == wanted.image);
-    if built { names::image(placement, &wanted.image) } else { wanted.image.clone() }
+    if built { names::image(placement, &wanted.image) } else { labrun_images::name_in_engine(&wanted.image) }
 }
 
 fn body(
@@ -243,11 +241,11 @@ fn ports(placement: &DockerPlacement, plan: &NodePlan, node: &DeployedNode) -> P
 }
 
 /// The node's files, and labrun-agent if the container needs a copy.
-fn files<'a>(plan: &'a NodePlan, wanted: &'a ContainerPlan, program: Option<&'a (&String, Vec<u8>)>) -> Vec<File<'a>> {
+fn files<'a>(plan: &'a NodePlan, wanted: &'a ContainerPlan, program: &'a [(String, &[u8])]) -> Vec<File<'a>> {
     let configured = wanted.files.iter().filter_map(|(file, at)| {
         let file = plan.files.iter().find(|other| other.path == *file)?;
         Some((at.as_str(), file.content.as_bytes(), kinds::mode(&file.content, false)))
     });
-    let program = program.map(|(at, content)| (at.as_str(), content.as_slice(), 0o755));
+    let program = program.iter().map(|(at, content)| (at.as_str(), *content, 0o755));
     configured.chain(program).collect()
 }

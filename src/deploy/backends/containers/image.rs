@@ -4,6 +4,7 @@ use labrun_lab::localized;
 use std::collections::HashMap;
 use std::path::Path;
 
+use bollard::models::ImageInspect;
 use bollard::query_parameters::CreateImageOptionsBuilder;
 use futures_util::StreamExt;
 use sha2::{Digest, Sha256};
@@ -13,7 +14,7 @@ use super::{DockerError, context, names};
 use crate::{DeployError, DockerPlacement, Progress};
 use labrun_engine::error::reason;
 use labrun_engine::{Engine, EngineError};
-use labrun_images::STAND_INS;
+use labrun_images::{STAND_INS, name_in_engine};
 use labrun_lab::model::AgentKind;
 use labrun_topology::{ImagePlan, Plan};
 
@@ -38,7 +39,7 @@ pub async fn ensure(
 pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineError> {
     match engine
         .docker()
-        .inspect_image(image)
+        .inspect_image(&name_in_engine(image))
         .await
         .map_err(engine.failed(localized!("проверить образ {image}", "inspect the image {image}")))
     {
@@ -48,11 +49,22 @@ pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineEr
     }
 }
 
+/// The image on which another is built. The name is empty if only the Dockerfile knows it.
+pub async fn inspect_base(engine: &Engine, image: &str) -> Result<ImageInspect, EngineError> {
+    if image.is_empty() {
+        return Ok(ImageInspect::default());
+    }
+    let found = engine.docker().inspect_image(&name_in_engine(image)).await;
+    found.map_err(engine.failed(localized!("проверить образ {image}", "inspect the image {image}")))
+}
+
 /// Pulls an image, unless it already exists.
 pub async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Result<(), DeployError> {
     if id(engine, image).await?.is_some() {
         return Ok(());
     }
+    let stand_in = STAND_INS.iter().any(|one| one.image == image);
+    let image = &name_in_engine(image);
     progress.stage(&localized!("скачивается {image}", "pulling {image}"));
     let options = CreateImageOptionsBuilder::new().from_image(&with_tag(image)).build();
     let mut stream = engine.docker().create_image(Some(options), None, None);
@@ -63,7 +75,6 @@ pub async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Res
                 let why = reason(&error);
                 return Err(match engine.failed(localized!("скачать {image}", "pull {image}"))(error) {
                     EngineError::Refused { .. } => {
-                        let stand_in = STAND_INS.iter().any(|one| one.image == image);
                         DockerError::NoImage { image: image.to_owned(), why, stand_in }.into()
                     }
                     other => other.into(),
@@ -90,11 +101,7 @@ async fn build(
 ) -> Result<(), DeployError> {
     let tag = names::image(placement, &image.name);
     let agent = agent.filter(|_| image.agent == Some(AgentKind::Labrun));
-    let base = match image.base.as_str() {
-        "" => Ok(Default::default()),
-        base => engine.docker().inspect_image(base).await,
-    };
-    let base = base.map_err(engine.failed(localized!("проверить образ {}", "inspect the image {}", image.base)))?;
+    let base = inspect_base(engine, &image.base).await?;
     let context = context::pack(image, &base, agent)?;
     let recipe = digest(&[base.id.unwrap_or_default().as_bytes(), &context]);
     if is_from(engine, &tag, placement, &recipe).await? {

@@ -59,9 +59,7 @@ async fn copy(containers: &Containers) -> Result<InEngine, DeployError> {
         )
     };
     let (subject, image) = subject(&deployment.plan).ok_or_else(none)?;
-    let base = engine.docker().inspect_image(&image.base).await;
-    let base =
-        Box::new(base.map_err(engine.failed(localized!("проверить образ {}", "inspect the image {}", image.base)))?);
+    let base = Box::new(image::inspect_base(engine, &image.base).await?);
     let has_agent = image.agent == Some(AgentKind::Labrun);
     let agent = has_agent.then(|| Search::from_env().agent_for_images()).transpose()?;
     let origin = Origin::Plan { image: image.clone(), base, agent };

@@ -10,6 +10,7 @@ pub mod files;
 mod image;
 mod lifecycle;
 pub mod names;
+pub mod portable;
 mod processes;
 pub mod remains;
 mod routes;

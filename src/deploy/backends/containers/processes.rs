@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::{DeployError, ProcessGroup, ProcessSignal, Processes};
 use labrun_engine::container::Container;
+use labrun_engine::emulator::native_line;
 use labrun_lab::localized;
 
 /// The time limit for these commands.
@@ -77,7 +78,7 @@ fn of_group(listed: &str, group: ProcessGroup) -> Processes {
         ProcessGroup::Node => true,
         ProcessGroup::Postgres => is_postgres(it.pid),
         ProcessGroup::Postmaster => is_postgres(it.pid) && !is_postgres(it.parent),
-        ProcessGroup::Agent => it.pid != 1 && !is_postgres(it.pid) && is_agent(it.words),
+        ProcessGroup::Agent => it.pid != 1 && !is_postgres(it.pid) && is_agent(&native_line(it.words)),
     });
     let chosen: Vec<&Process<'_>> = chosen.collect();
     let stopped = chosen.iter().filter(|it| matches!(it.state, "T" | "t")).count();

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use serde::Deserialize;
 
 use super::container;
+use super::portable::PortableProgram;
 use crate::backends::local::programs::Search;
 use crate::{DeployError, Deployment, LinkFault, NetworkRule};
 use labrun_engine::{Engine, visit};
@@ -106,8 +107,9 @@ impl Addresses {
         args: impl Fn(&str) -> Vec<String>,
         labels: &HashMap<String, String>,
     ) -> Result<BTreeMap<String, Vec<IpAddr>>, DeployError> {
-        let program = Search::from_env().agent_for_images()?;
-        let packed = visit::pack(&program).map_err(DeployError::io(FileAct::Read, program))?;
+        let agent = PortableProgram::read(&Search::from_env().agent_for_images()?)?;
+        let packed =
+            visit::pack(&agent.files(visit::PROGRAM)).map_err(DeployError::io(FileAct::Pack, visit::PROGRAM))?;
         let visits = self.0.keys().map(|node| {
             let (args, packed, labels) = (args(node), packed.clone(), labels.clone());
             async move {

@@ -10,6 +10,7 @@ pub mod addresses;
 mod config;
 mod destroy;
 pub(super) mod exec;
+mod links;
 mod logs;
 pub mod network;
 pub mod node;
@@ -144,12 +145,12 @@ impl Backend for Local {
     }
 
     async fn set_network_rules(&self, rules: &[NetworkRule]) -> Result<Vec<NetworkRule>, DeployError> {
-        network::set_network_rules(&self.deployment, rules).await?;
+        links::set_network_rules(&self.deployment, rules).await?;
         Ok(rules.to_vec())
     }
 
     async fn network_rules(&self) -> Result<Vec<NetworkRule>, DeployError> {
-        network::network_rules(&self.deployment).await
+        links::network_rules(&self.deployment).await
     }
 
     async fn destroy(&self, progress: &dyn Progress) -> Result<Vec<String>, DeployError> {

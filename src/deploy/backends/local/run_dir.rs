@@ -1,8 +1,9 @@
 //! The folder that contains the nodes' folders, and a copy of labrun-agent if the nodes cannot run the installed one.
 //!
 //! The nodes' folders are in the deployment's folder if the nodes' user can access it. If root deploys, the nodes run
-//! as another user, who cannot access, for example, a folder below /root. Then labrun uses a run folder in another
-//! place, owned by root, with an unpredictable name. The state file records it before it is created. Its file `origin`
+//! as another user, who cannot access, for example, a folder below /root. And on Windows' drives
+//! under WSL, files have no modes, without which PostgreSQL does not start. Then labrun uses a run folder in another
+//! place, owned by the user who deploys, with an unpredictable name. The state file records it before it is created. Its file `origin`
 //! contains the deployment's folder, so that `destroy` can find it without a state file.
 //!
 //! ```text
@@ -38,17 +39,19 @@ const PASSABLE: u32 = 0o711;
 /// Chooses the folder for the nodes of the deployment in `dir`, which must exist. A run folder in another place is not
 /// created yet.
 pub fn choose(dir: &Path, user: Option<&User>) -> Result<PathBuf, DeployError> {
-    let Some(user) = user else { return Ok(dir.to_owned()) };
-    let meta = std::fs::metadata(dir).map_err(DeployError::io(FileAct::ReadMetadata, dir))?;
-    let passable = Permissions::from_mode(meta.mode() & 0o7777 | PASSABLE);
-    std::fs::set_permissions(dir, passable).map_err(DeployError::io(FileAct::Open, dir))?;
-    if user::can_enter(Some(user), dir) {
-        return Ok(dir.to_owned());
+    if keeps_modes(dir) {
+        let Some(user) = user else { return Ok(dir.to_owned()) };
+        let meta = std::fs::metadata(dir).map_err(DeployError::io(FileAct::ReadMetadata, dir))?;
+        let passable = Permissions::from_mode(meta.mode() & 0o7777 | PASSABLE);
+        std::fs::set_permissions(dir, passable).map_err(DeployError::io(FileAct::Open, dir))?;
+        if user::can_enter(Some(user), dir) {
+            return Ok(dir.to_owned());
+        }
     }
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
-    let elsewhere = ELSEWHERE.iter().map(Path::new).find(|base| user::can_enter(Some(user), base));
+    let elsewhere = ELSEWHERE.iter().map(Path::new).find(|base| user::can_enter(user, base));
     let base = elsewhere.ok_or_else(|| DeployError::BadUser {
-        user: user.name.clone(),
+        user: user.map_or_else(|| Uid::effective().to_string(), |user| user.name.clone()),
         why: localized!(
             "ему недоступны ни {}, ни {}",
             "it can access neither {} nor {}",
@@ -57,6 +60,18 @@ pub fn choose(dir: &Path, user: Option<&User>) -> Result<PathBuf, DeployError> {
         ),
     })?;
     Ok(base.join(format!("{PREFIX}{name}-{:016x}", unforeseen()?)))
+}
+
+/// False if a folder inside cannot be closed to other users. Other errors are left to those who write there.
+fn keeps_modes(dir: &Path) -> bool {
+    let probe = dir.join(".modes");
+    if std::fs::create_dir_all(&probe).is_err() {
+        return true;
+    }
+    let changed = std::fs::set_permissions(&probe, Permissions::from_mode(0o700));
+    let mode = changed.and_then(|()| std::fs::metadata(&probe)).map(|meta| meta.mode() & 0o777);
+    let _ = std::fs::remove_dir(&probe);
+    matches!(mode, Ok(0o700))
 }
 
 /// Creates the run folder, `nodes/` and the copy of labrun-agent, unless they exist.

@@ -20,6 +20,24 @@ static NOT_THE_PROJECT: LazyLock<Option<Regex>> = LazyLock::new(|| {
     ))
     .ok()
 });
+/// Failures of the machine that have their own remedy: a pattern, and the remedy in Russian and in English.
+const WITH_REMEDY: [(&str, &str, &str); 3] = [
+    (
+        "x509: |CERTIFICATE_VERIFY_FAILED|Certificate verification failed",
+        "проверьте часы и сделайте сертификат вашего прокси или антивируса доверенным в Docker",
+        "check the clock, and let Docker trust the certificate of your proxy or virus scanner",
+    ),
+    (
+        "403 +Forbidden|denied: .*(?:region|countr)",
+        "сервер отказывает этому компьютеру: выполните `docker login`, настройте зеркало реестра или скачайте образ в другой сети",
+        "the server refuses this computer: run `docker login`, set up a registry mirror, or pull the image in another network",
+    ),
+    (
+        r#"https?://[^ ]*": (?:unexpected )?EOF|failed to (?:do request|copy|read|fetch).*EOF|^ *(?:ERROR: )?unexpected EOF *$"#,
+        "соединение оборвалось: проверьте сеть, VPN и прокси и повторите",
+        "the connection was cut: check the network, VPN and proxy, and try again",
+    ),
+];
 /// What the engine says if another network has the fixed subnet that the project asks for.
 const SUBNET_IN_USE: &str = "overlaps with";
 /// The lines of Compose's error that are shown.
@@ -106,11 +124,17 @@ fn of_machine(lines: &[String]) -> Option<Failure> {
             "another network has the subnet that the compose file asks for; if it belongs to a copy of this project, remove it: docker compose down",
         )));
     }
-    let line = lines.iter().rfind(|line| NOT_THE_PROJECT.as_ref().is_some_and(|known| known.is_match(line)))?;
+    let last_match = |pattern: &Regex| lines.iter().rfind(|line| pattern.is_match(line));
+    let with_remedy =
+        WITH_REMEDY.iter().find_map(|(pattern, ru, en)| Some((last_match(&Regex::new(pattern).ok()?)?, *ru, *en)));
+    let (line, ru, en) = with_remedy.or_else(|| {
+        let line = last_match(NOT_THE_PROJECT.as_ref()?)?;
+        Some((line, "устраните его и повторите", "correct that and try again"))
+    })?;
     let line = passwords::masked(line.trim());
     Some(Failure::Machine(both(
-        format!("сбой Docker, сети или реестра: {line}"),
-        format!("Docker, the network or a registry has failed: {line}"),
+        format!("сбой Docker, сети или реестра: {line}; {ru}"),
+        format!("Docker, the network or a registry has failed: {line}; {en}"),
     )))
 }
 
@@ -167,6 +191,20 @@ mod tests {
             assert!(matches!(Failure::of_build(&lines(text)), Failure::Machine(_)), "{text}");
         }
         assert_eq!(error(Failure::of_build(&lines("COPY failed: file not found"))), "COPY failed: file not found");
+    }
+
+    #[test]
+    fn a_refusal_a_cut_connection_and_a_certificate_have_remedies() {
+        for (text, remedy) in [
+            ("unexpected status from HEAD request to https://registry/v2/a: 403 Forbidden", "docker login"),
+            ("Get \"https://registry/v2/\": EOF", "was cut"),
+            ("failed to copy: httpReadSeeker: failed open: unexpected EOF", "was cut"),
+            ("tls: failed to verify certificate: x509: certificate signed by unknown authority", "trust"),
+        ] {
+            let Failure::Machine(why) = Failure::of_build(&lines(text)) else { panic!("{text}") };
+            assert!(why.get(labrun_lab::model::Lang::En).contains(remedy), "{why:?}");
+        }
+        error(Failure::of_build(&lines("bash: -c: line 1: unexpected EOF while looking for matching `'")));
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod inputs;
 mod isolate;
 mod limits;
 mod nodes;
+mod outdated;
 mod process;
 mod program;
 mod reach;

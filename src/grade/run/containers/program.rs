@@ -16,11 +16,14 @@ use super::build::Build;
 use super::builder::BuildKit;
 use super::failure::{Failure, failed_line, step_number};
 use super::process::Process;
-use super::{Subject, image};
+use super::{Subject, image, outdated};
 
 /// The variables that the programs need to find the engine.
 pub const NEEDED: [&str; 6] =
     ["PATH", "HOME", "XDG_RUNTIME_DIR", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH", "DOCKER_CONFIG"];
+/// The variables with which Buildx reaches a registry. Compose does not get them, because they can contain passwords.
+const FOR_DOWNLOADS: [&str; 6] =
+    ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR"];
 /// The limits while an image is built.
 const BUILD_MEMORY: &str = "2g";
 const BUILD_PERIOD_US: u32 = 100_000;
@@ -83,12 +86,20 @@ impl Program {
         command.args(["--project-name", "project", "config"]).current_dir(project).env("PWD", project);
         let ended = within(Duration::from_secs(60), async { Process::start(command)?.output().await });
         let (status, resolved, messages) = ended.await?;
-        match status.success() {
-            true => Ok(resolved),
-            // Compose 1 also rejects files that its successor accepts.
-            false if self.compose.len() == 1 => Err(Failure::of_compose(&messages)),
-            false => Err(Failure::of_compose(&messages).certain()),
+        if status.success() {
+            return Ok(resolved);
         }
+        if let Some(remedy) = self.version().await.and_then(|installed| outdated::remedy(installed, &messages)) {
+            return Err(Failure::Machine(remedy));
+        }
+        let failure = Failure::of_compose(&messages);
+        // Compose 1 also rejects other files that its successor accepts.
+        Err(if self.compose.len() == 1 { failure } else { failure.certain() })
+    }
+
+    async fn version(&self) -> Option<outdated::Version> {
+        let output = self.command().args(["version", "--short"]).output().await.ok()?;
+        outdated::version(&String::from_utf8_lossy(&output.stdout))
     }
 
     /// Builds an image.
@@ -106,6 +117,8 @@ impl Program {
             BuildKit::Optional => !self.builds_like_compose,
         };
         let mut command = self.clean("docker");
+        command
+            .envs(std::env::vars_os().filter(|(name, _)| FOR_DOWNLOADS.iter().any(|it| name.eq_ignore_ascii_case(it))));
         command.env("DOCKER_BUILDKIT", if has_limits { "0" } else { "1" });
         command.args(["build", "--force-rm", "--tag", &image(subject.name, build)]);
         command.args(label.iter().flat_map(|label| ["--label", label]));

@@ -123,8 +123,7 @@ impl Search {
         })
     }
 
-    /// labrun-agent for images: a static one next to labrun, or else the normal one, which needs a compatible C
-    /// library.
+    /// labrun-agent for images: a static one next to labrun, or else the normal one.
     pub fn agent_for_images(&self) -> Result<PathBuf, Missing> {
         const VARIABLE: &str = "LABRUN_AGENT_STATIC";
         match self.variable_path(VARIABLE) {
