@@ -53,11 +53,12 @@ sed -e "s|$work/||g" -e "s|$(dirname "$labrun")/||g" output/ha-postgres/runs/lat
 {
     sed '/<body/q' report.html
     echo '<div style="position: absolute; inset: -24px 24px 0; display: grid; grid-template-columns: 1fr 1fr; gap: 40px"><div>'
-    sed -n '/<h2>Result</,/<\/table>/p' report.html
-    echo '</div><div style="padding-top: 20px">'
-    sed -n -e '/<h3>Key figures</,/<\/table>/p' -e '/<h4>How long writes were unavailable</,/<\/svg>/p' report.html
+    sed -n '/<h2 [^>]*>Result</,/<\/table>/p' report.html
+    sed -n '/<h2 [^>]*>Conclusion</,/<\/ol>/p' report.html
+    echo '</div><div style="padding-top: 60px">'
+    sed -n '/The outage was measured/,/shortens the outage/p' report.html
 } >excerpt.html
-if [ "$(grep -c '^<h[234]>' excerpt.html)" != 3 ]; then
+if [ "$(grep -c '^<h2 ' excerpt.html)" != 2 ]; then
     echo "the headings of the report have changed: correct them in scripts/pictures.sh" >&2
     exit 1
 fi

@@ -21,3 +21,5 @@ mod translated;
 #[allow(dead_code, reason = "only the edits are used here")]
 mod variants;
 mod verify;
+#[path = "common/whole_report.rs"]
+mod whole_report;

@@ -27,7 +27,7 @@ fn postgres() {
     create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge", "postgresql>=18", "--prefix"]);
     CommandResult::of(create.arg(&prefix).output().unwrap()).ends(0);
     for lab in ["ha-postgres", "transactions"] {
-        let mut run = sandbox.command(&["run", lab, "--no-publish", "--keep"]);
+        let mut run = sandbox.command(&["run", lab, "--no-publish"]);
         CommandResult::of(run.env("LABRUN_POSTGRES_BIN", prefix.join("bin")).output().unwrap()).ends(0);
         assert!(sandbox.state(lab).to_string().contains("conda/bin"), "another PostgreSQL was used");
         sandbox.labrun(&["destroy", "--all"]).ends(0);

@@ -15,7 +15,7 @@ use labrun_report::{Templates, for_students};
 #[group(id = "hand_in")]
 #[command(mut_group("names", |names| names.requires("to")))]
 pub struct Args {
-    /// Write a short report to hand in into this folder: README.md, its pictures and evidence.md. Files that you have
+    /// Write the report to hand in into this folder: README.md, its pictures, evidence.md and by-hand.md. Files that you have
     /// changed are never overwritten.
     #[arg(long, value_name = "DIR", required_if_eq("format", "pdf"))]
     pub to: Option<PathBuf>,

@@ -76,7 +76,12 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     for (one, digest, there) in wanted {
         let built = !there.is(&digest);
         if built {
-            progress.stage(&localized!("собирается {} ({})", "building {} ({})", name_in_engine(one.image), one.inside));
+            progress.stage(&localized!(
+                "собирается {} ({})",
+                "building {} ({})",
+                name_in_engine(one.image),
+                one.inside
+            ));
             build_one(engine, &one, &digest, progress).await?;
             drop_former(engine, &there).await;
         }

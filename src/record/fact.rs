@@ -21,10 +21,28 @@ pub struct Fact {
     pub role: Option<String>,
     /// The source of the observation.
     pub source: Source,
-    /// The output, as a terminal would show it. It never contains secrets.
+    /// What labrun saw, as text. It never contains secrets.
     pub output: String,
     /// The same as data: the step's result.
     pub value: Value,
+    /// A command that was run right afterwards, so that a report can show the same in a terminal. No verdict depends on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transcript: Option<Transcript>,
+}
+
+/// A command of Docker that ran for a node of a compose project.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Transcript {
+    /// The words between `docker` and the container: `stop`, `exec`.
+    pub verb: String,
+    /// The node.
+    pub node: String,
+    /// The name of its container in this run.
+    pub container: String,
+    /// The words after the container.
+    pub argv: Vec<String>,
+    /// What it printed.
+    pub output: String,
 }
 
 /// The source of a fact.

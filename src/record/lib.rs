@@ -16,7 +16,7 @@ pub mod texts;
 pub mod verdict;
 
 pub use event::{Event, Stamped};
-pub use fact::{Fact, Source, SqlClient, SqlStage};
+pub use fact::{Fact, Source, SqlClient, SqlStage, Transcript};
 pub use history::Judgement;
 pub use run::{CheckResult, NodeFacts, PartResult, Run, StepResult};
 pub use verdict::Verdict;

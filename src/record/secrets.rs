@@ -119,6 +119,9 @@ pub fn mask_results(run: &mut Run, mask: Mask<'_>) {
 
 fn mask_fact(fact: &mut Fact, mask: Mask<'_>) {
     mask(&mut fact.output);
+    if let Some(transcript) = &mut fact.transcript {
+        transcript.argv.iter_mut().chain([&mut transcript.output]).for_each(mask);
+    }
     mask_value(&mut fact.value, mask);
     match &mut fact.source {
         Source::Sql { statement: text, .. }

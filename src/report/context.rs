@@ -9,7 +9,7 @@ use super::by_hand::Commands;
 use super::commands;
 use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
 use super::words::{Words, sign};
-use super::{key_figures, project_commands, roles, settings};
+use super::{key_figures, project_commands, roles, settings, shown};
 use labrun_lab::kinds::{KINDS, Layer};
 use labrun_lab::model::{AgentKind, Lang, Text};
 use labrun_lab::types::{Type, described, report};
@@ -20,7 +20,7 @@ use labrun_topology::Service;
 /// Bytes of a fact's output that the appendix shows; its file in `facts/` is complete.
 const SHOWN_BYTES: usize = 8 * 1024;
 
-/// Which report is written.
+/// Which report is written. They differ only in the names, but the templates of a lab can tell them apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     Complete,
@@ -84,7 +84,11 @@ impl Layout<'_> {
                     "notes": run.notes.iter().map(|note| self.text(note)).collect::<Vec<_>>(),
                     "passed": run.parts.iter().filter(|part| part.verdict == Verdict::Pass).count(),
                     "parts": run.lab.parts.len(),
+                    "diagnosis": run.diagnosis().map(|found| found.text(self.lang)),
                 },
+                "checks": Vec::from_iter(run.parts.iter().flat_map(|part| {
+                    part.checks.iter().map(|check| self.check(&part.id, check)["check"].take())
+                })),
                 "figures": self.figures(),
                 "nodes": self.nodes(),
                 "facts": run.facts.iter().map(|fact| self.fact(fact)).collect::<Vec<_>>(),
@@ -165,6 +169,7 @@ impl Layout<'_> {
                     "verdict": self.verdict(check.verdict),
                     "reason": check.reason.as_ref().map(|reason| self.text(reason)),
                     "diagnosis": check.diagnosis.as_ref().map(|found| found.text(self.lang)),
+                    "has_run_diagnosis": check.diagnosis.is_some() && check.diagnosis.as_ref() == self.run().diagnosis(),
                     "points": points(check.points),
                     "took_ms": check.span_ms.1.saturating_sub(check.span_ms.0),
                     "params": check.params,
@@ -234,18 +239,22 @@ impl Layout<'_> {
     /// A fact for the appendix.
     fn fact(&self, fact: &Fact) -> Value {
         let output = &fact.output;
+        let terminal = shown::terminal(fact, self.evidence);
         let shown = cut(output, SHOWN_BYTES);
         let link = reference(&fact.id);
         json!({
             "id": fact.id,
             "anchor": link.anchor,
             "scope": fact.scope,
-            "at_ms": fact.at_ms,
+            // The sentences about a fault have the moment of its injection.
+            "at_ms": fact.value["at"].as_u64().filter(|_| matches!(fact.source, Source::Fault { .. })).unwrap_or(fact.at_ms),
             "took_ms": fact.took_ms,
             "node": fact.node,
             "role": fact.role.as_deref().map(|role| self.words().role(role)),
             "source": source_word(&fact.source, self.run()),
-            "command": self.evidence.command(fact),
+            "command": terminal.as_ref().filter(|it| it.output.trim_end() == output.trim_end()).map(|it| &it.command),
+            "request": shown::request(fact),
+            "transcript": terminal.as_ref().filter(|_| fact.transcript.is_some()).map(|it| format!("$ {}\n{}", it.command, it.output)),
             "output": shown,
             "left_bytes": output.len() - shown.len(),
             "sha256": sha256(output.as_bytes()),

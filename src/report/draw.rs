@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use minijinja::value::{Rest, Serde, Value};
 use minijinja::{Environment, State};
 
-use super::context::Form;
 use super::diagram;
 use super::evidence::{Evidence, Scope, reference};
 use super::figures;
@@ -17,12 +16,12 @@ use super::picture::svg::Svg;
 use super::picture::terminal::{self, Entry};
 use super::picture::{self, Screen, topology};
 use super::words::fill;
-use super::{format, roles, sessions, words::Words};
+use super::{commands, roles, sessions, shown, words::Words};
 use labrun_lab::model::Lang;
 use labrun_record::outage::phases;
 use labrun_record::run::Outage;
 use labrun_record::run::QUESTIONS;
-use labrun_record::{CheckResult, Fact, Run, Source};
+use labrun_record::{CheckResult, Fact, Run, Source, Verdict};
 
 /// Lines of one output that a terminal picture shows; the appendix shows more.
 const SHOWN_LINES: usize = 24;
@@ -30,6 +29,9 @@ const SHOWN_LINES: usize = 24;
 const SHARED_LINES: (usize, usize) = (36, 10);
 /// The lines of one window; if the next command does not fit, it gets its own window.
 const WINDOW_LINES: usize = 30;
+
+/// Stands for the number of a picture until the page is complete. No text of a lab or a node can contain it.
+pub const NUMBER: char = '\u{1}';
 
 /// A picture and its path.
 #[derive(Debug, Clone)]
@@ -51,13 +53,12 @@ pub struct Artist {
     evidence: Arc<Evidence>,
     pictures: Pictures,
     lang: Lang,
-    form: Form,
 }
 
 impl Artist {
     /// An artist for one report.
-    pub fn new(evidence: &Arc<Evidence>, lang: Lang, form: Form) -> Self {
-        Artist { evidence: Arc::clone(evidence), pictures: Pictures::default(), lang, form }
+    pub fn new(evidence: &Arc<Evidence>, lang: Lang) -> Self {
+        Artist { evidence: Arc::clone(evidence), pictures: Pictures::default(), lang }
     }
 
     /// The pictures drawn so far.
@@ -70,7 +71,8 @@ impl Artist {
         let artist = self.clone();
         env.add_function("terminal", move |state: &State, names: Rest<String>| {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
-            Value::from_safe_string(artist.terminal(&scope(state), &names))
+            let is_layout = state.name() == "report/check.md.j2";
+            Value::from_safe_string(artist.terminal(&scope(state), &names, is_layout))
         });
         let artist = self.clone();
         env.add_function("terminals", move |state: &State| Value::from_safe_string(artist.terminals(&scope(state))));
@@ -111,16 +113,22 @@ impl Artist {
             })
             .find(|path| pictures.iter().all(|picture| picture.path != *path))
             .unwrap_or_default();
-        let text = format!("![{}]({path})\n", markdown::escape(alt));
+        let (alt, figure) = (markdown::escape(alt.trim()), markdown::escape(self.words().label("picture_number")));
+        let text = format!("![{alt}]({path})\n\n*{figure} {NUMBER}. {alt}*\n\n");
         pictures.push(Picture { path, svg: draw(Screen::Wide), narrow: draw(Screen::Narrow) });
         text
     }
 
-    /// One window with the last fact of each of these steps, followed by the same output as text.
-    fn terminal(&self, scope: &Scope, names: &[&str]) -> String {
-        let facts: Vec<&Fact> =
-            names.iter().filter_map(|name| self.evidence.step_facts(scope, name)?.1.first().copied()).collect();
+    /// The last fact of each of these steps. The layout of checks shows the step at which one stopped, so its text does not.
+    fn terminal(&self, scope: &Scope, names: &[&str], is_layout: bool) -> String {
+        let steps = names.iter().filter_map(|name| self.evidence.step_facts(scope, name));
+        let steps = steps.filter(|(step, _)| is_layout || Some(step.id.as_str()) != self.failed_step(scope));
+        let facts: Vec<&Fact> = steps.filter_map(|(_, facts)| facts.first().copied()).collect();
         self.window(scope, &format!("{}-{}-{}", scope.part, scope.check, names.join("-")), &facts)
+    }
+
+    fn failed_step(&self, scope: &Scope) -> Option<&str> {
+        Some(&self.check(scope)?.steps.iter().find(|step| step.verdict != Verdict::Pass)?.id)
     }
 
     fn sessions(&self, scope: &Scope) -> String {
@@ -134,7 +142,7 @@ impl Artist {
         let table = self.sessions(scope);
         let mut groups: Vec<Vec<&Fact>> = Vec::new();
         let mut lines = WINDOW_LINES;
-        for step in &check.steps {
+        for step in check.steps.iter().filter(|step| Some(step.id.as_str()) != self.failed_step(scope)) {
             let Some(fact) = step.facts.last().and_then(|id| self.evidence.fact(id)) else { continue };
             if !table.is_empty() && sessions::client(fact).is_some() {
                 continue;
@@ -170,40 +178,49 @@ impl Artist {
         title.map_or("", |title| title.get(self.lang)).trim()
     }
 
+    /// A picture for each run of facts that have a terminal, and the others as observations.
     fn window(&self, scope: &Scope, name: &str, facts: &[&Fact]) -> String {
-        // The step at which a check stopped is shown before the check's own text.
-        let path = format!("images/{}.{}.svg", markdown::slug(name), self.lang.code());
-        let is_repeated = || self.pictures().iter().any(|picture| picture.path == path);
-        if facts.is_empty() || (self.form == Form::Short && is_repeated()) {
-            return String::new();
-        }
-        let entries: Vec<Entry> = facts.iter().map(|fact| self.entry(fact)).collect();
-        let title = self.title(scope);
-        let ids: Vec<&str> = facts.iter().map(|fact| fact.id.as_str()).collect();
-        let more = |left: usize| fill(&self.words().picture.more_lines, &[&left.to_string()]);
-        let (ids, most) = (ids.join(" · "), most_lines(entries.len()));
-        let picture = self.show(name, &fill(&self.words().picture.terminal, &[title]), |screen| {
-            terminal::draw((title, &ids), &entries, most, more, screen)
+        let entries = Vec::from_iter(facts.iter().map(|fact| (*fact, self.entry(fact))));
+        let shown = entries.chunk_by(|one, next| one.1.is_some() && next.1.is_some()).map(|chunk| match chunk {
+            [(fact, None)] => self.observation(fact),
+            _ => self.picture(scope, name, chunk),
         });
-        if self.form == Form::Short {
-            return format!("{picture}\n");
-        }
-        let links: Vec<String> = facts.iter().map(|fact| link(&reference(&fact.id))).collect();
-        let as_text = self.words().page.get("as_text").map_or("", String::as_str);
-        let text: Vec<String> = entries.iter().map(as_console).collect();
-        format!(
-            "{picture}\n<details><summary>{}</summary>\n\n{}\n{}\n\n</details>\n\n",
-            markdown::escape(as_text),
-            markdown::fence(&text.join("\n"), "console"),
-            links.join(" ")
-        )
+        shown.collect()
     }
 
-    /// The command, its output, and the node where it ran.
-    fn entry(&self, fact: &Fact) -> Entry {
-        let command = self.evidence.command(fact);
-        let note = format!("{} · {} · {}", fact.id, format::moment(fact.at_ms, self.lang), self.node_and_role(fact));
-        Entry { note, command, output: roles::pictured_output(fact, self.run()) }
+    fn picture(&self, scope: &Scope, name: &str, facts: &[(&Fact, Option<Entry>)]) -> String {
+        let entries = Vec::from_iter(facts.iter().filter_map(|(_, entry)| entry.clone()));
+        let ids = Vec::from_iter(facts.iter().map(|(fact, _)| fact.id.as_str())).join(" · ");
+        let more = |left: usize| fill(&self.words().picture.more_lines, &[&left.to_string()]);
+        let (title, most) = (self.title(scope), most_lines(entries.len()));
+        let steps = Vec::from_iter(facts.iter().filter_map(|(fact, _)| self.step_title(fact))).join(". ");
+        let caption = if steps.is_empty() { title } else { &steps };
+        let picture = self.show(name, caption, |screen| terminal::draw((title, &ids), &entries, most, more, screen));
+        let links = Vec::from_iter(facts.iter().map(|(fact, _)| link(&reference(&fact.id))));
+        format!("{} {}\n\n", picture.trim_end(), links.join(" "))
+    }
+
+    fn observation(&self, fact: &Fact) -> String {
+        let place = match (&fact.source, &fact.node) {
+            (Source::Fault { fault, .. }, Some(node)) => format!("{} {node}", self.words().fault(fault)),
+            (Source::Logs { .. }, _) => format!("{} {}", self.words().label("log_of"), self.node_and_role(fact)),
+            _ => self.node_and_role(fact),
+        };
+        let title = self.step_title(fact).map(|title| format!("{title} · ")).unwrap_or_default();
+        let caption = markdown::escape(&format!("{title}{}: {place}", self.words().label("observed")));
+        format!("*{caption}* {}\n\n{}\n", link(&reference(&fact.id)), shown::observation(fact, &self.evidence))
+    }
+
+    fn step_title(&self, fact: &Fact) -> Option<&str> {
+        Some(commands::step_of(fact, self.run())?.title.get(self.lang).trim()).filter(|title| !title.is_empty())
+    }
+
+    /// The step's title, its command and the output.
+    fn entry(&self, fact: &Fact) -> Option<Entry> {
+        let shown::Terminal { command, output } = shown::terminal(fact, &self.evidence)?;
+        let note =
+            Vec::from_iter(self.step_title(fact).map(str::to_owned).into_iter().chain([self.node_and_role(fact)]));
+        Some(Entry { note: note.join(" · "), command, output })
     }
 
     /// The node with its role at that time, the whole cluster, or the workload.
@@ -303,14 +320,4 @@ impl Artist {
 /// How many lines of each output a picture with this many outputs shows.
 fn most_lines(entries: usize) -> usize {
     SHOWN_LINES.min((SHARED_LINES.0 / entries.max(1)).max(SHARED_LINES.1))
-}
-
-fn as_console(entry: &Entry) -> String {
-    let mut text = format!("# {}\n", entry.note);
-    if let Some(command) = &entry.command {
-        text.push_str(&format!("$ {command}\n"));
-    }
-    text.push_str(entry.output.trim_end_matches('\n'));
-    text.push('\n');
-    text
 }

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use super::by_hand::{self, ByCheck};
 use super::project_commands::OwnProject;
+use super::settings;
 use super::words::Words;
-use super::{commands, settings};
 use labrun_compose::project::Project;
 use labrun_lab::model::Lang;
 use labrun_lab::types::{Type, described, evidence};
@@ -96,11 +96,6 @@ impl Evidence {
     /// The compose project, if it is not labrun's.
     pub(crate) fn own_project(&self) -> Option<OwnProject<'_>> {
         OwnProject::of(&self.run, &self.project)
-    }
-
-    /// The command with which the reader can reproduce a fact.
-    pub fn command(&self, fact: &Fact) -> Option<String> {
-        self.own_project().map_or_else(|| commands::of(fact, &self.run), |project| project.command(fact))
     }
 
     /// The evidence with this name, relative to a check; `any` also accepts a step that did not pass.

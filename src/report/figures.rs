@@ -66,10 +66,12 @@ pub fn path(
     timing: &Timing,
     (words, lang): (&Words, Lang),
 ) -> picture::outage::Path {
-    let phases = phases.into_iter().map(|phase| {
-        let text = format!("{} · {}", words.phase(&phase.name), format::millis(phase.took(), lang));
-        (phase.name, text, phase.from, phase.to)
-    });
+    // The others would be invisible in the bar, but fill the legend.
+    let phases =
+        phases.into_iter().filter(|phase| phase.is_noticeable() || phase.took() * 20 > seen.gap_ms).map(|phase| {
+            let text = format!("{} · {}", words.phase(&phase.name), format::millis(phase.took(), lang));
+            (phase.name, text, phase.from, phase.to)
+        });
     let budgets = outage::bounds(fault, &seen.path, timing).into_iter().filter(|_| seen.is_of_cluster()).map(|bound| {
         let text = fill(&words.picture.budget, &[&bound_words(&bound, words, lang)]);
         let from = bound.begins(seen);

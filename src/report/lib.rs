@@ -1,17 +1,19 @@
 //! The report: a pure function of a [`Run`], in Russian or English, as Markdown with pictures and as a single HTML page.
 //!
-//! Every sentence about the run names its facts and links to them in the appendix; a sentence whose facts are
+//! Every sentence about the run names its facts and links to them in the evidence; a sentence whose facts are
 //! missing is left out ([`functions`]). Files in a run's folder:
 //! ```text
 //! report.md                the report in the language requested last
 //! report.<lang>.md         the report in each language
-//! report.<lang>.html       a self-contained page without scripts
+//! evidence.<lang>.md       every fact, and the steps
+//! by-hand.<lang>.md        the commands that repeat the lab
+//! report.<lang>.html       all three as a self-contained page without scripts
 //! junit.xml, results.tap   the results for other programs; summary.md for a GitHub job
 //! images/<name>.<lang>.svg the pictures
 //! facts/<id>.txt           the output of each fact; facts/SHA256SUMS has the checksums
 //! project/                 the lab as a compose project
 //! ```
-//! [`hand_in`] writes a short form of it into another folder.
+//! [`hand_in`] writes the same report with a student's name into another folder.
 
 mod by_hand;
 mod commands;
@@ -21,6 +23,7 @@ mod draw;
 mod drill;
 mod evidence;
 mod figures;
+mod files;
 pub mod format;
 pub mod functions;
 pub mod hand_in;
@@ -40,6 +43,7 @@ mod required;
 mod roles;
 mod sessions;
 mod settings;
+mod shown;
 mod stored;
 mod templates;
 mod words;

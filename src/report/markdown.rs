@@ -4,7 +4,7 @@
 /// GitHub's `$` formulas). Line ends become spaces.
 pub fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 8);
-    let chars: Vec<char> = text.chars().collect();
+    let chars: Vec<char> = without_colours(text).chars().collect();
     for (place, &c) in chars.iter().enumerate() {
         let before = place.checked_sub(1).map(|i| chars[i]);
         let after = chars.get(place + 1).copied();
@@ -46,7 +46,7 @@ fn inner(c: Option<char>) -> bool {
 
 /// A code span with a fence longer than any run of backticks in it. A `|` is not escaped: see [`code_in_cell`].
 pub fn code(text: &str) -> String {
-    let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    let text: String = without_colours(text).chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     if text.trim().is_empty() {
         return String::new();
     }
@@ -65,20 +65,33 @@ pub fn code_in_cell(text: &str) -> String {
 /// A fenced block with a fence longer than any in the text. Control characters, which terminals interpret, are shown as
 /// `�`.
 pub fn fence(text: &str, language: &str) -> String {
-    let marks = "`".repeat((longest_run(text, '`') + 1).max(3));
+    let body = printable(text);
+    let marks = "`".repeat((longest_run(&body, '`') + 1).max(3));
     let language: String =
         language.chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '+')).collect();
-    let body = printable(text);
     let end = if body.is_empty() || body.ends_with('\n') { "" } else { "\n" };
     format!("{marks}{language}\n{body}{end}{marks}\n")
 }
 
 /// The text with line ends normalized to `\n` and control characters other than tabs made visible.
 pub fn printable(text: &str) -> String {
-    text.replace("\r\n", "\n")
+    without_colours(text)
+        .replace("\r\n", "\n")
         .chars()
         .map(|c| if c.is_control() && c != '\n' && c != '\t' { '\u{fffd}' } else { c })
         .collect()
+}
+
+/// Removes the sequences `ESC [ 1;31 m` and `ESC [ K`, with which programs colour their output.
+fn without_colours(text: &str) -> String {
+    let mut pieces = text.split("\u{1b}[");
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |all, piece| {
+        match piece.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix(['m', 'K']) {
+            Some(rest) => all + rest,
+            None => all + "\u{1b}[" + piece,
+        }
+    })
 }
 
 fn longest_run(text: &str, mark: char) -> usize {

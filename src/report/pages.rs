@@ -243,7 +243,7 @@ mod tests {
 
         | Check | Path | Phase | n | min | median | p95 | max |
         | --- | --- | --- | --- | --- | --- | --- | --- |
-        | failover/failover | through HAProxy | HAProxy reports the new leader as up | 2 | 5 s | 5 s | 5.1 s | 5.1 s |
+        | failover/failover | through HAProxy | waiting for HAProxy checks | 2 | 5 s | 5 s | 5.1 s | 5.1 s |
         | failover/failover | through HAProxy | whole outage | 2 | 6 s | 6 s | 6.1 s | 6.1 s |
 
         Did not pass:
@@ -264,11 +264,11 @@ mod tests {
             assert!(page.contains(line), "{page}");
         }
         assert!(page.contains("| whole outage | 6 s (6 s – 6.1 s) | 9 s (9 s – 9.1 s) |"), "{page}");
-        assert!(page.contains("| HAProxy reports the new leader as up | 5 s (5 s – 5.1 s) | — |"), "{page}");
+        assert!(page.contains("| waiting for HAProxy checks | 5 s (5 s – 5.1 s) | — |"), "{page}");
         let picture = comparison_picture(&seen, &Templates::builtin(), Lang::En).unwrap();
         assert!(
             picture.contains("labrun-agent") && picture.contains("Patroni") && picture.contains("lr-phase-proxy_up")
         );
-        assert!(picture.contains(">HAProxy reports the new leader as up</text>"), "the legend");
+        assert!(picture.contains(">waiting for HAProxy checks</text>"), "the legend");
     }
 }

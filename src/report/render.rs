@@ -6,11 +6,14 @@ use minijinja::value::{Serde, Value};
 use minijinja::{Environment, context};
 
 use super::context::{Form, Layout, sha256};
-use super::draw::{Artist, Picture};
+use super::draw::{Artist, NUMBER, Picture};
 use super::evidence::Evidence;
+use super::files::{FileNames, Files};
 use super::functions::{self, Withheld, WithheldList};
+use super::hand_in::Names;
 use super::prune::prune;
 use super::redact;
+use super::words::Words;
 use super::{ReportError, Templates, drill, html, markdown};
 use labrun_lab::answers::Grade;
 use labrun_lab::library::builtin;
@@ -24,7 +27,11 @@ pub struct Report {
     pub lang: Lang,
     /// As Markdown; the pictures are in `assets`.
     pub markdown: String,
-    /// As a self-contained HTML page.
+    /// The facts and the steps, to which it links. Empty if the report contains them itself, as that of a drill.
+    pub evidence: String,
+    /// The commands that repeat the lab. Empty if there are none.
+    pub by_hand: String,
+    /// All three as a self-contained HTML page.
     pub html: String,
     /// Pictures, facts and the project's files, with paths relative to the report.
     pub assets: Vec<(String, Vec<u8>)>,
@@ -38,20 +45,21 @@ pub struct Report {
 /// templates has a mistake, the report says so in its place.
 pub fn render(run: &Run, lang: Lang, templates: &Templates) -> Result<Report, ReportError> {
     let mut page = Page::new(run, lang, templates, Form::Complete)?;
-    let (template, values) = match &run.drill {
+    let files = match &run.drill {
         Some(cluster) => {
             let layout = Layout { evidence: &page.evidence, lang, form: page.form };
-            ("report/drill.md.j2", drill::values(&layout, cluster, &page.artist))
+            let values = drill::values(&layout, cluster, &page.artist);
+            Files { report: page.file("report/drill.md.j2", values)?, ..Files::default() }
         }
-        None => ("report/report.md.j2", page.values()?),
+        None => page.files("report/report.md.j2", &Names::default())?,
     };
-    let markdown = page.file(template, values)?;
     let pictures = page.artist.pictures();
     let css = ["report/page.css", "report/picture.css"].map(|name| templates.get(name).unwrap_or_default());
-    let html = html::page(&markdown, &page.title(), lang.code(), &css, &pictures);
+    let html = html::page(&files, (&page.title(), lang.code()), page.evidence.words(), &css, &pictures);
+    let Files { report: markdown, evidence, by_hand } = files.linked(&FileNames::of_run(lang));
     let assets = assets(page.evidence.run(), &pictures, css[1]);
     let withheld = page.withheld.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    Ok(Report { lang, markdown, html, assets, withheld, failures: page.failures })
+    Ok(Report { lang, markdown, evidence, by_hand, html, assets, withheld, failures: page.failures })
 }
 
 /// Renders the texts of one report, and collects its pictures and the mistakes of its templates.
@@ -78,7 +86,7 @@ impl<'p> Page<'p> {
         };
         let evidence = Arc::new(Evidence::of(&redact::run(run), &words.for_nodes(run)));
         let withheld = WithheldList::default();
-        let artist = Artist::new(&evidence, lang, form);
+        let artist = Artist::new(&evidence, lang);
         let mut env = functions::environment(templates, lang);
         functions::add_claims(&mut env, &evidence, &withheld);
         artist.add_functions(&mut env);
@@ -94,8 +102,23 @@ impl<'p> Page<'p> {
         format!("{} — {}", lab.title.get(self.lang), lab.topic.get(self.lang)).trim_end_matches([' ', '—']).to_owned()
     }
 
+    pub fn words(&self) -> &Words {
+        self.evidence.words()
+    }
+
+    /// The report from this template, and the files beside it.
+    pub fn files(&mut self, template: &'static str, names: &Names) -> Result<Files, ReportError> {
+        let values = context! { names => Value::from(Serde(names)), ..self.values()? };
+        let report = self.file(template, values.clone())?;
+        // A lab's own page can include the appendix.
+        let has_evidence = self.form == Form::Complete && report.contains("<a id=\"record\"></a>");
+        let evidence = if has_evidence { String::new() } else { self.file("report/evidence.md.j2", values.clone())? };
+        let by_hand = Some(self.file("report/by-hand.md.j2", values)?).filter(|text| !text.trim().is_empty());
+        Ok(Files { report, evidence, by_hand: by_hand.unwrap_or_default() })
+    }
+
     /// The values of the whole page, with the texts of its checks and answers.
-    pub fn values(&mut self) -> Result<Value, ReportError> {
+    fn values(&mut self) -> Result<Value, ReportError> {
         let evidence = Arc::clone(&self.evidence);
         let layout = Layout { evidence: &evidence, lang: self.lang, form: self.form };
         let mut sections = Vec::new();
@@ -126,14 +149,20 @@ impl<'p> Page<'p> {
     }
 
     /// A Markdown file of the report.
-    pub fn file(&mut self, template: &'static str, values: Value) -> Result<String, ReportError> {
+    fn file(&mut self, template: &'static str, values: Value) -> Result<String, ReportError> {
         let (note, page) = self.frame(template, values)?;
+        let mut pieces = page.split(NUMBER);
+        let first = pieces.next().unwrap_or_default().to_owned();
+        let page = pieces.zip(1..).fold(first, |all, (piece, number)| all + &format!("{number}{piece}"));
         Ok(tidy(&format!("{page}{note}")))
     }
 
     /// Renders a check: with its own template in this language or the one for any check, inside the layout of all checks.
     fn check(&mut self, layout: &Layout<'_>, part: &str, check: &CheckResult) -> Result<String, ReportError> {
-        let values = layout.check(part, check);
+        let mut values = layout.check(part, check);
+        if !self.templates.get("report/report.md.j2").is_some_and(|page| page.contains("run.diagnosis")) {
+            values["check"]["has_run_diagnosis"] = false.into();
+        }
         let name = [check.uses.as_str(), "any"]
             .map(|name| format!("report/checks/{name}.{}.md.j2", self.lang.code()))
             .into_iter()

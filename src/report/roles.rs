@@ -1,6 +1,6 @@
 //! The roles that a report shows: the initial ones, and those that a step has observed.
 
-use labrun_record::{Fact, Run, Source, Verdict};
+use labrun_record::{Fact, Run, Source};
 
 /// How long the first observation of the roles may take.
 const FIRST_LOOK_MS: u64 = 500;
@@ -35,24 +35,4 @@ pub fn class(run: &Run, node: &str, role: &str) -> String {
 /// The role of a node in a fact about the cluster.
 pub fn in_fact<'f>(fact: &'f Fact, node: &str) -> Option<&'f str> {
     fact.value["cluster"]["members"].as_array()?.iter().find(|member| member["node"] == node)?["role"].as_str()
-}
-
-/// The part of a fact's output that a picture shows. A step that waits for roles passes before HAProxy has noticed them, so
-/// HAProxy's table is left out unless the step is about it. So is the error of a node that the table already shows as down.
-pub fn pictured_output(fact: &Fact, run: &Run) -> String {
-    let step = super::commands::step_of(fact, run).filter(|step| step.verdict == Verdict::Pass);
-    let Some(definition) = step.and_then(|step| step.definition.as_ref()).filter(|_| fact.source == Source::Cluster)
-    else {
-        return fact.output.clone();
-    };
-    let (is_about_proxy, mut is_after_members) = (definition.to_string().contains("proxy."), false);
-    let shown = fact.output.lines().filter(|line| {
-        is_after_members |= line.is_empty();
-        match line.split_once(": ") {
-            Some(("error", rest)) => rest.split_once(": ").and_then(|(node, _)| in_fact(fact, node)) != Some("down"),
-            Some(("disagreement", _)) => true,
-            _ => is_about_proxy || !is_after_members,
-        }
-    });
-    shown.collect::<Vec<_>>().join("\n")
 }

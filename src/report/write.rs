@@ -5,6 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use super::files::FileNames;
 use super::{Report, ReportError};
 
 /// The paths of a written report.
@@ -29,6 +30,12 @@ pub fn write(folder: &Path, report: &Report) -> Result<Written, ReportError> {
         html: folder.join(format!("report.{lang}.html")),
         main: folder.join("report.md"),
     };
+    let FileNames([_, evidence, by_hand]) = FileNames::of_run(report.lang);
+    for (name, text) in [(evidence, &report.evidence), (by_hand, &report.by_hand)] {
+        if !text.is_empty() {
+            put(&folder.join(name), text.as_bytes())?;
+        }
+    }
     put(&written.markdown, report.markdown.as_bytes())?;
     put(&written.html, report.html.as_bytes())?;
     put(&written.main, report.markdown.as_bytes())?;

@@ -23,6 +23,7 @@ pub mod steps;
 pub mod store;
 pub mod summary;
 pub mod terminal;
+mod transcripts;
 pub mod watch;
 pub mod workload;
 pub mod world;

@@ -13,7 +13,7 @@ use super::{Cancel, Canceller, cancellation};
 use labrun_lab::model::Text;
 use labrun_record::run::RoleChange;
 use labrun_record::secrets::Secrets;
-use labrun_record::{Event, Fact, Source, Stamped, texts};
+use labrun_record::{Event, Fact, Source, Stamped, Transcript, texts};
 
 /// Receives every event, in order.
 pub trait Consumer: Send {
@@ -104,18 +104,30 @@ impl Recorder {
 
     /// Records an observation made between `began_ms` and now as a fact, and returns its id.
     pub fn observed(&self, scope: &str, began_ms: u64, seen: Observation) -> String {
+        self.transcribed(scope, (began_ms, self.now_ms()), seen, None)
+    }
+
+    /// The same for an observation that has ended before its transcript was made.
+    pub fn transcribed(
+        &self,
+        scope: &str,
+        (began_ms, ended_ms): (u64, u64),
+        seen: Observation,
+        transcript: Option<Transcript>,
+    ) -> String {
         let mut state = self.lock();
         let now = self.now_ms();
         let fact = Fact {
             id: format!("F{}", state.facts.len() + 1),
             scope: scope.to_owned(),
             at_ms: began_ms,
-            took_ms: now.saturating_sub(began_ms),
+            took_ms: ended_ms.saturating_sub(began_ms),
             node: seen.node,
             role: seen.role,
             source: seen.source,
             output: seen.output,
             value: seen.value,
+            transcript,
         };
         let id = fact.id.clone();
         state.facts.push(fact.clone());

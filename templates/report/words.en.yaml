@@ -23,17 +23,17 @@ services:
   haproxy: HAProxy
   pgbouncer: PgBouncer
 phases:
-  fault: before the fault
-  detected: failure detected
-  lock_free: the lock is free
-  lock_taken: new leader acquired the lock
-  promoted: new leader accepts writes
-  role_taken: another node took the role
-  proxy_up: HAProxy reports the new leader as up
-  first_ack: first acknowledged write
-  unacknowledged: no further acknowledged write
-  first_success: first successful request
-  no_success: no further successful request
+  fault: usual pause between writes
+  detected: waiting for the old leader to stop
+  lock_free: waiting for a free leader key
+  lock_taken: waiting for the election
+  promoted: waiting for the promotion
+  role_taken: waiting for the change of role
+  proxy_up: waiting for HAProxy checks
+  first_ack: waiting for a successful write
+  unacknowledged: waiting in vain for a write
+  first_success: waiting for a successful request
+  no_success: waiting in vain for an answer
   waiting: in progress
   recovered: the leader accepts writes again
 paths:
@@ -120,7 +120,7 @@ page:
   by_hand: "The same by hand, on the docker compose project:"
   by_hand_clean_up: "At the end, remove what you have started:"
   as_text: The same as text
-  steps: Steps of the check
+  steps: Steps
   step: Step
   took: Duration
   deadline: Deadline
@@ -157,7 +157,7 @@ page:
   service_down: down
   service_roles_note: >-
     It asks each service with the lab's command, with pauses of 0.2 s during checks with faults or workloads and of 0.5 s otherwise.
-    A service is down if it does not run, or if the command fails or takes more than 2 s.
+    A service is down if it does not run or cannot be reached. If the command fails for another reason, the role is unknown.
   roles_heading: Roles of the nodes over time
   roles_note: >-
     The times are those at which labrun saw a change. It asks the nodes and the DCS separately, so a role that lasts a
@@ -172,14 +172,12 @@ page:
   bytes: Bytes
   facts_heading: Facts
   source: Source
-  output_cut: bytes are not shown; the folder facts contains the complete output
+  output_cut: bytes are not shown; the folder facts of the run contains the complete output
   empty_output: (no output)
   ran_local: The nodes ran as processes on one computer, without Docker.
   ran_docker: The nodes ran in containers that labrun started.
   ran_attached: The program labrun ran the checks on a cluster that was already running.
-  ran_own_project: >-
-    The nodes ran in containers of Docker Compose. The program labrun ran the checks. The pictures show the results that it
-    recorded, with equivalent commands for the project's folder, whose output can have another layout.
+  ran_own_project: The nodes ran in containers of Docker Compose. The program labrun ran the checks, and also the commands in the terminals.
   ran_labrun_agent: PostgreSQL was managed by labrun-agent, which replaces Patroni and reads the same configuration.
   ran_patroni: PostgreSQL was managed by Patroni.
   ran_no_agent: No agent managed PostgreSQL.
@@ -200,16 +198,26 @@ page:
   observations: Results
   conclusion: Conclusion
   evidence: Evidence
-  evidence_link: Labels such as F1 refer to the commands and their complete output in
+  evidence_link: Labels such as F1 lead to the complete facts in
   evidence_note: The facts on which the statements of the report are based. Times are relative to the start of the run.
   output_cut_short: bytes are not shown; the complete report has the whole output
+  picture_number: Figure
+  observed: labrun's observation
+  state: State
+  server: Server
+  close: Close
+  by_hand_title: Repeating the lab by hand
+  evidence_name: the evidence
+  source_data: What was recorded
+  server_check: Health check
+  log_of: log of
   drill: "Failover drill"
   drill_file: "Plan of the drill, SHA-256"
   drill_cluster: "The cluster before the drill"
   drill_fault: "Fault"
   drill_table: "Each time is the longest that clients went without an acknowledged write. Each fault was tried once. The total of lost writes includes the clients that write to one node only."
   drill_phases: "Where the time went"
-  drill_phases_note: "The phases of the longest outage of each fault. A phase is named after the event at its end."
+  drill_phases_note: "The phases of the longest outage of each fault, named by what the clients waited for."
   drill_after: "What is different after the drill"
   drill_not_restored: "The cluster was not restored. The differences are listed below."
   drill_needs_action: "Needs action:"

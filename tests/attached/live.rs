@@ -55,10 +55,28 @@ pub fn the_reference_project_passes_and_is_restored() {
     let page = project.output().join(&project.name).join("runs/latest/report.en.md");
     let page = std::fs::read_to_string(page).unwrap();
     assert!(page.contains("COPY postgres0.yml /postgres0.yml"), "the Dockerfile is not in the report");
+    the_commands_with_a_prompt_print_the_same_form(&project);
     docker_compose_does_what_the_experiments_showed(&project, &seen);
     // `destroy` removes labrun's files, but not the containers.
     assert_eq!(project.labrun(&["destroy"]).code, 0);
     assert!(project.states().iter().all(|state| state.ends_with(" running")), "{:?}", project.states());
+}
+
+/// The cluster has changed since, so only the letters of the first line are compared.
+fn the_commands_with_a_prompt_print_the_same_form(project: &Project) {
+    let evidence = project.output().join(&project.name).join("runs/latest/evidence.en.md");
+    let evidence = std::fs::read_to_string(evidence).unwrap();
+    let form = |text: &str| String::from_iter(text.lines().next().unwrap().chars().filter(|c| c.is_alphabetic()));
+    let terminals = Vec::from_iter(evidence.split("```console\n$ ").skip(1).map(|it| it.split_once('\n').unwrap()));
+    for program in ["docker stop", "docker start", "patronictl", "psql", "curl"] {
+        assert!(terminals.iter().any(|(command, _)| command.contains(program)), "no {program} in {evidence}");
+    }
+    // labrun has removed its tables, and the nodes must keep running.
+    let is_repeatable = |command: &str| !command.contains(" labrun_") && !command.contains("docker stop");
+    for (command, output) in terminals.into_iter().filter(|(command, _)| is_repeatable(command)) {
+        let ran = std::process::Command::new("sh").args(["-c", command]).env("PGPASSWORD", "postgres").output();
+        assert_eq!(form(&CommandResult::of(ran.unwrap()).ends(0).out), form(output), "{command}");
+    }
 }
 
 /// The control questions are tested on a copy, through the engine's API. Check that docker-compose gives the same

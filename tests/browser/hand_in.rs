@@ -20,5 +20,5 @@ pub fn is_printed() {
     assert!((5..=15).contains(&pages), "{pages} pages");
     let mut files: Vec<_> = fs::read_dir(&to).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     files.sort();
-    assert_eq!(files, [".labrun-report", "README.md", "evidence.md", "images", "report.pdf"]);
+    assert_eq!(files, [".labrun-report", "README.md", "by-hand.md", "evidence.md", "images", "report.pdf"]);
 }

@@ -77,9 +77,7 @@ pub fn a_button_stops_the_leader(program: &Path) -> Result<(), String> {
          /{new} leader .*acquiring the lease/.test(line.textContent))"
     );
     browser.until(&explained);
-    browser.until(
-        "document.querySelector('#outage .figure').textContent.includes('HAProxy reports the new leader as up')",
-    );
+    browser.until("document.querySelector('#outage .figure').textContent.includes('waiting for HAProxy')");
 
     // The page is complete after a reload, and still has its buttons.
     browser.reload();

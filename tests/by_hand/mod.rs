@@ -36,7 +36,7 @@ fn can_be_repeated(lab: &str) {
     let temporary = tempfile::Builder::new().prefix("labrun-by-hand-").tempdir().unwrap();
     let kept = std::env::var_os(KEEP).map_or_else(|| temporary.path().to_owned(), |dir| PathBuf::from(dir).join(lab));
     let run = passed(lab, &kept);
-    let commands = blocks(&render(&run, Lang::En, &Templates::builtin()).unwrap().markdown);
+    let commands = blocks(&render(&run, Lang::En, &Templates::builtin()).unwrap().by_hand);
 
     let is_note =
         |line: &&str| ["# NOT POSSIBLE", "# DIFFERENT", "# The command has"].iter().any(|it| line.starts_with(it));

@@ -31,7 +31,8 @@ fn a_lab_leaves_the_standard_ports_free_and_supports_network_faults() {
     labrun(&["fault", "isolate", "replica"]).ends(0);
     let store = state["plan"]["nodes"][0]["address"].as_str().unwrap();
     let connect = format!("exec 3<>/dev/tcp/{store}/2181");
-    labrun(&["exec", "pg-slave", "--", "timeout", "1", "bash", "-c", &connect]).ends(124);
+    let cut = labrun(&["exec", "pg-slave", "--", "timeout", "1", "bash", "-c", &connect]);
+    assert!(cut.err.contains("exit code 124"), "the packets disappear without an error: {}", cut.all());
     assert!(labrun(&["heal"]).ends(0).out.contains("undone: isolate pg-slave"));
     labrun(&["exec", "pg-slave", "--", "timeout", "30", "bash", "-c", &connect]).ends(0);
 

@@ -12,7 +12,18 @@ use super::{LANGS, fixture, report};
 
 fn fact(id: &str, at_ms: u64, source: Source, value: Value) -> Fact {
     let (id, scope) = (id.to_owned(), "kill/kill/step".to_owned());
-    Fact { id, scope, at_ms, took_ms: 0, node: None, role: None, source, output: String::new(), value }
+    Fact {
+        id,
+        scope,
+        at_ms,
+        took_ms: 0,
+        node: None,
+        role: None,
+        transcript: None,
+        source,
+        output: String::new(),
+        value,
+    }
 }
 
 /// The leader was killed, and three writes were lost. The drill ended before its second fault.
@@ -59,7 +70,7 @@ fn the_first_page_has_outages_losses_advice_and_risks() {
         "The longest time without writes was 31 s, through db (kill). Acknowledged writes lost: 3 of 900.",
         "| 31 s (over the limit); 3 lost | 27 s | 3 of 900 (over the limit) | [F1](#f1) |",
         "skipped** | not measured | not measured | not measured |",
-        "new leader acquired the lock 26 s",
+        "waiting for the election 26 s",
         "would save about 10 s",
         "only one etcd server",
         "Whether a watchdog stops",

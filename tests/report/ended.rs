@@ -49,6 +49,7 @@ pub fn at(part: &str, step: &str, verdict: Verdict, reason: Text) -> Run {
         source: Source::Logs { path: "/tmp/nodes/pg-slave/log".to_owned() },
         output: "INFO: not healthy enough for the leader race".to_owned(),
         value: json!({"lines": [], "count": 1, "node": "pg-slave"}),
+        transcript: None,
     });
     run.took_ms = end + 60;
     total(&mut run);

@@ -73,11 +73,12 @@ fn a_check_with_a_missing_fact_does_not_state_what_it_proves() {
     let fact = fact_of(&run, "replication/replication/refuse");
     let (whole, less) = (report(&run, Lang::En), report(&without(&run, &fact), Lang::En));
     let part = |report: &labrun::report::Report| section(&report.markdown, "## Part 2.").to_owned();
-    assert!(part(&whole).contains("**Proved:**"));
-    assert!(!part(&less).contains("**Proved:**") && part(&less).contains("Some facts of this check are missing"));
-    assert!(section(&less.markdown, "## Result").contains("Some facts of this check are missing"));
+    let proves = run.parts[1].checks[0].proves.get(Lang::En).trim();
+    assert!(whole.markdown.contains(proves));
+    assert!(!less.markdown.contains(proves) && part(&less).contains("Some facts of this check are missing"));
+    assert!(section(&less.markdown, "## Conclusion").contains("Some facts of this check are missing"));
     assert!(
-        part(&less).contains("| *missing from the record* |") && !whole.markdown.contains("missing from the record")
+        less.evidence.contains("| *missing from the record* |") && !whole.markdown.contains("missing from the record")
     );
     assert_eq!(whole.withheld, []);
     assert!(less.withheld.iter().any(|withheld| withheld.missing == "refuse"), "{:?}", less.withheld);
@@ -103,9 +104,9 @@ fn without_the_fault_fact_the_report_mentions_no_fault() {
     let run = fixture::passed();
     let fact = fact_of(&run, "failover/failover/stop");
     let part = |run: &Run| section(&report(run, Lang::En).markdown, "## Part 4.").to_owned();
-    assert!(part(&run).contains("**pg-master** was stopped") && part(&run).contains("What this fault does"));
+    assert!(part(&run).contains("**pg-master** was stopped") && part(&run).contains("On a clean stop"));
     let less = part(&without(&run, &fact));
-    assert!(!less.contains("was stopped") && !less.contains("What this fault does"), "{less}");
+    assert!(!less.contains("was stopped") && !less.contains("On a clean stop"), "{less}");
 }
 
 #[test]
@@ -113,14 +114,6 @@ fn without_recorded_roles_the_report_has_no_roles_picture() {
     let less = report(&with(|run| run.timeline.clear()), Lang::En);
     assert!(!less.markdown.contains("Roles over time") && !less.markdown.contains("(#roles)"));
     assert!(less.assets.iter().all(|(path, _)| !path.contains("roles")));
-}
-
-#[test]
-fn without_a_measured_start_the_report_omits_it() {
-    let result = |run: &Run| report(run, Lang::En).markdown;
-    assert!(result(&fixture::passed()).contains("the start of the deployment"));
-    let less = result(&with(|run| run.ready_after_ms = None));
-    assert!(!less.contains("the start of the deployment"), "neither as a figure nor as a sentence");
 }
 
 /// A report describes what was observed, not what a passed lab usually shows.
@@ -188,7 +181,7 @@ fn a_log_without_a_leader_does_not_prove_one() {
 fn stored_advice_is_shown_only_if_it_is_about_the_longest_phase() {
     for (phase, is_shown) in [("proxy_up", true), ("first_ack", false)] {
         let run = with(|run| run.outages[0].dominant = Some(phase.to_owned()));
-        assert_eq!(report(&run, Lang::En).markdown.contains("a smaller inter"), is_shown, "{phase}");
+        assert_eq!(report(&run, Lang::En).markdown.contains("A shorter `inter`"), is_shown, "{phase}");
     }
 }
 

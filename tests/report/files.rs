@@ -82,7 +82,9 @@ fn every_code_block_has_valid_syntax() {
                     "dockerfile" => dockerfile(&text),
                     "haproxy" => haproxy(&text),
                     "bash" => shell(&text),
-                    "console" => assert!(!text.contains('\u{1b}'), "{name}: an escape sequence of a terminal: {text}"),
+                    "console" | "text" => {
+                        assert!(!text.contains('\u{1b}'), "{name}: an escape sequence of a terminal: {text}")
+                    }
                     other => panic!("{name}: unknown language {other}: {text}"),
                 }
             }
@@ -130,7 +132,8 @@ fn the_compose_project_refers_only_to_its_own_files_and_services() {
     let there = |path: &str| run.project.iter().any(|file| file.path == path);
     assert_eq!(services.keys().collect::<Vec<_>>(), ["zoo", "pg-master", "pg-slave", "haproxy"]);
     for (name, service) in services {
-        assert!(service["image"].is_string(), "{name}");
+        // A second build with the same name for its image would race with the first.
+        assert_eq!(service["image"].is_string(), name != "pg-slave", "{name}");
         if service.get("build").is_some() {
             assert!(there("Dockerfile"), "{name}");
         }

@@ -20,13 +20,26 @@ fn short(run: &Run, lang: Lang, names: &Names) -> HandIn {
 }
 
 #[test]
-fn the_reference_lab_needs_at_most_2000_words_besides_its_files() {
+fn the_reference_lab_needs_at_most_3200_words_and_both_reports_are_the_same() {
     for lang in LANGS {
         let readme = short(&fixture::passed(), lang, &Names::default()).readme;
-        let words = read::outside_fences(&readme).join("\n").split_whitespace().count();
-        assert!((1_000..=2_000).contains(&words), "{lang:?}: {words} words");
-        assert_eq!(read::page(&readme).fences.len(), 5, "only the files of the project are listed");
+        let words = readme.split_whitespace().count();
+        assert!((1_000..=3_200).contains(&words), "{lang:?}: {words} words");
+        let of_run = labrun::report::render(&fixture::passed(), lang, &Templates::builtin()).unwrap().markdown;
+        assert_eq!(of_run.replace(&format!(".{}.md#", lang.code()), ".md#"), readme);
     }
+}
+
+#[test]
+fn a_lab_keeps_its_own_layout_and_its_use_of_short() {
+    let text = "{% if short %}Brief.{% else %}In detail.{% endif %}";
+    let layout = "Mine, by {{ names.author }}: {{ parts[0].checks[0] }}";
+    let templates =
+        Templates::builtin().with("report/checks/cluster-ready.en.md.j2", text).with("report/hand-in.md.j2", layout);
+    let names = Names { author: Some("A".to_owned()), ..Names::default() };
+    let readme = render(&fixture::passed(), Lang::En, &templates, &names).unwrap().readme;
+    assert!(readme.starts_with("Mine, by A") && readme.contains("Brief."), "{readme}");
+    assert!(labrun::report::render(&fixture::passed(), Lang::En, &templates).unwrap().markdown.contains("In detail."));
 }
 
 #[test]
@@ -39,14 +52,14 @@ fn every_link_and_picture_has_its_target() {
             let targets: Vec<String> = (readme.anchors.iter().map(|anchor| format!("#{anchor}")))
                 .chain(evidence.anchors.iter().map(|anchor| format!("evidence.md#{anchor}")))
                 .chain(headings)
-                .chain(["evidence.md".to_owned()])
+                .chain(["by-hand.md#by-hand".to_owned()])
                 .collect();
             assert!(readme.links.iter().any(|link| link.starts_with("evidence.md#")), "{name}");
             assert_eq!(readme.links.iter().find(|link| !targets.contains(link)), None, "{name}");
             let pictures: Vec<_> =
                 made.files().into_iter().map(|(path, _)| path).filter(|p| p.ends_with(".svg")).collect();
             assert!(readme.images.iter().all(|path| pictures.contains(path)), "{name}");
-            assert_eq!(readme.images.len(), pictures.len(), "{name}");
+            assert_eq!(readme.images.len() + evidence.images.len(), pictures.len(), "{name}");
         }
     }
 }
@@ -66,8 +79,9 @@ fn a_part_that_did_not_pass_has_its_reason_and_proves_nothing() {
 #[test]
 fn the_step_at_which_a_check_stopped_is_shown_once() {
     let run = ended::at("routing", "statistics", labrun::record::Verdict::Fail, Default::default());
-    let pictures = read::page(&short(&run, Lang::En, &Names::default()).readme).images;
-    assert_eq!(pictures.iter().filter(|path| path.contains("routing-statistics")).count(), 1, "{pictures:?}");
+    let step = run.parts[2].checks[0].steps.iter().find(|step| step.id == "statistics").unwrap();
+    let caption = format!("*{} · labrun's observation", step.title.get(Lang::En));
+    assert_eq!(short(&run, Lang::En, &Names::default()).readme.matches(&caption).count(), 1);
 }
 
 #[test]

@@ -31,7 +31,8 @@ use labrun::report::{Report, Templates, render};
 /// Both languages.
 const LANGS: [Lang; 2] = [Lang::Ru, Lang::En];
 
-/// The report of a run, with the built-in templates.
+/// The report of a run, with the built-in templates. Its Markdown also has the files beside it.
 fn report(run: &Run, lang: Lang) -> Report {
-    render(run, lang, &Templates::builtin()).expect("the report can be rendered")
+    let report = render(run, lang, &Templates::builtin()).expect("the report can be rendered");
+    Report { markdown: crate::whole_report::whole(&report), ..report }
 }

@@ -8,14 +8,18 @@ use super::{LANGS, fixture, report};
 
 /// The report with a changed template.
 fn with(lang: Lang, name: &str, source: &str) -> Report {
-    render(&fixture::passed(), lang, &Templates::builtin().with(name, source)).expect("the report can be rendered")
+    let report =
+        render(&fixture::passed(), lang, &Templates::builtin().with(name, source)).expect("it can be rendered");
+    Report { markdown: crate::whole_report::whole(&report), ..report }
 }
 
 /// The lines of the report that differ from the one with the built-in templates.
 fn changed(report: &Report) -> Vec<String> {
     let complete = super::report(&fixture::passed(), report.lang).markdown;
-    let known: Vec<&str> = complete.lines().collect();
-    let new = report.markdown.lines().filter(|line| !line.is_empty() && !known.contains(line));
+    // If a text is missing, later pictures have other numbers.
+    let without_number = |line: &str| line.replace(|c: char| c.is_ascii_digit() && line.starts_with("*Figure"), "");
+    let known: Vec<String> = complete.lines().map(without_number).collect();
+    let new = report.markdown.lines().filter(|line| !line.is_empty() && !known.contains(&without_number(line)));
     new.map(str::to_owned).collect()
 }
 
@@ -48,7 +52,7 @@ fn a_wrong_text_about_a_check_costs_only_this_text() {
     let [note] = &changed(&report)[..] else { panic!("{:#?}", changed(&report)) };
     assert!(note.contains("could not be written"), "{note}");
     let complete = super::report(&fixture::passed(), Lang::En).markdown;
-    assert_eq!(section(&report.markdown, "## Part 5."), section(&complete, "## Part 5."));
+    assert_eq!(section(&report.markdown, "## Part 3."), section(&complete, "## Part 3."));
 }
 
 #[test]

@@ -22,11 +22,12 @@ fn each(look: impl Fn(&str, &labrun::report::Report)) {
 }
 
 #[test]
-fn headings_form_a_tree_under_one_title() {
+fn headings_form_a_tree_under_the_title_of_each_file() {
     each(|name, report| {
         let Page { headings, .. } = read::page(&report.markdown);
+        let files = 2 + usize::from(!report.by_hand.is_empty());
         assert_eq!(headings[0].0, 1, "{name}");
-        assert_eq!(headings.iter().filter(|(level, _)| *level == 1).count(), 1, "{name}");
+        assert_eq!(headings.iter().filter(|(level, _)| *level == 1).count(), files, "{name}");
         for pair in headings.windows(2) {
             assert!(pair[1].0 <= pair[0].0 + 1, "{name}: {pair:?}");
         }
@@ -50,7 +51,7 @@ fn fences_are_closed_and_name_their_language() {
 fn every_table_row_has_as_many_cells_as_the_header() {
     each(|name, report| {
         let page = read::page(&report.markdown);
-        assert!(page.tables.len() > 3, "{name}");
+        assert!(page.tables.len() >= 3, "{name}");
         for table in &page.tables {
             assert!(table.len() >= 3, "{name}: a table without rows: {table:?}");
             assert!(table.iter().all(|cells| cells == &table[0]), "{name}: {table:?}");

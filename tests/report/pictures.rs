@@ -65,7 +65,7 @@ fn nothing_is_drawn_outside_the_picture() {
 #[test]
 fn a_passed_run_shows_the_topology_the_roles_and_the_outage() {
     let names: BTreeSet<String> = svgs(&fixture::passed()).into_iter().map(|(path, _)| path).collect();
-    for name in ["topology", "roles", "failover-failover-outage", "failover-failover-roles"] {
+    for name in ["topology", "roles", "failover-failover-outage"] {
         for lang in LANGS {
             let path = format!("images/{name}.{}.svg", lang.code());
             assert!(names.contains(&path), "{path} in {names:?}");

@@ -97,7 +97,7 @@ fn the_answer_on_ports_depends_on_the_projects_directives() {
     });
     let exposed = answer(&exposed, Lang::En, 4);
     assert_ne!(published, exposed);
-    assert!(exposed.contains("| `pg-master` | 8008 | `expose` |") && !exposed.contains("127.0.0.1:8008"), "{exposed}");
+    assert!(exposed.contains("listed under `expose`") && !exposed.contains("127.0.0.1:8008"), "{exposed}");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn without_the_files_there_is_no_answer() {
     run.project.clear();
     for question in 1..=4 {
         let text = answer(&run, Lang::Ru, question);
-        assert!(text.contains("В этом прогоне нет фактов для ответа."), "{text}");
+        assert!(text.contains("В этом испытании нет фактов для ответа."), "{text}");
     }
 }
 
@@ -176,6 +176,7 @@ fn with_experiment(run: &mut Run, question: &str, experiment: Experiment) {
             source: seen.source,
             output: seen.output,
             value: seen.value,
+            transcript: None,
         });
     }
     tried.verdict = Verdict::Pass;
@@ -190,16 +191,13 @@ fn an_answer_shows_its_experiment_with_facts() {
     let message = answer(&run, Lang::En, 2);
     for sentence in [
         "**No, and the edit has no effect.**",
-        "After `docker compose restart`: the same container, the same image `aaaa`; the edit **is not** in the container. [F91](#f91)",
-        "After `docker compose up -d --force-recreate`: a different container, the same image `aaaa`; the edit **is not** in",
-        "After `docker compose up -d --build` (6 of 9 steps from the cache): a different container, a different image `bbbb`; the edit **is** in the container. [F93](#f93)",
-        "$ echo '# labrun: an edit' >> postgres0.yml && docker compose restart pg-master",
+        "After `docker compose restart`: the same container, the same image; the edit **is not** in the container. [F91](#f91)",
+        "After `docker compose up -d --build` (6 of 9 steps from the cache): a different container, a different image; the edit **is** in the container. [F93](#f93)",
     ] {
         assert!(message.contains(sentence), "{sentence}\n{message}");
     }
     let message = answer(&run, Lang::Ru, 2);
-    for sentence in
-        ["образ прежний, `aaaa`; правка в контейнере **не видна**", "образ новый, `bbbb`; правка в контейнере **есть**"]
+    for sentence in ["образ прежний; правка в контейнере **не видна**", "образ новый; правка в контейнере **есть**"]
     {
         assert!(message.contains(sentence), "{sentence}\n{message}");
     }
@@ -209,7 +207,7 @@ fn an_answer_shows_its_experiment_with_facts() {
     assert!(!answer(&run, Lang::En, 1).contains("Experiment"));
     run.facts.retain(|fact| fact.id != "F93");
     let message = answer(&run, Lang::En, 2);
-    assert!(message.contains("[F92](#f92)") && !message.contains("a different image"), "{message}");
+    assert!(message.contains("[F91](#f91)") && !message.contains("a different image"), "{message}");
 }
 
 #[test]

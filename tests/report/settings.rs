@@ -5,29 +5,29 @@ use labrun::record::Run;
 
 use super::{fixture, report};
 
-const ABOUT_HAPROXY: [&str; 5] =
-    ["HAProxy `inter`", "HAProxy `rise`", "(rise × inter)", "2 successful health checks", "a smaller inter"];
+const ABOUT_HAPROXY: [&str; 4] =
+    ["HAProxy `inter`", "HAProxy `rise`", "2 successful health checks", "A shorter `inter`"];
 
-fn stated(run: &Run) -> [bool; 7] {
+fn stated(run: &Run) -> [bool; 6] {
     let made = report(run, Lang::En);
     assert!(made.failures.is_empty(), "{:?}", made.failures);
     assert!(made.markdown.contains("The outage through HAProxy lasted"));
-    let [a, b, c, d, e] = ABOUT_HAPROXY.map(|words| made.markdown.contains(words));
-    [a, b, c, d, e, made.html.contains("limit from the settings rise"), made.markdown.contains("not read from")]
+    let [a, b, c, d] = ABOUT_HAPROXY.map(|words| made.markdown.contains(words));
+    [a, b, c, d, made.html.contains("limit from the settings rise"), made.markdown.contains("not read from")]
 }
 
 #[test]
 fn settings_that_were_not_read_are_neither_stated_nor_used() {
     let mut run = fixture::passed();
-    assert_eq!(stated(&run), [true, true, true, true, true, true, false]);
+    assert_eq!(stated(&run), [true, true, true, true, true, false]);
     run.timing.assumed = ["inter", "rise"].map(str::to_owned).to_vec();
-    assert_eq!(stated(&run), [false, false, false, false, false, false, true]);
+    assert_eq!(stated(&run), [false, false, false, false, false, true]);
 }
 
 #[test]
 fn the_defaults_in_an_earlier_run_of_a_cluster_without_files_are_not_stated() {
     let run = Run { backend: "attached".to_owned(), project: Vec::new(), ..fixture::passed() };
-    assert_eq!(stated(&run), [false, false, false, false, false, false, true]);
+    assert_eq!(stated(&run), [false, false, false, false, false, true]);
     assert!(!report(&run, Lang::En).markdown.contains("timeout_check_ms"));
 }
 

@@ -35,7 +35,7 @@ fn shortened(run: &Run, lang: Lang) -> String {
         out.push_str(line);
         out.push('\n');
     }
-    let appendix = if lang == Lang::Ru { "\n### Факты\n" } else { "\n### Facts\n" };
+    let appendix = "\n<a id=\"facts\"></a>";
     let facts = out.find(appendix).unwrap_or(out.len());
     out.truncate(facts);
     let sums = Regex::new(r"[0-9a-f]{64}").expect("a pattern");

@@ -31,7 +31,7 @@ fn part_heading(place: usize, lang: Lang) -> String {
 }
 
 #[test]
-fn the_result_and_every_part_show_their_verdict() {
+fn the_result_and_every_part_that_did_not_pass_show_their_verdict() {
     for (name, run) in ended::all() {
         for lang in LANGS {
             let markdown = report(&run, lang).markdown;
@@ -40,10 +40,8 @@ fn the_result_and_every_part_show_their_verdict() {
             assert!(first.replace("\\!", "!").starts_with(badge(run.verdict, lang)), "{name}: {first}");
             for (place, part) in run.parts.iter().enumerate() {
                 let text = section(&markdown, &part_heading(place, lang)).replace("\\!", "!");
-                assert!(
-                    text.lines().nth(2).is_some_and(|line| line.starts_with(badge(part.verdict, lang))),
-                    "{name}: {text}"
-                );
+                let has_badge = text.lines().nth(2).is_some_and(|line| line.starts_with(badge(part.verdict, lang)));
+                assert_eq!(has_badge, part.verdict != Verdict::Pass, "{name}: {text}");
                 if let Some(reason) = &part.reason {
                     let words = reason.get(lang).replace(['`', '[', ']', '='], "");
                     let plain = text.replace(['\\', '`', '[', ']', '='], "");
@@ -73,18 +71,17 @@ fn each_verdict_has_its_colour_on_the_page() {
 fn only_a_passed_part_states_what_it_proves() {
     for (name, run) in ended::all() {
         for lang in LANGS {
-            let (proved, should) = match lang {
-                Lang::Ru => ("**Доказано:**", "**Не доказано:**"),
-                Lang::En => ("**Proved:**", "**Not proved:**"),
+            let (conclusion, should) = match lang {
+                Lang::Ru => ("## Вывод", "**Не доказано:**"),
+                Lang::En => ("## Conclusion", "**Not proved:**"),
             };
             let markdown = report(&run, lang).markdown;
             for (place, part) in run.parts.iter().enumerate() {
                 let text = section(&markdown, &part_heading(place, lang));
                 let passed = part.verdict == Verdict::Pass;
-                assert_eq!(text.contains(proved), passed, "{name}: {text}");
                 assert_eq!(text.contains(should), !passed, "{name}: {text}");
                 let proves = part.checks[0].proves.get(lang).trim();
-                let row = markdown.lines().find(|line| line.starts_with(&format!("| {} |", place + 1))).expect("a row");
+                let row = section(&markdown, conclusion).lines().nth(place + 2).expect("a line");
                 assert_eq!(row.contains(&proves[..20.min(proves.floor_char_boundary(20))]), passed, "{name}: {row}");
             }
         }
@@ -183,8 +180,7 @@ fn parts_that_the_run_did_not_record_are_shown_as_not_reached() {
 #[test]
 fn a_part_that_did_not_pass_shows_its_description_as_a_goal() {
     let markdown = report(&ended::failed(), Lang::En).markdown;
-    assert!(section(&markdown, &part_heading(3, Lang::En)).contains("**Goal of this part.** *While two clients"));
-    assert!(!section(&markdown, &part_heading(0, Lang::En)).contains("Goal of this part"));
+    assert!(section(&markdown, &part_heading(3, Lang::En)).contains("**Task.** While two clients"));
 }
 
 #[test]
@@ -201,4 +197,15 @@ fn a_report_has_no_mistakes_and_no_empty_tables_or_sections_wherever_the_run_end
             assert_eq!(lines.windows(2).find(is_empty), None, "{name}");
         }
     }
+}
+
+#[test]
+fn a_failed_run_begins_with_its_diagnosis_and_has_it_once() {
+    let mut run = ended::failed();
+    let diagnosis =
+        serde_json::json!({"summary": "the standby cannot log in", "quotes": [], "places": [], "origin": "node"});
+    run.parts[3].checks[0].diagnosis = serde_json::from_value(diagnosis).unwrap();
+    let markdown = report(&run, Lang::En).markdown;
+    assert!(markdown.split("## Goal").next().unwrap().contains("the standby cannot log in"), "{markdown}");
+    assert_eq!(markdown.matches("the standby cannot log in").count(), 1);
 }

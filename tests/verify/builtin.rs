@@ -90,7 +90,7 @@ fn one_word_changes_the_reference_lab_to_etcd() {
     assert!(run.versions.contains_key("etcd"), "{:?}", run.versions);
     the_reports_are_complete(&run);
     for lang in [Lang::Ru, Lang::En] {
-        let report = render(&run, lang, &Templates::builtin()).unwrap().markdown;
+        let report = crate::whole_report::whole(&render(&run, lang, &Templates::builtin()).unwrap());
         let other: Vec<_> = report.lines().filter(|line| line.to_lowercase().contains("zookeeper")).collect();
         assert!(report.contains("etcd") && other.is_empty(), "{other:#?}");
     }
@@ -122,7 +122,7 @@ fn readers_use_standbys_and_can_get_old_values() {
     let readers = &fact("failover/reads-failover/judge").value["paths"]["proxy:read"];
     assert_eq!((readers["acked"].as_u64(), readers["gap_ms"].as_u64()), (Some(0), None), "{readers}");
     assert_eq!(outages(&run, "clients"), [("proxy", "kill")]);
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(report.contains("labrun sql --on proxy:read"), "{report}");
     sandbox.assert_nothing_left();
 }
@@ -142,7 +142,7 @@ fn haproxy_learns_about_a_new_leader_from_the_store() {
     assert!(killed.len() == 4 && killed.iter().all(|(_, fault)| *fault == "kill"), "{killed:?}");
     let settings = &fact("asynchronous/asynchronous-takeover/restored").value["body"];
     assert_eq!((&settings["synchronous_mode"], settings.get("takeover_after")), (&json!(true), None));
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(!report.contains("reduce ttl"), "{report}");
     sandbox.assert_nothing_left();
 }
@@ -171,7 +171,7 @@ fn clients_of_pgbouncer_keep_their_sessions_during_a_switchover() {
     let log = &fact("automatic/routed-switchover/log").output;
     assert!(log.contains("PAUSE") && log.contains("RESUME"), "{log}");
     assert!(run.versions.contains_key("pgbouncer"), "{:?}", run.versions);
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(report.contains("labrun sql --on pgbouncer:admin PAUSE"), "{report}");
     sandbox.assert_nothing_left();
 }

@@ -92,6 +92,6 @@ fn numbers_compare_as_numbers_and_null_proves_nothing() {
         assert!(part.verdict == verdict && reason.get(Lang::En).contains(words), "{}: {reason:?}", json!(steps));
     }
     assert!(run.facts.iter().any(|fact| fact.value["first"] == "1.50"), "facts keep their form");
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(report.contains("expected `first > 100`, but first = \"2.5\""), "the evidence has the expression");
 }

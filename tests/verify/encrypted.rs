@@ -11,7 +11,7 @@ fn tls_is_enabled_under_load_and_an_expired_certificate_is_detected() {
     let request = run.facts.iter().find(|fact| fact.scope == "rest/tls-rest/switchover").unwrap();
     assert!(matches!(&request.source, Source::Operation { url, .. } if url.starts_with("https://")), "{request:?}");
     assert!(!serde_json::to_string(&run).unwrap().contains("PRIVATE KEY"));
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     for command in ["etcdctl --endpoints=https://", "curl -s -X POST --insecure https://", "curl -s -X POST http://"] {
         assert!(report.contains(command), "{command} in {report}");
     }

@@ -29,13 +29,22 @@ fn a_report_for_students_shows_hidden_checks_without_their_expressions() {
         assert!(report.contains(part), "{part} in {report}");
     }
     let secret = |text: &str| text.contains("information_schema") || text.contains("'isbn'");
-    for file in ["report.en.md", "report.en.html", "report.md", "junit.xml", "results.tap", "summary.md"] {
+    for file in [
+        "report.en.md",
+        "evidence.en.md",
+        "by-hand.en.md",
+        "report.en.html",
+        "report.md",
+        "junit.xml",
+        "results.tap",
+        "summary.md",
+    ] {
         assert!(!secret(&fs::read_to_string(folder.join(file)).expect(file)), "{file}");
     }
     for fact in fs::read_dir(folder.join("facts")).expect("facts") {
         assert!(!secret(&fs::read_to_string(fact.expect("a fact").path()).expect("text")));
     }
     sandbox.labrun(&["report", "--complete"]).ends(0);
-    assert!(secret(&fs::read_to_string(folder.join("complete/report.en.md")).expect("a complete report")));
+    assert!(secret(&fs::read_to_string(folder.join("complete/evidence.en.md")).expect("a complete report")));
     sandbox.labrun(&["destroy"]).ends(0);
 }

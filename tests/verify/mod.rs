@@ -22,6 +22,7 @@ mod one_check;
 mod output;
 mod passes;
 mod plain;
+mod prompts;
 mod requests;
 mod roles;
 mod run;

@@ -79,7 +79,7 @@ fn a_title_has_the_values_of_its_parameters_everywhere() {
     let printed = sandbox.labrun(&["run", &small_lab()]).ends(1).err;
     let read = |name: &str| std::fs::read_to_string(sandbox.output.join("greetings/runs/latest").join(name)).unwrap();
     let junit = sandbox.labrun(&["report", "--format", "junit"]).out;
-    for text in [&printed, &junit, &read("events.jsonl"), &read("report.en.md")] {
+    for text in [&printed, &junit, &read("events.jsonl"), &read("report.en.md"), &read("evidence.en.md")] {
         assert!(text.contains("dcs says hello") && text.contains("proxy says no hello"), "{text}");
     }
     assert!(read("report.en.md").contains("The node dcs is polite."));

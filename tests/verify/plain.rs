@@ -14,7 +14,7 @@ fn roles<'r>(run: &'r Run, node: &str) -> Vec<&'r str> {
 }
 
 fn assert_no_agent_is_claimed(run: &Run) {
-    let report = render(run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(run, Lang::En, &Templates::builtin()).unwrap());
     for word in
         ["leader key", "the lock", "lease", "election", "ZooKeeper", "DCS", "ttl", "loop_wait", "its agent", "8008"]
     {

@@ -38,7 +38,7 @@ fn requests_reach_a_service_and_their_outage_is_measured_without_showing_secrets
     let rechecked = sandbox.labrun(&["recheck"]).ends(0).all();
     let folder = sandbox.output.join("requests/runs/latest");
     let read = |file: &str| fs::read_to_string(folder.join(file)).unwrap();
-    let report = read("report.en.md");
+    let report = ["report", "by-hand", "evidence"].map(|name| read(&format!("{name}.en.md"))).concat();
 
     for text in [read("run.json"), read("events.jsonl"), read("history.jsonl"), report.clone(), terminal.clone()] {
         assert_eq!(text.lines().find(|line| SECRETS.iter().any(|secret| line.contains(secret))), None);

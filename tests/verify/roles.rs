@@ -39,11 +39,14 @@ fn a_client_follows_a_role_and_the_report_shows_both() {
         assert_eq!(step.action.result(&started).differences(&id, &fact.value), Vec::<String>::new());
     }
 
-    let (report, lanes) = (read("report.en.md"), read("images/roles.en.svg"));
+    let (report, lanes) = (
+        ["report", "by-hand", "evidence"].map(|name| read(&format!("{name}.en.md"))).concat(),
+        read("images/roles.en.svg"),
+    );
     assert!(report.contains("Resolution: time between") && !report.contains("NOT POSSIBLE"), "{report}");
     assert_eq!(report.lines().find(|line| ["leader", "PostgreSQL", "DCS"].iter().any(|it| line.contains(it))), None);
     assert!(lanes.contains("class=\"lr-fill-leader\"") && lanes.contains(">spare<"), "{lanes}");
-    assert!(read("images/move-move-outage.en.svg").contains("another node took the role"));
+    assert!(read("images/move-move-outage.en.svg").contains("the change of role"));
     assert!(sandbox.labrun(&["recheck"]).ends(0).all().contains("lost 1 (ids 4)"));
 
     assert_eq!(sandbox.labrun(&["kill", "primary", "--json"]).ends(0).json()["nodes"][0], "proxy");

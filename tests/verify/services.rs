@@ -31,7 +31,7 @@ fn a_playbook_updates_two_servers_without_a_failed_request() {
     assert_eq!(logs.filter(|log| log.starts_with(&sandbox.output)).count(), 0, "a server was left running");
     let playbook = value(&run, "update/rolling-update/playbook")["stdout"].as_str().unwrap();
     assert_eq!(playbook.matches("RUNNING HANDLER [Stop Caddy").count(), 2, "{playbook}");
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(report.contains("serial: 1") && !report.contains("are for Docker Compose"), "the run used the playbook");
     let clients = value(&run, "update/rolling-update/judge");
     assert!(clients["failed"] == 0 && clients["answers"].as_object().unwrap().len() == 4, "{clients}");

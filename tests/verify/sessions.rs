@@ -27,7 +27,7 @@ fn assert_nothing_remains(lab: &OneCheck) {
 #[test]
 fn the_lab_about_transactions_shows_its_sessions_side_by_side() {
     let (_sandbox, run) = passed("transactions");
-    let report = render(&run, Lang::En, &Templates::builtin()).unwrap().markdown;
+    let report = crate::whole_report::whole(&render(&run, Lang::En, &Templates::builtin()).unwrap());
     assert!(report.contains("until ask db 'SELECT 1'"), "by hand, the server must start first");
     let (_, table) = report.split_once("| Step | Session `a` | Session `b` | Session `c` | A new session |").unwrap();
     let cells = |title: &str| Vec::from_iter(table.lines().find(|row| row.starts_with(title)).unwrap().split(" | "));

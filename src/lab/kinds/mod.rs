@@ -55,6 +55,7 @@ pub const NAMES: [&str; KINDS.len()] = {
 /// One node of the topology.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
+#[allow(clippy::large_enum_variant, reason = "a lab has few nodes")]
 pub enum Node {
     /// A ZooKeeper server, the DCS.
     Zookeeper(ZookeeperNode),

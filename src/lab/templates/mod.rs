@@ -103,8 +103,9 @@ fn values_of<'p>(path: &'p str, library: &Library) -> (Type, Language, Origin<'p
     let words = words::page(library, lang);
     let (values, origin) = match name.split_once('/') {
         Some(("questions", _)) => (report::question(words), Origin::Nothing),
-        Some(("report", "report" | "appendix" | "figures" | "what-ran")) => (report::page(words), Origin::Nothing),
-        Some(("report", "hand-in" | "evidence")) => (report::hand_in(words), Origin::Nothing),
+        Some(("report", "report" | "appendix" | "figures" | "what-ran" | "hand-in" | "evidence" | "by-hand")) => {
+            (report::page(words), Origin::Nothing)
+        }
         Some(("report", "check")) => (report::check_layout(words), Origin::AnyCheck),
         Some(("report", "tried")) => (report::tried(words), Origin::Experiment),
         Some(("report", check)) if check.starts_with("checks/") => {

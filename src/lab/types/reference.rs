@@ -100,7 +100,7 @@ impl Page {
             ("templates/report/checks/NAME.LANG.md.j2", report::check(words())),
             ("templates/report/check.md.j2", report::check_layout(words())),
             ("templates/report/tried.LANG.md.j2", report::tried(words())),
-            ("templates/report/report.md.j2`, `hand-in.md.j2` and `evidence.md.j2", report::hand_in(words())),
+            ("templates/report/report.md.j2`, `evidence.md.j2` and `by-hand.md.j2", report::page(words())),
         ] {
             self.section(&format!("`{file}`"), &values);
         }

@@ -31,13 +31,27 @@ pub fn question(words: Type) -> Type {
 
 /// `templates/report/checks/NAME.LANG.md.j2`: the text about a check.
 pub fn check(words: Type) -> Type {
+    Type::record([
+        w(words),
+        short(),
+        lang(),
+        dcs(),
+        field("part_id", Type::Text, "the part"),
+        field("check_id", Type::Text, "the check's name in the lab"),
+        field("alone", Type::Bool, "whether it is the only check of its part"),
+        field("check", checked(), "the check"),
+        field("settings", settings(), "the settings that affect times"),
+    ])
+}
+
+fn checked() -> Type {
     let commands = Type::record([
         field("labrun", Type::list(Type::Text), "commands of labrun"),
         field("preparation", Type::list(Type::Text), "what `by_hand` needs; only the first check has it"),
         field("by_hand", Type::list(Type::Text), "commands for the compose project"),
         field("clean_up", Type::list(Type::Text), "commands that remove the project; only the last check has them"),
     ]);
-    let check = Type::record([
+    Type::record([
         field("id", Type::Text, "its name in the lab"),
         field("uses", Type::Text, "its name in the library; `part_ID` for the steps of a part"),
         field("in_place", Type::Bool, "whether it consists of the `steps` of its part"),
@@ -51,20 +65,10 @@ pub fn check(words: Type) -> Type {
         field("steps", Type::list(step()), "its steps"),
         or_none("failed", step(), "the first step that did not pass"),
         or_none("diagnosis", Type::Text, "what the nodes showed when it did not pass"),
+        field("has_run_diagnosis", Type::Bool, "whether that is also the diagnosis of the run"),
         field("collected", Type::list(reference()), "the facts collected for the diagnosis"),
         field("commands", commands, "its commands"),
         field("complete", Type::Bool, "whether all its facts exist"),
-    ]);
-    Type::record([
-        w(words),
-        short(),
-        lang(),
-        dcs(),
-        field("part_id", Type::Text, "the part"),
-        field("check_id", Type::Text, "the check's name in the lab"),
-        field("alone", Type::Bool, "whether it is the only check of its part"),
-        field("check", check, "the check"),
-        field("settings", settings(), "the settings that affect times"),
     ])
 }
 
@@ -119,23 +123,19 @@ pub const TRIED_STEPS: [&str; 6] = ["begin", "restart", "up", "build", "host", "
 
 /// `templates/report/report.md.j2`: the page.
 pub fn page(words: Type) -> Type {
-    with(
-        page_frame(words),
-        [
-            field("parts", parts(), "the parts"),
-            field("questions", Type::list(answer()), "the control questions with their answers"),
-        ],
-    )
-}
-
-/// `templates/report/hand-in.md.j2` and `evidence.md.j2`: the two files of the report to hand in.
-pub fn hand_in(words: Type) -> Type {
     let names = Type::record([
         or_none("author", Type::Text, "`--author`"),
         or_none("group", Type::Text, "`--group`"),
         or_none("instructor", Type::Text, "`--instructor`"),
     ]);
-    with(page(words), [field("names", names, "the names below the title; only in the report to hand in")])
+    with(
+        page_frame(words),
+        [
+            field("parts", parts(), "the parts"),
+            field("questions", Type::list(answer()), "the control questions with their answers"),
+            field("names", names, "the names below the title; only the report to hand in has them"),
+        ],
+    )
 }
 
 /// The values of the page that do not contain other texts.
@@ -146,6 +146,7 @@ pub fn page_frame(words: Type) -> Type {
         lang(),
         field("lab", lab(), "the lab"),
         field("run", run(), "the run"),
+        field("checks", Type::list(checked()), "all checks that ran"),
         field("figures", figures(), "the key figures"),
         field("nodes", Type::list(node()), "the nodes"),
         field("facts", Type::list(fact()), "the facts"),
@@ -160,7 +161,7 @@ fn w(words: Type) -> (std::borrow::Cow<'static, str>, super::Field) {
 }
 
 fn short() -> (std::borrow::Cow<'static, str>, super::Field) {
-    field("short", Type::Bool, "whether this is the report to hand in, which leaves out the details")
+    field("short", Type::Bool, "whether this is the report to hand in; the built-in texts do not depend on it")
 }
 
 fn lang() -> (std::borrow::Cow<'static, str>, super::Field) {
@@ -244,6 +245,7 @@ fn run() -> Type {
         field("notes", Type::list(Type::Text), "notes about the run"),
         field("passed", Type::Number, "the number of passed parts"),
         field("parts", Type::Number, "the number of all parts"),
+        or_none("diagnosis", Type::Text, "what the nodes showed when the first check did not pass"),
     ])
 }
 
@@ -329,7 +331,9 @@ fn fact() -> Type {
         or_none("node", Type::Text, "the node"),
         or_none("role", Type::Text, "its role, in the report's language"),
         field("source", Type::Text, "the kind of source"),
-        or_none("command", Type::Text, "the command"),
+        or_none("command", Type::Text, "the command, if it has printed exactly this output"),
+        or_none("request", Type::Text, "what labrun has asked, such as a statement or a URL"),
+        or_none("transcript", Type::Text, "a command that was run for the reader, with its prompt and its output"),
         field("output", Type::Text, "the start of the output"),
         field("left_bytes", Type::Number, "the length of the rest"),
         field("sha256", Type::Text, "the checksum of the output"),

@@ -263,6 +263,7 @@ fn mark(at: u64, word: &str, node: &str) -> Fact {
         source: Source::Fault { fault: word.to_owned(), command: String::new() },
         output: String::new(),
         value: serde_json::json!({ "at": at }),
+        transcript: None,
     }
 }
 

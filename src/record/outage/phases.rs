@@ -23,6 +23,11 @@ impl Phase {
     pub fn took(&self) -> u64 {
         self.to - self.from
     }
+
+    /// False for the time before the fault, and for a phase of less than a tenth of a second.
+    pub fn is_noticeable(&self) -> bool {
+        self.name != "fault" && self.took() >= 100
+    }
 }
 
 /// Divides the gap at the fault and at the events within it. The phases are in order and add up exactly to the gap;

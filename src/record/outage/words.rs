@@ -15,16 +15,12 @@ pub fn lines(outage: &Outage, lang: Lang) -> Vec<String> {
     if outage.unhurt {
         return lines;
     }
-    if outage.phases.len() > 1 {
-        let phases = outage
-            .phases
-            .iter()
-            .map(|phase| format!("{} {}", phase_word(&phase.name, lang), texts::time(phase.took(), lang)));
-        lines.push(format!("  {}", phases.collect::<Vec<_>>().join(" · ")));
-    }
-    for phase in outage.phases.iter().filter(|phase| phase.took() >= NOTICED_MS) {
-        let name = phase_word(&phase.name, lang);
-        lines.extend(outage.cause(&phase.name).map(|cause| format!("  {name}: {}", cause.get(lang))));
+    for phase in outage.phases.iter().filter(|phase| phase.is_noticeable()) {
+        let cause = outage.cause(&phase.name).filter(|_| phase.took() >= NOTICED_MS);
+        let cause = cause.map(|cause| format!(": {}", cause.get(lang))).unwrap_or_default();
+        if outage.phases.len() > 1 || !cause.is_empty() {
+            lines.push(format!("{:>8}  {}{cause}", texts::time(phase.took(), lang), phase_word(&phase.name, lang)));
+        }
     }
     lines.extend(unelected(outage, lang));
     lines
@@ -53,7 +49,7 @@ fn whole(outage: &Outage, lang: Lang) -> String {
         (Lang::Ru, "commands") => "через команды клиента".to_owned(),
         (Lang::En, "commands") => "by the client's commands".to_owned(),
         (Lang::Ru, "direct") => "напрямую".to_owned(),
-        (Lang::En, "direct") => "directly".to_owned(),
+        (Lang::En, "direct") => "on direct connections".to_owned(),
         (Lang::Ru, other) if other.starts_with("entry:") => other.replacen("entry:", "через ", 1),
         (Lang::En, other) if other.starts_with("entry:") => other.replacen("entry:", "through ", 1),
         (_, other) => match other.split_once(':') {
@@ -79,10 +75,10 @@ fn whole(outage: &Outage, lang: Lang) -> String {
             format!("writes {path} were unavailable for {gap} until the run was interrupted{open}")
         }
         (Lang::Ru, true) if outage.unhurt => {
-            format!("сбой не остановил запись; самая долгая пауза между записями {path}: {gap}")
+            format!("запись не прерывалась; самая долгая пауза между записями {path}: {gap}")
         }
         (Lang::En, true) if outage.unhurt => {
-            format!("the fault did not stop writes; the longest pause between writes {path}: {gap}")
+            format!("writes did not stop; the longest pause between writes {path}: {gap}")
         }
         (Lang::Ru, true) => format!("запись {path} была недоступна {gap}"),
         (Lang::Ru, false) => {
@@ -116,33 +112,22 @@ fn unelected(outage: &Outage, lang: Lang) -> Vec<String> {
     lines
 }
 
-/// A short label for the phase that ends with `mark`.
-pub fn phase_word(mark: &str, lang: Lang) -> &str {
-    match (lang, mark) {
-        (Lang::Ru, "fault") => "до сбоя",
-        (Lang::Ru, "detected") => "сбой обнаружен",
-        (Lang::Ru, "lock_free") => "ключ лидера свободен",
-        (Lang::Ru, "lock_taken") => "новый лидер получил ключ",
-        (Lang::Ru, "promoted") => "новый лидер принимает записи",
-        (Lang::Ru, "role_taken") => "роль перешла к другому узлу",
-        (Lang::En, "role_taken") => "another node took the role",
-        (Lang::Ru, "proxy_up") => "HAProxy видит нового лидера",
-        (Lang::Ru, "first_ack") => "первая запись",
-        (Lang::Ru, "unacknowledged") => "подтверждённых записей нет",
-        (Lang::Ru, "first_success") => "первый успешный запрос",
-        (Lang::Ru, "no_success") => "успешных запросов нет",
-        (Lang::En, "first_success") => "first successful request",
-        (Lang::En, "no_success") => "no successful request",
-        (Lang::En, "fault") => "before the fault",
-        (Lang::En, "detected") => "failure detected",
-        (Lang::En, "lock_free") => "the lock is free",
-        (Lang::En, "lock_taken") => "new leader acquired the lock",
-        (Lang::En, "promoted") => "promoted",
-        (Lang::En, "proxy_up") => "HAProxy reports the new leader as up",
-        (Lang::En, "first_ack") => "first write",
-        (Lang::En, "unacknowledged") => "no further write",
-        (_, other) => other,
-    }
+/// What the clients waited for in the phase that ends with `mark`.
+fn phase_word(mark: &str, lang: Lang) -> &str {
+    let (ru, en) = match mark {
+        "detected" => ("ожидание остановки лидера", "waiting for the old leader to stop"),
+        "lock_free" => ("ожидание освобождения ключа", "waiting for a free leader key"),
+        "lock_taken" => ("ожидание выборов", "waiting for the election"),
+        "promoted" => ("ожидание повышения реплики", "waiting for the promotion"),
+        "role_taken" => ("ожидание передачи роли", "waiting for the change of role"),
+        "proxy_up" => ("ожидание проверок HAProxy", "waiting for HAProxy checks"),
+        "first_ack" => ("ожидание успешной записи", "waiting for a successful write"),
+        "unacknowledged" => ("запись так и не возобновилась", "waiting in vain for a write"),
+        "first_success" => ("ожидание успешного запроса", "waiting for a successful request"),
+        "no_success" => ("успешных запросов больше не было", "waiting in vain for an answer"),
+        other => (other, other),
+    };
+    if lang == Lang::Ru { ru } else { en }
 }
 
 #[cfg(test)]
@@ -167,8 +152,10 @@ mod tests {
         seen.causes.insert("first_ack".to_owned(), both("слишком коротко", "too short to show"));
         insta::assert_snapshot!(lines(&seen, Lang::En).join("\n"), @r"
         writes through HAProxy were unavailable for 7.2 s
-          before the fault 0.1 s · failure detected 0.3 s · new leader acquired the lock 0.5 s · HAProxy reports the new leader as up 6.3 s · first write 0.1 s
-          HAProxy reports the new leader as up: reduce inter
+           0.3 s  waiting for the old leader to stop
+           0.5 s  waiting for the election
+           6.3 s  waiting for HAProxy checks: reduce inter
+           0.1 s  waiting for a successful write
         ");
     }
 
@@ -194,8 +181,8 @@ mod tests {
         seen.unhurt = true;
         let found = [Lang::En, Lang::Ru].map(|lang| lines(&seen, lang).join("\n"));
         insta::assert_snapshot!(found.join("\n"), @r"
-        the fault did not stop writes; the longest pause between writes through HAProxy: 0.1 s
-        сбой не остановил запись; самая долгая пауза между записями через HAProxy: 0,1 с
+        writes did not stop; the longest pause between writes through HAProxy: 0.1 s
+        запись не прерывалась; самая долгая пауза между записями через HAProxy: 0,1 с
         ");
     }
 
@@ -208,9 +195,11 @@ mod tests {
         seen.closed = true;
         insta::assert_snapshot!(format!("{}\n{}", open.join("\n"), lines(&seen, Lang::En)[0]), @r"
         writes through HAProxy were unavailable for 1.3 s until the run was interrupted; it is unknown when they resumed
-          before the fault 0.1 s · failure detected 0.3 s · no further write 1.0 s
+           0.3 s  waiting for the old leader to stop
+           1.0 s  waiting in vain for a write
         до прерывания проверки запись через HAProxy была недоступна 1,3 с; когда она возобновилась, неизвестно
-          до сбоя 0,1 с · сбой обнаружен 0,3 с · подтверждённых записей нет 1,0 с
+           0,3 с  ожидание остановки лидера
+           1,0 с  запись так и не возобновилась
         writes through HAProxy were unavailable for 1.3 s until the run was interrupted
         ");
     }

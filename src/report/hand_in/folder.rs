@@ -8,7 +8,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use super::{EVIDENCE, HTML, HandIn, PDF, README};
+use super::{BY_HAND, EVIDENCE, HTML, HandIn, PDF, README};
 use crate::context::sha256;
 use crate::{ReportError, put};
 
@@ -51,7 +51,7 @@ pub fn save_logs(path: &Path, from: &Path) -> Result<PathBuf, ReportError> {
 pub fn ensure_replaceable(path: &Path) -> Result<(), ReportError> {
     let folder = Folder::open(path)?;
     let mut files = Vec::new();
-    for name in [README, EVIDENCE] {
+    for name in [README, EVIDENCE, BY_HAND] {
         if read(&path.join(name))?.is_some_and(|found| !folder.has_written(name, &found)) {
             files.push(name.to_owned());
         }
@@ -121,7 +121,7 @@ impl<'p> Folder<'p> {
 fn is_of_a_report(name: &str) -> bool {
     let is_in =
         |folder, ending| name.strip_prefix(folder).is_some_and(|name| name.ends_with(ending) && !name.contains('/'));
-    is_in("images/", ".svg") || is_in("logs/", ".log") || [README, EVIDENCE, PDF, HTML].contains(&name)
+    is_in("images/", ".svg") || is_in("logs/", ".log") || [README, EVIDENCE, BY_HAND, PDF, HTML].contains(&name)
 }
 
 /// Git on Windows changes the line ends, which is no edit.

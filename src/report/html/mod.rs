@@ -2,13 +2,16 @@
 //! nothing is fetched; the page's content security policy enforces this in the browser.
 
 mod code;
+mod outline;
 mod sanitize;
 mod table;
 
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, Options, Parser, Tag, TagEnd};
 
 use super::draw::Picture;
+use super::files::Files;
 use super::picture::svg::escape;
+use super::words::Words;
 use table::Table;
 
 /// The Markdown dialect of reports: CommonMark with GFM's tables and strikethrough.
@@ -17,9 +20,16 @@ pub fn options() -> Options {
 }
 
 /// The complete page for the Markdown.
-pub fn page(markdown: &str, title: &str, lang: &str, styles: &[&str], pictures: &[Picture]) -> String {
+pub fn page(
+    files: &Files,
+    (title, lang): (&str, &str),
+    words: &Words,
+    styles: &[&str],
+    pictures: &[Picture],
+) -> String {
     let css: String = styles.iter().map(|css| css.replace('<', "")).collect();
-    let body = body(markdown, pictures);
+    let [report, evidence, by_hand] = [&files.report, &files.evidence, &files.by_hand].map(|text| body(text, pictures));
+    let body = outline::joined(&report, &(by_hand + &evidence), words);
     format!(
         concat!(
             "<!doctype html>\n<html lang=\"{lang}\">\n<head>\n<meta charset=\"utf-8\">\n",
@@ -164,13 +174,16 @@ fn verdict_class(text: &str) -> Option<&'static str> {
     })
 }
 
+/// Whether an anchor is that of a fact, or of another entry of the evidence.
+fn is_evidence(anchor: &str) -> bool {
+    let is_number = |digits: &str| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
+    anchor.strip_prefix('f').is_some_and(is_number) || matches!(anchor, "roles" | "record" | "settings")
+}
+
 /// Links within the page, and links to the web from the lab's own texts. Other schemes do not become links.
 fn link(target: &str) -> String {
     let anchor = target.strip_prefix(super::hand_in::EVIDENCE).unwrap_or(target);
-    let fact = anchor
-        .strip_prefix("#f")
-        .is_some_and(|digits| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()));
-    let class = if fact || matches!(anchor, "#roles" | "#record" | "#settings") { " class=\"ref\"" } else { "" };
+    let class = if anchor.strip_prefix('#').is_some_and(is_evidence) { " class=\"ref\"" } else { "" };
     let safe =
         target.starts_with('#') || ["http://", "https://", "mailto:"].iter().any(|scheme| target.starts_with(scheme));
     if safe { format!("<a{class} href=\"{}\">", escape(target)) } else { format!("<a{class}>") }

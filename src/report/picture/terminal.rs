@@ -20,10 +20,10 @@ const KEPT: usize = 3;
 /// One command with its output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// The node and the time, shown as a comment above the command. May be empty.
+    /// The step and its node, shown as a comment above the command. May be empty.
     pub note: String,
-    /// The command, which may have several lines. None for output without a command.
-    pub command: Option<String>,
+    /// The command, which may have several lines.
+    pub command: String,
     /// The output.
     pub output: String,
 }
@@ -48,7 +48,7 @@ pub fn draw(
     let widest = entries
         .iter()
         .flat_map(|entry| {
-            let command = entry.command.iter().flat_map(|text| text.lines()).map(|line| width(line) + 2);
+            let command = entry.command.lines().map(|line| width(line) + 2);
             command.chain(entry.output.lines().map(width)).chain([width(&entry.note) + 2])
         })
         .max()
@@ -99,7 +99,7 @@ fn lines_of(entry: &Entry, columns: usize, most: usize, more: &impl Fn(usize) ->
         let note = wrap_words(&format!("# {}", entry.note), columns);
         lines.extend(note.into_iter().map(|text| Line { class: "lr-mono lr-dim", prompt: false, text }));
     }
-    for (place, text) in entry.command.iter().flat_map(|text| text.lines()).enumerate() {
+    for (place, text) in entry.command.lines().enumerate() {
         for (part, text) in wrap_words(&expand_tabs(text), columns - 2).into_iter().enumerate() {
             let prompt = place == 0 && part == 0;
             lines.push(Line { class: "lr-mono lr-cmd", prompt, text: format!("  {text}") });
@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     fn entry(command: &str, output: &str) -> Entry {
-        Entry { note: String::new(), command: Some(command.to_owned()), output: output.to_owned() }
+        Entry { note: String::new(), command: command.to_owned(), output: output.to_owned() }
     }
 
     fn drawn(entries: &[Entry], most: usize) -> String {

@@ -16,12 +16,12 @@ use crate::deadlines::{Allowed, allowed, millis};
 use crate::steps;
 use crate::steps::limit::{Limit, TRY_LIMIT, no_answer};
 use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
-use crate::{Cancel, cancellation};
-use labrun_deploy::Awaited;
+use crate::{Cancel, Observation, cancellation, transcripts};
+use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
 use labrun_lab::model::{Budget, Deadline, FaultKind, Lang, Span, Step, StepAction, Text};
 use labrun_operation::wait::{Answer, Unmet, until};
-use labrun_record::{Event, StepResult, Verdict, definition, texts};
+use labrun_record::{Event, StepResult, Transcript, Verdict, definition, texts};
 
 /// The minimum time for an attempt, even if less is left.
 pub(super) const LEAST_TRY: Duration = Duration::from_secs(1);
@@ -173,7 +173,12 @@ impl CheckRun<'_> {
             if unanswered > 0 {
                 seen.observation.output += &format!("\n(earlier attempts without a result: {unanswered})");
             }
-            let fact = self.run.recorder.observed(name, began_ms, seen.observation);
+            let span = (began_ms, self.run.recorder.now_ms());
+            let transcript = match (ruling.verdict, &end) {
+                (Verdict::Pass, End::Decided | End::Watched(_)) => self.transcript(&result.id, &seen.observation).await,
+                _ => None,
+            };
+            let fact = self.run.recorder.transcribed(name, span, seen.observation, transcript);
             if let Some(workload) = judged_workload(step) {
                 self.run.workloads.attach_fact(workload, &fact);
             }
@@ -199,6 +204,17 @@ impl CheckRun<'_> {
             _ => (ruling.verdict, explained),
         };
         self.scope.captures.extend(ruling.captures);
+    }
+
+    /// Under other faults than stopped nodes, a command could hang and delay the next step.
+    async fn transcript(&self, step: &str, seen: &Observation) -> Option<Transcript> {
+        let faults = self.run.faults.in_effect();
+        let are_down = faults.iter().all(|fault| matches!(fault.spec().kind, FaultKind::Stop | FaultKind::Kill));
+        let is_wanted = are_down && matches!(self.run.world.deployment().placement, Placement::Attached(_));
+        if !is_wanted || !transcripts::is_shown(self.run.lab.get().report_library(), &self.check.check.name, step) {
+            return None;
+        }
+        Box::pin(transcripts::of(seen, !faults.is_empty(), self.run.world)).await
     }
 
     /// Repeats attempts until one decides the step, and returns the last one.

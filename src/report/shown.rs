@@ -1,0 +1,145 @@
+//! How a fact is shown. Only a command that has printed this output gets a prompt; anything else is labrun's observation.
+
+use serde_json::Value;
+
+use super::commands::{self, one_block, quoted};
+use super::evidence::Evidence;
+use super::markdown::{code, escape, fence, printable};
+use super::words::Words;
+use labrun_record::{Fact, Source, SqlStage, Verdict};
+
+/// The lines of an observation in the report. The evidence has the rest.
+const LINES: usize = 12;
+const LINES_OF_LOG: usize = 5;
+const LINES_OF_FAILURE: usize = 24;
+
+/// A command and what it has printed.
+pub struct Terminal {
+    pub command: String,
+    pub output: String,
+}
+
+/// The terminal for a fact, if there is one.
+pub fn terminal(fact: &Fact, evidence: &Evidence) -> Option<Terminal> {
+    let project = evidence.own_project();
+    if let Some(ran) = &fact.transcript {
+        return project?.terminal(ran);
+    }
+    let output = match &fact.source {
+        Source::Exec { .. } => of_program(&fact.value)?,
+        Source::Sql { statement, client, .. } if project.is_none() && client.stage == SqlStage::Whole => {
+            of_query(fact, statement, evidence)?
+        }
+        _ => return None,
+    };
+    let command = match (project, &fact.source) {
+        (Some(project), Source::Exec { argv }) => project.command("exec", fact.node.as_deref()?, argv)?,
+        _ => commands::of(fact, evidence.run())?,
+    };
+    Some(Terminal { command, output })
+}
+
+/// The fact's own text has labrun's notes. A program that was killed, repeated or cut short has no such output.
+fn of_program(result: &Value) -> Option<String> {
+    let is_whole = result["code"].is_number() && result["partial"].is_null() && result["results"].is_null();
+    is_whole.then_some(format!("{}{}", result["stdout"].as_str()?, result["stderr"].as_str()?))
+}
+
+/// `labrun sql` prints the table of one query as a step records it, but other words for errors and other statements.
+fn of_query(fact: &Fact, statement: &str, evidence: &Evidence) -> Option<String> {
+    let step = commands::step_of(fact, evidence.run())?.definition.as_ref();
+    let is_repeated = step.is_some_and(|step| step["sql"]["sessions"].as_u64() > Some(1) || step["repeat"].is_u64());
+    if is_repeated || statement.trim_end().trim_end_matches(';').contains(';') {
+        return None;
+    }
+    let count = fact.value["rows"].as_array()?.len();
+    let end = if count == 1 { "\n(1 row)".to_owned() } else { format!("\n({count} rows)") };
+    Some(format!("{}{end}", fact.output.rsplit_once(&end)?.0))
+}
+
+/// What labrun has asked, such as a statement or a URL.
+pub fn request(fact: &Fact) -> Option<String> {
+    match &fact.source {
+        Source::Sql { statement, .. } => Some(one_block(statement)),
+        Source::Http { method, url, .. } => Some(format!("{method} {url}")),
+        Source::Operation { method, url, body, .. } => Some(format!("{method} {url} {body}")),
+        Source::Dcs { path, .. } | Source::Deletion { path, .. } | Source::Edit { file: path } => Some(path.clone()),
+        Source::Exec { argv } => Some(Vec::from_iter(argv.iter().map(|word| quoted(word))).join(" ")),
+        _ => None,
+    }
+}
+
+/// The Markdown below the caption of an observation: a table, or the request and an excerpt.
+pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
+    let words = evidence.words();
+    let has_passed = commands::step_of(fact, evidence.run()).is_none_or(|step| step.verdict == Verdict::Pass);
+    let table = match &fact.source {
+        _ if !has_passed => None,
+        // The caption says it all.
+        Source::Fault { fault, .. } if ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
+            Some(String::new())
+        }
+        Source::Cluster => members(&fact.value["cluster"]["members"], words),
+        Source::Haproxy { .. } => servers(&fact.value["servers"], words),
+        _ => None,
+    };
+    table.unwrap_or_else(|| {
+        let most = match fact.source {
+            _ if !has_passed => LINES_OF_FAILURE,
+            Source::Logs { .. } => LINES_OF_LOG,
+            _ => LINES,
+        };
+        let output = excerpt(&fact.output, most);
+        let output = if output.is_empty() { words.label("empty_output").to_owned() } else { output };
+        match (request(fact), &fact.source) {
+            (Some(statement), Source::Sql { .. }) => fence(&format!("{statement}\n\n{output}"), "text"),
+            (Some(request), _) => format!("{}\n\n{}", code(&request), fence(&output, "text")),
+            (None, _) => fence(&output, "text"),
+        }
+    })
+}
+
+/// The first and the last lines.
+fn excerpt(output: &str, most: usize) -> String {
+    let output = printable(output);
+    let mut lines = Vec::from_iter(output.trim_end().lines());
+    if lines.len() > most {
+        lines.splice(most / 2..lines.len() - (most - 1) / 2, ["…"]);
+    }
+    lines.join("\n")
+}
+
+fn members(members: &Value, words: &Words) -> Option<String> {
+    let row = |member: &Value| {
+        let role = words.role(member["role"].as_str().unwrap_or_default()).to_owned();
+        let state = if member["role"] == "down" { String::new() } else { cell(&member["state"]) };
+        vec![cell(&member["node"]), role, state, cell(&member["timeline"])]
+    };
+    table(&["node", "role", "state", "timeline"], members.as_array()?.iter().map(row).collect(), words)
+}
+
+fn servers(servers: &Value, words: &Words) -> Option<String> {
+    let servers = servers.as_array()?;
+    let has_sections = servers.iter().any(|server| server["section"] != servers[0]["section"]);
+    let row = |server: &Value| {
+        let section = if has_sections { cell(&server["section"]) + "/" } else { String::new() };
+        let check = format!("{} {}", cell(&server["check_status"]), cell(&server["check_code"]));
+        vec![section + &cell(&server["name"]), cell(&server["status"]), check]
+    };
+    table(&["server", "state", "server_check"], servers.iter().map(row).collect(), words)
+}
+
+fn cell(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+fn table(labels: &[&str], rows: Vec<Vec<String>>, words: &Words) -> Option<String> {
+    let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
+    let head = line(labels.iter().map(|label| escape(words.label(label))).collect());
+    let body = String::from_iter(rows.iter().map(|row| line(row.iter().map(|cell| escape(cell.trim())).collect())));
+    (!rows.is_empty()).then(|| head + &line(vec!["---".to_owned(); labels.len()]) + &body)
+}
