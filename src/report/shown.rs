@@ -45,14 +45,15 @@ fn of_program(result: &Value) -> Option<String> {
     is_whole.then_some(format!("{}{}", result["stdout"].as_str()?, result["stderr"].as_str()?))
 }
 
-/// `labrun sql` prints the table of one query as a step records it, but other words for errors and other statements.
+/// `labrun sql` prints the table of one query as a step records it, but other words for NULL, errors and other statements.
 fn of_query(fact: &Fact, statement: &str, evidence: &Evidence) -> Option<String> {
     let step = commands::step_of(fact, evidence.run())?.definition.as_ref();
     let is_repeated = step.is_some_and(|step| step["sql"]["sessions"].as_u64() > Some(1) || step["repeat"].is_u64());
     if is_repeated || statement.trim_end().trim_end_matches(';').contains(';') {
         return None;
     }
-    let count = fact.value["rows"].as_array()?.len();
+    let has_null = |row: &Value| row.as_array().is_some_and(|cells| cells.contains(&Value::Null));
+    let count = fact.value["rows"].as_array().filter(|rows| !rows.iter().any(has_null))?.len();
     let end = if count == 1 { "\n(1 row)".to_owned() } else { format!("\n({count} rows)") };
     Some(format!("{}{end}", fact.output.rsplit_once(&end)?.0))
 }

@@ -120,7 +120,7 @@ fn the_printed_commands_of_two_sessions_give_the_printed_result() {
     ];
     let run = lab.gives(&steps, "pass", "");
     let report = lab.report();
-    assert!(report.contains("$ labrun sql --on db --session writer BEGIN"), "{report}");
+    assert!(report.contains("\nlabrun sql --on db --session writer BEGIN"), "{report}");
     let script = Vec::from_iter(report.lines().filter(|line| line.starts_with("labrun sql"))).join("\n");
     let mut shell = Command::new("/bin/sh");
     shell.env("PATH", Path::new(env!("CARGO_BIN_EXE_labrun")).parent().unwrap()).env("LABRUN_LANG", "en");

@@ -46,7 +46,8 @@ impl OneCheck {
 
     pub fn report(&self) -> String {
         self.0.labrun(&["report", "--lang", "en"]).ends(0);
-        fs::read_to_string(self.0.output.join("one/runs/latest/report.en.md")).unwrap()
+        let read = |name| fs::read_to_string(self.0.output.join(format!("one/runs/latest/{name}.en.md")));
+        read("report").unwrap() + &read("by-hand").unwrap_or_default() + &read("evidence").unwrap()
     }
 
     /// The number of rows in a table of the node `db`.

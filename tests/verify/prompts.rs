@@ -17,10 +17,11 @@ parts:
     title: All
     proves: The program `printf` runs.
     steps:
-      - sql: {on: db, run: "CREATE TABLE t (a int, b text); INSERT INTO t VALUES (1, NULL), (2, 'x')"}
+      - sql: {on: db, run: "CREATE TABLE t (a int, b text); INSERT INTO t VALUES (1, 'w'), (2, 'x')"}
       - title: The rows
         sql: {on: db, run: SELECT * FROM t ORDER BY a}
         expect: [count == 2, step_ms < 60000]
+      - sql: {on: db, run: SELECT NULL}
       - sql: {on: db, run: SELECT 1 / 0}
         expect: [sqlstate == '22012']
       - title: A title that explains this step
@@ -52,7 +53,7 @@ fn each_command_with_a_prompt_prints_its_output_again() {
     assert_eq!(terminals.len(), 2, "the other two have notes of labrun in the evidence");
     let mut commands =
         Vec::from_iter(terminals.iter().map(|it| it.split("\n```").next().unwrap().split_once('\n').unwrap()));
-    let rows = " a |  b\n---+------\n 1 | NULL\n 2 | x\n(2 rows)";
+    let rows = " a | b\n---+---\n 1 | w\n 2 | x\n(2 rows)";
     assert!(evidence.contains(rows), "{evidence}");
     commands.push(("labrun sql --on db 'SELECT * FROM t ORDER BY a'", rows));
     for (command, output) in commands {

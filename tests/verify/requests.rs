@@ -54,7 +54,7 @@ fn requests_reach_a_service_and_their_outage_is_measured_without_showing_secrets
     assert!(outage.is_http() && outage.closed && !outage.unhurt && outage.fault == "kill", "{outage:?}");
     assert!(terminal.contains("HTTP requests failed") && report.contains("Failed HTTP requests"), "{terminal}");
     let picture = read("images/web-outage-outage.en.svg");
-    assert!(picture.contains("first successful request") && picture.contains("SIGKILL web"), "{picture}");
+    assert!(picture.contains("waiting for a successful request") && picture.contains("SIGKILL web"), "{picture}");
     for text in [&terminal, &report, &rechecked] {
         let is_about_sql = |line: &&str| ["writes", "stored rows", "election"].iter().any(|word| line.contains(word));
         assert_eq!(text.lines().filter(|line| !line.contains("export compose")).find(is_about_sql), None);

@@ -35,6 +35,8 @@ steps:
       - acked > 0
     expect:
       - overlap == []
+      # Asynchronous replication loses writes here.
+      - lost_count is not none
 finally:
   - id: healed
     fault: {do: heal, on: all}
