@@ -183,9 +183,9 @@ fn nothing_mentions_a_cluster_that_does_not_exist() {
         texts.extend(
             commands.map(|(words, code)| sandbox.labrun(&[&["--lang", lang], words].concat()).ends(code).all()),
         );
-        texts.push(
-            std::fs::read_to_string(sandbox.output.join(format!("services/runs/latest/report.{lang}.md"))).unwrap(),
-        );
+        let read =
+            |name| std::fs::read_to_string(sandbox.output.join(format!("services/runs/latest/{name}.{lang}.md")));
+        texts.push(["report", "by-hand", "evidence"].map(|name| read(name).unwrap()).concat());
     }
     for word in ["cluster", "leader", "zookeeper", "patroni", "`ttl`", "role", "кластер", "лидер", "роли"]
     {

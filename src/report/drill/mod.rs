@@ -89,7 +89,7 @@ fn part(layout: &Layout<'_>, cluster: &ClusterFacts, part: &Rehearsal<'_>, paths
         None => words.label("not_measured").to_owned(),
     };
     let longest = |outage: &Outage| {
-        let phases = phases(outage).into_iter().filter(|phase| phase.name != "fault" || phase.took() >= 1_000);
+        let phases = phases(outage).into_iter().filter(|phase| phase.is_noticeable() || phase.took() >= 1_000);
         let phases = phases.map(|phase| format!("{} {}", words.phase(&phase.name), format::millis(phase.took(), lang)));
         json!({
             "path": words.path(&outage.path),

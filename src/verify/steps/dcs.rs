@@ -117,9 +117,10 @@ fn value(answer: &Answer) -> Value {
             "value": key.as_ref().map(DcsKey::value),
             "owner": key.as_ref().map_or(0, |key| key.owner),
             "children": children,
+            "role": null,
         }),
         Err(error) => {
-            json!({ "exists": false, "value": null, "owner": 0, "children": [], "error": error.to_string() })
+            json!({ "exists": false, "value": null, "owner": 0, "children": [], "role": null, "error": error.to_string() })
         }
     }
 }
