@@ -54,7 +54,7 @@ sed -e "s|$work/||g" -e "s|$(dirname "$labrun")/||g" output/ha-postgres/runs/lat
     sed '/<body/q' report.html
     echo '<div style="position: absolute; inset: -24px 24px 0; display: grid; grid-template-columns: 1fr 1fr; gap: 40px"><div>'
     sed -n '/<h2 [^>]*>Result</,/<\/table>/p' report.html
-    sed -n '/<h2 [^>]*>Conclusion</,/<\/ol>/p' report.html
+    sed -n '/<h2 [^>]*>Goal</,/<\/p>/p' report.html
     echo '</div><div style="padding-top: 60px">'
     sed -n '/The outage was measured/,/shortens the outage/p' report.html
 } >excerpt.html
@@ -62,7 +62,7 @@ if [ "$(grep -c '^<h2 ' excerpt.html)" != 2 ]; then
     echo "the headings of the report have changed: correct them in scripts/pictures.sh" >&2
     exit 1
 fi
-screenshot report 1560,740 "file://$work/excerpt.html"
+screenshot report 1560,580 "file://$work/excerpt.html"
 
 echo "Five submissions: two correct ones, two with a mistake, one without a project" >&2
 for student in 1 2 3 4; do
