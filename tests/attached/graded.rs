@@ -6,6 +6,11 @@ use crate::attached::project::{Project, docker, with_base_images};
 
 /// Grades a copy of a folder in `tests/projects`, and returns its row of marks.csv, followed by its result.json.
 fn graded(student: &str, source: &str, edit: impl Fn(String) -> String) -> String {
+    graded_with(student, source, &[], edit)
+}
+
+/// The same with further files.
+fn graded_with(student: &str, source: &str, more: &[(&str, &str)], edit: impl Fn(String) -> String) -> String {
     with_base_images();
     let project = Project::new(None);
     let (submissions, marks) = (project.output().join("submissions"), project.output().join("marks"));
@@ -15,6 +20,7 @@ fn graded(student: &str, source: &str, edit: impl Fn(String) -> String) -> Strin
         let text = edit(std::fs::read_to_string(file.path()).unwrap());
         std::fs::write(submissions.join(student).join(file.file_name()), text).unwrap();
     }
+    more.iter().for_each(|(name, text)| std::fs::write(submissions.join(student).join(name), text).unwrap());
     let [from, to] = [&submissions, &marks].map(|path| path.to_str().unwrap());
     println!("{}", project.labrun(&["grade", from, "--to", to, "--backend", "docker", "--lang", "en"]).all());
     let result = std::fs::read_to_string(marks.join(student).join("result.json")).unwrap();
@@ -34,9 +40,13 @@ pub fn a_project_that_scripts_put_together_gets_all_points() {
 
 pub fn a_cluster_whose_etcd_needs_a_password_gets_all_points() {
     let check = "etcdctl user add root:word; etcdctl user grant-role root root; etcdctl --user root:word auth enable";
-    let row = graded("login", "working/etcd", |text| {
+    // etcd's own image has no shell for that.
+    let image =
+        "FROM debian:12-slim\nRUN apt-get update && apt-get install -y etcd-server etcd-client\nCMD [\"etcd\"]\n";
+    let row = graded_with("login", "working/etcd", &[("Dockerfile.etcd", image)], |text| {
         text.replace("ttl: 20", "ttl: 20\n    synchronous_mode: true")
             .replace("etcd3:\n", "etcd3:\n  username: root\n  password: word\n")
+            .replace("image: quay.io/coreos/etcd:v3.5.21", "build: {context: ., dockerfile: Dockerfile.etcd}")
             .replace("[CMD, etcdctl, endpoint, health]", check)
     });
     assert!(row.starts_with("login,5,5,graded"), "{row}");

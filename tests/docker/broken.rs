@@ -27,7 +27,7 @@ pub fn taken() {
     let sandbox = Sandbox::new();
     let theirs = sandbox.container("pg-slave");
     let body = ContainerCreateBody {
-        image: Some("haproxy:2.4".to_owned()),
+        image: Some(labrun::images::name_in_engine("haproxy:2.4")),
         labels: Some(HashMap::from([("com.docker.compose.project".to_owned(), "homework".to_owned())])),
         ..Default::default()
     };
