@@ -51,13 +51,13 @@ dist: packages ## Build the files of a release in target/dist: archive, Debian p
 dist-test: ## Install each file of `make dist` in a clean container and run the reference lab there (ten minutes).
 	@sh scripts/dist/test.sh
 
-lint: ## Check the formatting, the warnings of clippy, and the licences.
+lint: ## Check the formatting, the warnings of clippy and rustdoc, and the licences.
 	@CARGO="$(CARGO)" sh scripts/lint.sh
 
-SIMULATOR = CARGO="$(CARGO)" sh scripts/simulate.sh
+SIMULATOR = $(CARGO) test --locked --test simulator
 
 simulate: ## Simulate the agent in every focus and scenario (LABRUN_SIM_COUNT seeds), and check that weakened rules are detected.
-	$(SIMULATOR) -- --skip a_sample --nocapture
+	$(SIMULATOR) -- --include-ignored --skip a_sample --skip soak --nocapture
 
 replay: ## Simulate only LABRUN_SIM_SEED of LABRUN_SIM_FOCUS and print its events.
 	$(SIMULATOR) replay -- --nocapture
@@ -66,7 +66,7 @@ soak: ## Simulate the agent with new seeds until you stop it.
 	$(SIMULATOR) soak -- --ignored --nocapture
 
 conformance: packages patroni ## Run all scenarios with labrun-agent, with Patroni, and with both in one cluster (two hours).
-	LABRUN_CONFORMANCE=full LABRUN_CONFORMANCE_DCS=$${LABRUN_CONFORMANCE_DCS:-zookeeper} $(CARGO) test -p labrun-agent --test conformance -- --test-threads 3
+	LABRUN_TEST_TIER=full LABRUN_CONFORMANCE=full LABRUN_CONFORMANCE_DCS=$${LABRUN_CONFORMANCE_DCS:-zookeeper} $(CARGO) test -p labrun-agent --test conformance -- --test-threads 3
 
 soak-faults: ## Inject random faults into a cluster of three nodes under load. LABRUN_FAULTS: how many (200); also LABRUN_FAULTS_SEED, LABRUN_FAULTS_LONGEST, LABRUN_FAULTS_MODE (synchronous, quorum or asynchronous), LABRUN_FAULTS_TAKEOVER, LABRUN_CONFORMANCE_DCS=etcd.
 	LABRUN_FAULTS=$${LABRUN_FAULTS:-200} $(CARGO) test -p labrun-agent --test conformance -- --exact $${LABRUN_CONFORMANCE_DCS:-zookeeper}::labrun::random_faults

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the formatting, the warnings of clippy and, if cargo-deny is installed, licences and advisories: `make lint`.
+# Checks the formatting, the warnings of clippy and rustdoc and, if cargo-deny is installed, licences and advisories: `make lint`.
 set -eu
 cd "$(dirname "$0")/.."
 cargo=${CARGO:-cargo}
@@ -10,9 +10,8 @@ for component in fmt clippy; do
     fi
 done
 "$cargo" fmt --all --check
-# cargo fmt does not follow the macro that lists these files.
-rustfmt --edition 2024 --check src/lint/rules/*/*.rs
-"$cargo" clippy --workspace --all-targets --features labrun-agent-core/simulation,labrun-agent/benchmark --locked -- -D warnings
+"$cargo" clippy --all-targets --all-features --locked -- -D warnings
+RUSTDOCFLAGS='-D warnings' "$cargo" doc --no-deps --locked
 if command -v cargo-deny >/dev/null 2>&1; then
     "$cargo" deny check
 else

@@ -4,26 +4,19 @@ set -eu
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}
 programs=$(mktemp)
-images=''
-trap 'rm -f "$programs"; [ -z "$images" ] || kill "$images" 2>/dev/null || true' EXIT
+trap 'rm -f "$programs"' EXIT
 trap 'exit 130' INT TERM
 
 # This also builds labrun, labrun-agent and the runner. `cargo build` would compile most crates again, with other features.
 "${CARGO:-cargo}" test --workspace --locked --no-run --message-format json-render-diagnostics >"$programs"
-# The images are built once, before the tests that share them. That mostly waits for downloads and the disk, so the simulator
-# is compiled at the same time. They get names of their own, so that no other project of this user is built on them.
+# The images are built once, before the tests that share them. They get names of their own, so that no other project of this
+# user is built on them.
 export LABRUN_IMAGE_PREFIX=labrun-test/
 if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
-    "$target/debug/labrun" images build </dev/null >/dev/null 2>&1 &
-    images=$!
-fi
-sh scripts/simulate.sh --no-run --message-format json-render-diagnostics >>"$programs"
-if [ -n "$images" ]; then
-    if ! wait "$images"; then
+    if ! "$target/debug/labrun" images build </dev/null >/dev/null 2>&1; then
         echo "The tests pull the official images, because this command fails: LABRUN_IMAGE_PREFIX=$LABRUN_IMAGE_PREFIX $target/debug/labrun images build" >&2
-        unset LABRUN_IMAGE_PREFIX
+        export LABRUN_IMAGE_PREFIX=
     fi
-    images=''
 fi
 
 # The runner replaces this shell, so that it receives the signals. Tests send SIGINT and SIGQUIT, which a shell ignores for

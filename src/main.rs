@@ -7,5 +7,6 @@ fn main() -> ExitCode {
     if labrun_agent::cli::is_called() {
         return labrun_agent::cli::main(commit);
     }
+    labrun_lab::library::install(labrun_builtin::FILES);
     labrun_cli::main(commit)
 }

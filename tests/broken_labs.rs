@@ -337,6 +337,19 @@ fn a_proxy_that_would_connect_to_replicas() {
 }
 
 #[test]
+fn a_health_path_is_judged_as_the_agent_answers_it() {
+    let warnings = |path: &str| {
+        let lab = labrun::lab::library::builtin("labs/ha-postgres/lab.yaml").unwrap();
+        let lab = lab.replacen("inter: 3s", &format!("inter: 3s\n        check_path: {path}"), 1);
+        let loaded = labrun::lab::load_text("lab", &lab).unwrap();
+        Vec::from_iter(loaded.warnings.iter().map(|warning| warning.message.to_string()))
+    };
+    assert_eq!(warnings("/primary/"), [""; 0]);
+    assert_eq!(warnings("/health"), ["`/health` also returns 200 on replicas"]);
+    assert_eq!(warnings("/liveness"), ["`/liveness` returns 200 on no node"]);
+}
+
+#[test]
 fn settings_that_show_a_mistake_are_warnings_but_other_addresses_are_errors() {
     let servers = "inter: 1s\n        mode: http\n        check: tcp\n        check_expect: \"status 200 # x\"\n        \
                    servers: [{node: pg-a, port: 5433}, {node: gone}, {node: pg-b, check: false}]";

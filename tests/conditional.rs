@@ -26,9 +26,11 @@ mod quotes;
 #[allow(dead_code, reason = "shared with the tests of deployments")]
 mod support;
 
-use libtest_mimic::{Arguments, Trial, run};
+use std::process::ExitCode;
 
-fn main() {
+use libtest_mimic::Trial;
+
+fn main() -> ExitCode {
     let groups = [
         attached::trials,
         browser::trials,
@@ -44,7 +46,7 @@ fn main() {
         mutants::trials,
         newest::trials,
     ];
-    run(&Arguments::from_args(), groups.iter().flat_map(|trials| trials()).collect()).exit();
+    labrun_test_runner::run("conditional", groups.iter().flat_map(|trials| trials()).collect()).unwrap()
 }
 
 /// The tests of a group. They are ignored if `missing` says what the machine lacks.

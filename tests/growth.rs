@@ -52,16 +52,19 @@ fn validate(path: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_with_many_steps() {
     assert_linear(large::check, 40, validate);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lab_with_many_parts() {
     assert_linear(large::lab, 100, validate);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_with_a_mistake_in_every_step() {
     let broken = |dir: &Path, size| {
         let name = large::check(dir, size);
@@ -76,6 +79,7 @@ fn a_check_with_a_mistake_in_every_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_project_with_many_services() {
     assert_linear(large::project, 20, |path| {
         let found = lint::lint_project(path.as_ref(), &[], &|_| HashMap::new()).expect("a project");

@@ -2,14 +2,10 @@
 //! out on a node, and the simulator on models.
 
 pub mod clock;
-pub mod cluster;
-pub mod config;
 pub mod controller;
 pub mod decide;
 pub mod exit;
 pub mod guard;
-pub mod haproxy;
 pub mod pgbouncer;
 
-/// The name of the agent's program.
-pub const NAME: &str = "labrun-agent";
+pub use labrun_formats::{AGENT as NAME, cluster, config, haproxy, health_path};

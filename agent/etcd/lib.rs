@@ -22,7 +22,7 @@ pub use answer::{DENIED, number, term};
 pub use client::{Client, Repeat, Tls};
 pub use connection::not_connected;
 pub use keys::{Key, below, keys};
-pub use labrun_agent_core::config::{Domain, Endpoint, Etcd as Settings};
+pub use labrun_formats::config::{Domain, Endpoint, Etcd as Settings};
 pub use watch::Watch;
 
 /// Why a request failed.

@@ -18,6 +18,6 @@ mod task;
 pub mod tls;
 pub mod watchdog;
 
-pub use labrun_agent_core::{cluster, config, controller, decide, exit, haproxy, pgbouncer};
+pub use labrun_agent_core::{cluster, config, controller, decide, exit, haproxy, health_path, pgbouncer};
 pub use labrun_etcd::base64;
 pub use labrun_supervise as supervise;

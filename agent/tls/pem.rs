@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
 use super::{Error, legacy};
-use labrun_agent_core::config::Secret;
+use labrun_formats::config::Secret;
 
 fn read(path: &Path) -> Result<Zeroizing<String>, Error> {
     let text = std::fs::read_to_string(path);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::timing::HealthChecks;
 use labrun_compose::Submission;
-use labrun_compose::haproxy::{Haproxy, Pool, SECTIONS, Section};
+use labrun_compose::haproxy::{Haproxy, Pool, Section};
 use labrun_compose::routing::{entry, has_sql_port, leads_to_leader};
 use labrun_lab::model::Topology;
 use labrun_observe::haproxy::Page;
@@ -65,7 +65,7 @@ pub fn health_checks(submission: &Submission) -> HealthChecks {
     let mut running = submission.proxies.iter().filter(|(_, service)| service.is_some());
     let (Some((haproxy, _)), None) = (running.next(), running.next()) else { return HealthChecks::new() };
     let Some(pool) = entry(haproxy, submission) else { return HealthChecks::new() };
-    let servers = server_settings(&haproxy.file.text, &pool.name);
+    let servers = Vec::from_iter(pool.servers.iter().map(|server| server.timings.clone()));
     let mut common = servers.first().cloned().unwrap_or_default();
     common.retain(|name, value| servers.iter().all(|server| server.get(name) == Some(value)));
     // With these options, a server that comes up is not checked every `inter`.
@@ -73,37 +73,6 @@ pub fn health_checks(submission: &Submission) -> HealthChecks {
         common.remove("inter");
     }
     common
-}
-
-/// The settings of each server of a section: its own, and those that it inherits from the section and from `defaults`.
-fn server_settings(text: &str, section: &str) -> Vec<HealthChecks> {
-    let options = |words: &[&str]| -> HealthChecks {
-        let value = |name: &str| words.windows(2).find(|pair| pair[0] == name).map(|pair| pair[1].to_owned());
-        let names = ["inter", "fastinter", "downinter", "fall", "rise"];
-        names.into_iter().filter_map(|name| Some((name, value(name)?))).collect()
-    };
-    let (mut defaults, mut current, mut servers) = (HealthChecks::new(), HealthChecks::new(), Vec::new());
-    let (mut in_defaults, mut in_section) = (false, false);
-    for line in text.lines() {
-        let words: Vec<&str> = line.split('#').next().unwrap_or_default().split_whitespace().collect();
-        match words.as_slice() {
-            [kind, rest @ ..] if SECTIONS.contains(kind) => {
-                in_defaults = *kind == "defaults";
-                in_section = ["listen", "backend"].contains(kind) && rest.first() == Some(&section);
-                current = if in_defaults || rest.contains(&"from") { HealthChecks::new() } else { defaults.clone() };
-            }
-            ["timeout", "check", value, ..] => current.extend([("timeout check", (*value).to_owned())]),
-            ["default-server", rest @ ..] => current.extend(options(rest)),
-            ["server", _, rest @ ..] if in_section => {
-                servers.push(current.clone().into_iter().chain(options(rest)).collect());
-            }
-            _ => {}
-        }
-        if in_defaults {
-            defaults.clone_from(&current);
-        }
-    }
-    servers
 }
 
 /// The section with the statistics page, and its port.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labrun_agent_core::haproxy as parser;
+use labrun_formats::haproxy as parser;
 use parser::lines;
 pub use parser::{Bind, Check, Pool, SECTIONS, Server, Word};
 

@@ -1,6 +1,7 @@
 //! Which pools of HAProxy lead to PostgreSQL, and on which nodes their health checks pass.
 
 use crate::haproxy::{Check, Haproxy, Pool, Server};
+use crate::lab::HealthPath;
 use crate::member::Member;
 use crate::submission::Submission;
 use crate::surroundings::is_external;
@@ -19,26 +20,14 @@ pub fn leads_to_leader(pool: &Pool) -> bool {
     passes(&pool.check) == Passes::Leader
 }
 
-/// See "Health check endpoints" in the REST API section of Patroni's documentation. Unknown paths return 503.
 pub fn passes(check: &Check) -> Passes {
     let Check::Http { method, path, expect, .. } = check else { return Passes::Everyone };
-    let route = path.split('?').next().unwrap_or(path);
-    let has = |words: &[&str]| words.iter().any(|word| route.contains(word));
-    // These return 200 on every node, but they need a request with a response body.
-    const STATUS: &[&str] = &["patroni", "cluster", "history", "config", "metrics"];
-    let has_body = method != "OPTIONS" && method != "HEAD";
-    let by_status = if has(&["standby_leader", "standby-leader"])
-        || ["POST", "PUT", "get", "head", "options"].contains(&method.as_str())
-    {
-        Passes::Nobody
-    } else if route == "/" || has(&["leader", "master", "primary", "read-write"]) {
-        Passes::Leader
-    } else if has(&["replica", "async"]) || matches!(route, "/sync" | "/synchronous" | "/quorum") {
-        Passes::Replicas
-    } else if has(&["read-only", "health", "liveness", "readiness"]) || (has_body && has(STATUS)) {
-        Passes::Everyone
-    } else {
-        Passes::Nobody
+    let path = HealthPath::of_request(method, path);
+    let by_status = match (path.passes("leader"), path.passes_on_replicas()) {
+        (true, true) => Passes::Everyone,
+        (true, false) => Passes::Leader,
+        (false, true) => Passes::Replicas,
+        (false, false) => Passes::Nobody,
     };
     match expect.as_deref() {
         // The body determines the result: an expected leader role matches only the leader.

@@ -1,6 +1,6 @@
 //! A cluster as its REST API describes it, and whether a drill on it is safe. No I/O.
 
-use labrun_agent_core::config::{bytes, flag, seconds};
+use labrun_formats::config::{bytes, flag, seconds};
 use labrun_record::drill::ReplicationMode;
 use serde::Serialize;
 use serde_json::Value;

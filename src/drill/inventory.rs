@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use labrun_agent_core::decide::slot_name;
+use labrun_formats::cluster::slot_name;
 use labrun_observe::sql;
 use labrun_record::drill::ReplicationMode;
 use labrun_topology::Credentials;

@@ -1,6 +1,6 @@
 //! Which replication slots a drill would take from their consumers. No I/O.
 
-use labrun_agent_core::config::drops_idle_slot;
+use labrun_formats::config::drops_idle_slot;
 use serde_json::json;
 
 use super::Refusal;

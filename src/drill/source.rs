@@ -86,7 +86,7 @@ fn address(source: &str) -> Result<String, DrillError> {
 }
 
 fn patroni_file(path: &Path) -> Result<PatroniFile, DrillError> {
-    use labrun_agent_core::config::{self, Error};
+    use labrun_formats::config::{self, Error};
     let bad = |why: String| DrillError::Source { given: path.display().to_string(), why };
     // The parser's message can quote a line with a password.
     let no_yaml = || {

@@ -7,28 +7,42 @@
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::diagnostic::{Code, Diagnostic, File, listed, nearest};
 use super::encoding;
 use super::yaml::MAX_BYTES;
-use crate::localized;
+use crate::{localized, source_files};
 
 /// The built-in files with their paths from the project's root, sorted by path.
-const FILES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/library.rs"));
+static FILES: OnceLock<&[(&str, &str)]> = OnceLock::new();
 /// The prefix of built-in files in messages.
 const BUILTIN: &str = "builtin:";
 /// The lab's own file in its folder.
 pub const LAB_FILE: &str = "lab.yaml";
 
+/// Sets the built-in files. The program does that first.
+pub fn install(files: &'static [(&'static str, &'static str)]) {
+    FILES.get_or_init(|| files);
+}
+
+/// Tests install no files, and read them from the sources.
+fn files() -> &'static [(&'static str, &'static str)] {
+    let read = |name: String| {
+        let text = fs::read_to_string(source_files::root().join(&name)).ok()?;
+        Some((&*name.leak(), &*text.leak()))
+    };
+    FILES.get_or_init(|| Vec::from_iter(source_files::names().into_iter().flatten().filter_map(read)).leak())
+}
+
 /// The text of a built-in file, by its path from the project's root (`checks/failover.yaml`).
 pub fn builtin(path: &str) -> Option<&'static str> {
-    FILES.binary_search_by_key(&path, |(name, _)| name).ok().map(|at| FILES[at].1)
+    files().binary_search_by_key(&path, |(name, _)| name).ok().map(|at| files()[at].1)
 }
 
 /// The built-in files below a folder (`templates/report/`), with their paths from the project's root.
 pub fn builtin_files(folder: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
-    FILES.iter().copied().filter(move |(name, _)| name.starts_with(folder))
+    files().iter().copied().filter(move |(name, _)| name.starts_with(folder))
 }
 
 /// The names of the included labs.

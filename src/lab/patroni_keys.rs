@@ -1,8 +1,8 @@
-//! Help texts for keys that Patroni 4.1 does not read in their place. The table of keys is in the agent's crate.
+//! Help texts for keys that Patroni 4.1 does not read in their place. The table of keys is in `labrun-formats`.
 
 use std::collections::HashSet;
 
-pub use labrun_agent_core::config::keys::{OTHER_STORES, SECTIONS, Section};
+pub use labrun_formats::config::keys::{OTHER_STORES, SECTIONS, Section};
 use serde_json::{Map, Value};
 
 use super::diagnostic::{did_you_mean, listed, nearest};

@@ -78,6 +78,5 @@ pub(crate) fn asks_replicas_for_password(member: &Member) -> bool {
 
 /// Whether a network such as `10.0.0.0/8` has an address; `None` for another form.
 pub(crate) fn network_has(network: &str, address: Ipv4Addr) -> Option<bool> {
-    let (first, bits) = network.split_once('/')?;
-    Some((first.parse::<Ipv4Addr>().ok()?.to_bits() ^ address.to_bits()).leading_zeros() >= bits.parse().ok()?)
+    Some(network.parse::<ipnet::Ipv4Net>().ok()?.contains(&address))
 }

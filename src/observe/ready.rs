@@ -3,7 +3,7 @@
 use super::haproxy::{Page, Selects};
 use super::{ClusterView, MemberView, ServerView};
 use labrun_lab::clusters::STANDBY_LEADER;
-use labrun_lab::{health, localized};
+use labrun_lab::{HealthPath, localized};
 
 /// Why a cluster is not ready.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,7 +177,7 @@ fn leads_to_others(
     servers: &[ServerView],
     up: &[String],
 ) -> Option<NotReady> {
-    let passes = |member: &&MemberView| health::passes(path, role_in_checks(member));
+    let passes = |member: &&MemberView| HealthPath::of_get(path).passes(role_in_checks(member));
     let wanted: Vec<&str> = view.members.iter().filter(passes).map(|member| member.node.as_str()).collect();
     let is_wanted = |name: &str| wanted.contains(&name);
     let wrong: Vec<_> = servers.iter().filter(|server| server.is_up() != is_wanted(&server.name)).collect();

@@ -8,7 +8,7 @@ use labrun_lab::clusters::{self, STANDBY_LEADER};
 use labrun_lab::entry_points::{self, EntryPoint};
 use labrun_lab::kinds::Layer;
 use labrun_lab::model::Node;
-use labrun_lab::{health, pooler, settings};
+use labrun_lab::{HealthPath, pooler, settings};
 use labrun_record::{NodeFacts, Run};
 
 /// The picture's content.
@@ -25,7 +25,7 @@ pub fn view(run: &Run, words: &Words) -> View {
     };
     let sessions = proxies.iter().enumerate().flat_map(|(place, proxy)| {
         let path = proxy.check_path.as_deref().unwrap_or("/");
-        with_role(&|role| health::passes(path, role)).into_iter().map(move |node| (place, node))
+        with_role(&|role| HealthPath::of_get(path).passes(role)).into_iter().map(move |node| (place, node))
     });
     let address = match (&poolers[..], &proxies[..]) {
         ([], [proxy]) => entry(proxy.node),

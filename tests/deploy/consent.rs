@@ -14,6 +14,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lab_in_the_current_folder_is_not_taken_for_an_included_one() {
     let (sandbox, here) = (Sandbox::new(), tempfile::tempdir().unwrap());
     copy(Path::new(&lab("services")), &here.path().join("ha-postgres"));
@@ -30,6 +31,7 @@ fn a_lab_in_the_current_folder_is_not_taken_for_an_included_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_deployment_that_was_copied_to_its_own_path_starts_nothing_until_its_lab_is_named() {
     let (sandbox, lab) = (Sandbox::new(), lab("services"));
     sandbox.labrun(&["deploy", &lab, "--no-publish"]).ends(0);

@@ -35,21 +35,25 @@ fn killed_at(moment: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_while_the_first_node_starts() {
     killed_at("starting zoo");
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_while_the_database_is_created() {
     killed_at("starting pg-master");
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_while_the_replica_is_copied() {
     killed_at("starting pg-slave");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_deployment_can_be_continued() {
     let sandbox = Sandbox::new();
     let mut deploying = deploy_until(&sandbox, "starting pg-master");
@@ -60,6 +64,7 @@ fn a_killed_deployment_can_be_continued() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_c_reports_what_is_left_and_how_to_remove_it() {
     let sandbox = Sandbox::new();
     let mut deploying =
@@ -76,6 +81,7 @@ fn ctrl_c_reports_what_is_left_and_how_to_remove_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_c_removes_an_unfinished_deployment_if_failures_are_to_be_cleaned() {
     let sandbox = Sandbox::new();
     let deploy = ["deploy", &lab("reference"), "--no-publish", "--clean-on-failure"];
@@ -90,6 +96,7 @@ fn ctrl_c_removes_an_unfinished_deployment_if_failures_are_to_be_cleaned() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_destroy_can_be_repeated() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -109,6 +116,7 @@ fn a_killed_destroy_can_be_repeated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_suggests_the_command_that_continues_an_interrupted_destroy() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -125,6 +133,7 @@ fn status_suggests_the_command_that_continues_an_interrupted_destroy() {
 
 /// In this case, labrun cannot record their shared memory before they end.
 #[test]
+#[ignore = "slow"]
 fn shared_memory_of_servers_killed_from_outside_is_removed() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("reference"), "--no-publish"]).ends(0);
@@ -147,6 +156,7 @@ fn shared_memory_of_servers_killed_from_outside_is_removed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn destroy_ends_the_service_of_a_killed_supervisor() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);

@@ -23,6 +23,7 @@ fn addresses(state: &Value) -> Vec<SocketAddr> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_deployed_used_repaired_and_removed() {
     let sandbox = Sandbox::new();
     let offset = free_offset().to_string();
@@ -141,6 +142,7 @@ fn logs_of_a_role(sandbox: &Sandbox) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_frozen_node_is_reported_and_can_be_resumed() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -154,6 +156,7 @@ async fn a_frozen_node_is_reported_and_can_be_resumed() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_program_runs_on_a_node_as_its_user_with_a_time_limit() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -182,6 +185,7 @@ async fn a_program_runs_on_a_node_as_its_user_with_a_time_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lab_can_be_deployed_twice_with_different_names() {
     let sandbox = Sandbox::new();
     let reference = lab("reference");

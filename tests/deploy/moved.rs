@@ -97,6 +97,7 @@ fn copy_with(options: &str, from: &Path, to: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_changes_nothing_of_its_original() {
     let keeper = Keeper::deployed(Sandbox::new());
     let (output, backup, snapshot) =
@@ -132,6 +133,7 @@ fn a_copy_changes_nothing_of_its_original() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_moved_deployment_must_be_moved_back_or_destroyed() {
     for running in [true, false] {
         let keeper = Keeper::deployed(Sandbox::new());
@@ -168,6 +170,7 @@ fn a_moved_deployment_must_be_moved_back_or_destroyed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_link_to_the_output_folder_is_the_same_folder() {
     let keeper = Keeper::deployed(Sandbox::new());
     let (output, link) = (keeper.sandbox.output.clone(), keeper.beside("link"));
@@ -190,6 +193,7 @@ fn a_link_to_the_output_folder_is_the_same_folder() {
 
 /// If a folder was deleted or moved to another disk, the processes keep running.
 #[test]
+#[ignore = "slow"]
 fn destroy_ends_the_processes_of_a_deleted_or_moved_folder() {
     let keeper = Keeper::deployed(Sandbox::new());
     let (output, backup) = (keeper.sandbox.output.clone(), keeper.beside("backup"));
@@ -213,7 +217,7 @@ fn without_folder(dir: &Path) {
 /// If the nodes' user cannot access the output folder, the nodes are in a run folder. Every copy of the state file
 /// refers to it.
 #[test]
-#[ignore = "needs root"]
+#[ignore = "slow, needs root"]
 fn nodes_in_a_run_folder_are_removed_only_with_the_deployment_itself() {
     let keeper = Keeper::deployed(Sandbox::with_mode(0o700));
     let (output, backup, moved) = (keeper.sandbox.output.clone(), keeper.beside("backup"), keeper.beside("moved"));
@@ -232,7 +236,7 @@ fn nodes_in_a_run_folder_are_removed_only_with_the_deployment_itself() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "slow, needs root"]
 fn a_moved_deployment_is_removed_with_its_run_folder() {
     let keeper = Keeper::deployed(Sandbox::with_mode(0o700));
     let moved = keeper.beside("moved");

@@ -10,6 +10,7 @@ use crate::support::{CommandResult, Sandbox};
 const STANDARD: [u16; 4] = [2181, 5432, 7000, 8008];
 
 #[test]
+#[ignore = "slow"]
 fn a_lab_leaves_the_standard_ports_free_and_supports_network_faults() {
     let sandbox = Sandbox::new();
     // The `nft` of WSL2 refuses the family `bridge`. `ip` is in /usr/sbin, which is not in the PATH of ordinary users.

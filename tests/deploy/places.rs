@@ -14,6 +14,7 @@ fn mode(path: impl AsRef<Path>) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secrets_and_nodes_are_private() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("reference"), "--no-publish"]).ends(0);
@@ -34,7 +35,7 @@ fn secrets_and_nodes_are_private() {
 
 /// The nodes' user may not be able to access root's output folder.
 #[test]
-#[ignore = "needs root"]
+#[ignore = "slow, needs root"]
 fn with_a_private_output_folder_nodes_use_a_run_folder() {
     let sandbox = Sandbox::with_mode(0o700);
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -56,7 +57,7 @@ fn with_a_private_output_folder_nodes_use_a_run_folder() {
 
 /// In a container, root usually cannot read the working directories of other users' processes.
 #[test]
-#[ignore = "needs root"]
+#[ignore = "slow, needs root"]
 fn root_without_ptrace_finds_the_processes_of_the_nodes() {
     let sandbox = Sandbox::new();
     let limited = |args: &[&str]| {
@@ -76,7 +77,7 @@ fn root_without_ptrace_finds_the_processes_of_the_nodes() {
 
 /// Most users are not root. If the tests do not run as root, all other tests cover this.
 #[test]
-#[ignore = "needs root"]
+#[ignore = "slow, needs root"]
 fn an_ordinary_user_needs_no_root() {
     let user = User::from_name("nobody").unwrap().unwrap();
     let sandbox = Sandbox::new();

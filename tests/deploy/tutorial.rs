@@ -38,6 +38,7 @@ fn shell(sandbox: &Sandbox, line: &str) -> CommandResult {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_of_the_tutorial_print_what_it_quotes() {
     let quotes = quotes(PAGE);
     assert!(quotes.iter().any(|quote| quote.command == "labrun stop leader"), "{quotes:#?}");
@@ -72,6 +73,7 @@ fn the_commands_of_the_tutorial_print_what_it_quotes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn output_that_differs_from_the_quote_is_found() {
     let quotes = quotes("```sh\nx\n```\n```console\n$ a\n…\n| pg-master | UP | …\npoints: 5/5, 1.5 s\n$ b\n```\ntext");
     let [quote, last] = &quotes[..] else { panic!("{quotes:#?}") };

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Once;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use bollard::query_parameters::{
@@ -14,6 +15,8 @@ use tempfile::TempDir;
 
 pub use crate::command_result::CommandResult;
 
+const PREFIX: &str = "LABRUN_IMAGE_PREFIX";
+
 pub struct Sandbox {
     dir: TempDir,
     pub output: PathBuf,
@@ -23,8 +26,12 @@ pub struct Sandbox {
 }
 
 impl Sandbox {
-    /// It uses the replacement images that scripts/test.sh has built, or else pulls the official ones.
+    /// It uses the replacement images. scripts/test.sh has built them, or has chosen the official ones.
     pub fn new() -> Sandbox {
+        static BUILT: Once = Once::new();
+        if std::env::var_os(PREFIX).is_none() {
+            BUILT.call_once(build_base_image);
+        }
         let dir = tempfile::Builder::new().prefix("labrun-test-").tempdir().unwrap();
         let output = dir.path().canonicalize().unwrap().join("output");
         let offset = free_offset();
@@ -39,6 +46,7 @@ impl Sandbox {
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_labrun"));
         command.args(args).arg("--output").arg(&self.output).current_dir(self.dir.path()).stdin(Stdio::null());
+        command.env(PREFIX, std::env::var_os(PREFIX).unwrap_or_else(|| "labrun-test/".into()));
         command
     }
 
@@ -117,7 +125,7 @@ impl Drop for Sandbox {
 /// Builds `labrun/debian:bookworm`, and the replacements under the names that tests use.
 pub fn build_base_image() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_labrun"));
-    command.args(["images", "build"]).env("LABRUN_IMAGE_PREFIX", "labrun-test/");
+    command.args(["images", "build"]).env(PREFIX, "labrun-test/");
     CommandResult::of(command.output().unwrap()).ends(0);
 }
 

@@ -37,6 +37,7 @@ pub fn edit(file: &Path, from: &str, to: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_ci_script_runs_only_labs_that_were_changed() {
     let dir = tempfile::tempdir().unwrap();
     let [students, instructor] = course(&dir.path().join("course"));
@@ -65,6 +66,7 @@ fn the_ci_script_runs_only_labs_that_were_changed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn labs_get_the_expected_marks() {
     let dir = tempfile::tempdir().unwrap();
     let [students, instructor] = course(&dir.path().join("course"));

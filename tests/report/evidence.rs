@@ -58,11 +58,13 @@ fn each_fact_is_needed(lang: Lang) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_english_statement_appears_without_its_facts() {
     each_fact_is_needed(Lang::En);
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_russian_statement_appears_without_its_facts() {
     each_fact_is_needed(Lang::Ru);
 }

@@ -9,8 +9,9 @@ use crate::files::{Files, assert_none, below, given, root};
 
 /// The modules of each crate, lowest first: a module may use those before it, never those after it. Dependencies
 /// between crates are checked by the compiler.
-const LAYERS: [(&str, &[&str]); 2] = [
-    ("agent/core", &["exit", "clock", "haproxy", "pgbouncer", "cluster", "config", "decide", "guard", "controller"]),
+const LAYERS: [(&str, &[&str]); 3] = [
+    ("agent/formats", &["health_path", "haproxy", "cluster", "config"]),
+    ("agent/core", &["exit", "clock", "pgbouncer", "decide", "guard", "controller"]),
     (
         "agent/src",
         &[
@@ -35,10 +36,10 @@ const LAYERS: [(&str, &[&str]); 2] = [
 /// What the pure parts must not use: they get time and facts as arguments, and return what is to be done.
 const PURE: [&str; 6] = [
     "agent/core/decide",
-    "agent/core/cluster",
+    "agent/formats/cluster",
     "agent/core/controller",
     "agent/core/guard",
-    "agent/core/haproxy",
+    "agent/formats/haproxy",
     "src/record/outage",
 ];
 const IO: &str = r"\b(tokio|hyper|Moment::now|SystemTime|Instant::now|Timestamp::now)\b";
@@ -58,7 +59,7 @@ fn every_folder_in_src_is_a_library_with_its_root_beside_its_manifest() {
     let entries = std::fs::read_dir(root().join("src")).unwrap().map(|entry| entry.unwrap().path());
     let entries = entries.filter(|path| !path.ends_with("main.rs") && !path.ends_with("lib.rs"));
     let libraries =
-        entries.chain(["agent/core", "agent/etcd", "agent/http", "agent/tls"].map(|folder| root().join(folder)));
+        entries.chain(["agent/core", "agent/etcd", "agent/formats", "agent/http", "agent/tls"].map(|folder| root().join(folder)));
     let files = libraries.flat_map(|folder| [folder.join("Cargo.toml"), folder.join("lib.rs")]);
     let missing = files.filter(|file| !file.exists()).map(|file| format!("{} is missing", file.display()));
     assert_none(&missing.collect::<Vec<_>>());

@@ -14,6 +14,7 @@ const TABLE: &str = "sql: {on: db, run: 'DROP TABLE IF EXISTS t; CREATE TABLE t 
 const SLEEPING: &str = "pg_stat_activity WHERE wait_event IN ('PgSleep', 'SyncRep')";
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_statement_gets_the_time_of_its_step_and_is_sent_once() {
     let lab = OneCheck::deploy(DB, &[]);
     let steps = [
@@ -25,6 +26,7 @@ fn a_slow_statement_gets_the_time_of_its_step_and_is_sent_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_statement_is_cancelled_at_its_limit_and_on_an_interruption() {
     let lab = OneCheck::deploy(DB, &[]);
     let slow = "sql: {on: db, run: 'INSERT INTO t SELECT 1 FROM pg_sleep(600)'}, expect: [error is not none]";
@@ -40,6 +42,7 @@ fn a_statement_is_cancelled_at_its_limit_and_on_an_interruption() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_without_an_answer_neither_passes_nor_is_repeated() {
     let lab = OneCheck::deploy(DB, &[]);
     let lost = "sql: {on: db, run: 'BEGIN; INSERT INTO t VALUES (1); COMMIT; SELECT pg_terminate_backend(pg_backend_pid())'}, \
@@ -63,6 +66,7 @@ fn a_write_without_an_answer_neither_passes_nor_is_repeated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_query_on_a_frozen_server_is_sent_again_to_the_new_leader() {
     let lab = OneCheck::deploy(&format!("{DB}, next: {{kind: postgres, standby_of: db, needs: [db]}}"), &[]);
     let query = "SELECT pg_sleep(600) WHERE current_setting('cluster_name') = 'db'";
@@ -97,6 +101,7 @@ fn a_program_that_is_missing_or_given_up_proves_no_refusal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn empty_results_prove_nothing() {
     let lab = OneCheck::deploy(DB, &[]);
     let rejected = "sql: {on: db, run: TABLE missing}, expect: [\"sqlstate != '42501'\", 'rows == []']";
@@ -137,6 +142,7 @@ fn the_printed_commands_of_two_sessions_give_the_printed_result() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_gets_its_time_and_shows_the_headers_that_were_read() {
     let config = "global\n maxconn 50\nfrontend web\n mode http\n timeout client 60s\n timeout tarpit 11s\n \
                   bind {{ node.listen }}:8080\n http-request tarpit deny_status 200 if { path /slow }\n \

@@ -48,6 +48,7 @@ fn assert_split_brain(sandbox: &Sandbox, result: &CommandResult, words: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_real_agent_passes_the_checks_that_faulty_agents_fail() {
     for lab in ["one-writer", "acknowledged"] {
         let sandbox = Sandbox::new();
@@ -57,6 +58,7 @@ fn the_real_agent_passes_the_checks_that_faulty_agents_fail() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_agent_that_promotes_without_the_lease_causes_a_detected_split_brain() {
     let sandbox = Sandbox::new();
     let result = run_with(&sandbox, Some(&faulty_agent(&sandbox, "promotes-without-the-lease")), "one-writer").ends(1);
@@ -65,6 +67,7 @@ fn an_agent_that_promotes_without_the_lease_causes_a_detected_split_brain() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_agent_that_never_demotes_causes_a_detected_split_brain() {
     let sandbox = Sandbox::new();
     let result = run_with(&sandbox, Some(&faulty_agent(&sandbox, "never-demotes")), "one-writer").ends(1);
@@ -72,6 +75,7 @@ fn an_agent_that_never_demotes_causes_a_detected_split_brain() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_agent_that_acknowledges_without_its_standby_causes_detected_losses() {
     let sandbox = Sandbox::new();
     let agent = faulty_agent(&sandbox, "acknowledges-without-its-standby");

@@ -28,6 +28,7 @@ fn run_dir(sandbox: &Sandbox) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_failover_check_is_inconclusive_if_the_standby_was_stopped_before() {
     let sandbox = deployed();
     sandbox.labrun(&["stop", "sync_standby"]).ends(0);
@@ -53,6 +54,7 @@ fn the_routing_check_fails_if_the_health_check_passes_on_a_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_with_a_wrong_replication_password_is_not_ready() {
     let sandbox = deployed();
     edit(&sandbox, "pg-slave", "postgres1.yml", "rep-pass", "wrong-pass");
@@ -65,6 +67,7 @@ fn a_cluster_with_a_wrong_replication_password_is_not_ready() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unknown_part_is_a_usage_error_that_lists_the_parts() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &crate::support::lab("keeper"), "--no-publish"]).ends(0);

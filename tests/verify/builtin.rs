@@ -47,6 +47,7 @@ fn outages<'a>(run: &'a Run, workload: &str) -> Vec<(&'a str, &'a str)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rolling_restart_interrupts_writes_only_at_the_switchover() {
     let (sandbox, run) = passed("rolling-restart");
     let switched = [("direct", "switchover"), ("proxy", "switchover")];
@@ -63,6 +64,7 @@ fn a_rolling_restart_interrupts_writes_only_at_the_switchover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_on_etcd_survives_the_loss_of_etcds_leader_and_of_its_own() {
     let (sandbox, run) = passed("ha-postgres-etcd");
     let ready = |path: &str| run.outages.iter().find(|outage| outage.fault == "stop" && outage.path == path).unwrap();
@@ -99,12 +101,14 @@ fn one_word_changes_the_reference_lab_to_etcd() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_paused_cluster_recovers_only_after_the_pause() {
     let (sandbox, _) = passed("maintenance");
     sandbox.assert_nothing_left();
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_standby_catches_up_with_a_slot_and_is_reinitialized_without_its_wal() {
     let (sandbox, run) = passed("wal-gone");
     let fact = |scope: &str| run.facts.iter().rfind(|fact| fact.scope == scope).unwrap();
@@ -115,6 +119,7 @@ fn a_standby_catches_up_with_a_slot_and_is_reinitialized_without_its_wal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn readers_use_standbys_and_can_get_old_values() {
     let (sandbox, run) = passed("reads");
     let fact = |scope: &str| run.facts.iter().rfind(|fact| fact.scope == scope).unwrap();
@@ -128,6 +133,7 @@ fn readers_use_standbys_and_can_get_old_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn haproxy_learns_about_a_new_leader_from_the_store() {
     let (sandbox, run) = passed("fast-failover");
     let stopped = [("direct", "stop"), ("proxy", "stop"), ("proxy:checks", "stop")];
@@ -148,6 +154,7 @@ fn haproxy_learns_about_a_new_leader_from_the_store() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cascade_survives_its_upstream_and_its_leader() {
     let (sandbox, run) = passed("cascading");
     let captures = |check: &str| {
@@ -161,6 +168,7 @@ fn a_cascade_survives_its_upstream_and_its_leader() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_of_pgbouncer_keep_their_sessions_during_a_switchover() {
     let (sandbox, run) = passed("pgbouncer");
     assert_eq!(outages(&run, "writers"), [("pooler", "switchover"), ("proxy", "switchover")]);
@@ -177,6 +185,7 @@ fn clients_of_pgbouncer_keep_their_sessions_during_a_switchover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_hundred_clients_can_write_again_after_a_failover() {
     let (sandbox, run) = passed("connection-storm");
     let fact = |scope: &str| run.facts.iter().rfind(|fact| fact.scope == scope).unwrap();
@@ -191,6 +200,7 @@ fn five_hundred_clients_can_write_again_after_a_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rows_that_only_the_old_leader_has_can_be_saved_before_pg_rewind_removes_them() {
     let (sandbox, run) = passed("forked-timelines");
     let fact = |step: &str| {

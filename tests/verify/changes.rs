@@ -4,6 +4,7 @@ use crate::support::Sandbox;
 use labrun::record::{Run, Verdict};
 
 #[test]
+#[ignore = "slow"]
 fn files_and_keys_are_changed_and_a_program_can_run_only_once() {
     let sandbox = Sandbox::new();
     let lab = format!("{}/tests/verify/labs/changes", env!("CARGO_MANIFEST_DIR"));

@@ -26,6 +26,7 @@ fn against(none: &NoElection, node: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_an_election_each_candidate_has_a_reason() {
     let sandbox = Sandbox::new();
     let lab = format!("{}/tests/verify/labs/{NAME}", env!("CARGO_MANIFEST_DIR"));

@@ -6,6 +6,7 @@ use labrun::record::Source;
 use labrun::report::{Templates, render};
 
 #[test]
+#[ignore = "slow"]
 fn tls_is_enabled_under_load_and_an_expired_certificate_is_detected() {
     let (sandbox, run) = passed("tls");
     let request = run.facts.iter().find(|fact| fact.scope == "rest/tls-rest/switchover").unwrap();

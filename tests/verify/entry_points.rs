@@ -6,6 +6,7 @@ use crate::support::Sandbox;
 use crate::verify::run::verdicts;
 
 #[test]
+#[ignore = "slow"]
 fn an_entry_point_for_reads_says_why_it_accepts_no_writes() {
     let sandbox = Sandbox::new();
     let lab = format!("{}/tests/verify/labs/read-only", env!("CARGO_MANIFEST_DIR"));

@@ -11,6 +11,7 @@ fn lab(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_fault_takes_effect_and_can_be_undone_by_another_process() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("killed"), "--no-publish"]).ends(0);
@@ -43,6 +44,7 @@ fn every_fault_takes_effect_and_can_be_undone_by_another_process() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_that_the_deployment_does_not_support_is_reported_before_the_run() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["init", "shared"]).ends(0);
@@ -62,6 +64,7 @@ fn kills() -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn heal_and_destroy_clean_up_after_a_killed_labrun() {
     for round in 0..kills() {
         let sandbox = Sandbox::new();

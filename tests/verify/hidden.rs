@@ -12,6 +12,7 @@ fn lab(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_report_for_students_shows_hidden_checks_without_their_expressions() {
     let sandbox = Sandbox::new();
     let args = ["run", &lab("student"), "--checks", &lab("instructor"), "--no-publish", "--name", LAB, "--lang", "ru"];

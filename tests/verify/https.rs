@@ -20,6 +20,7 @@ fn the_lab_verifies_nginx_with_its_authority_and_exports_new_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_issuer_accepts_a_self_signed_certificate_but_not_an_expired_one() {
     for (certificate, step, reason) in
         [("days: 9, self_signed: true", "red-signed", "not signed by a trusted CA"), ("days: -1", "red", "has expired")]

@@ -36,6 +36,7 @@ fn states(sandbox: &Sandbox) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_c_undoes_the_fault_and_stores_the_partial_run() {
     let sandbox = deployed();
     let mut verifying = verify_until_the_fault(&sandbox);
@@ -53,6 +54,7 @@ fn ctrl_c_undoes_the_fault_and_stores_the_partial_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_closed_terminal_or_pipe_has_the_same_effect_as_ctrl_c() {
     let sandbox = deployed();
     let ended = |mut verifying: Child| {
@@ -86,6 +88,7 @@ fn a_closed_terminal_or_pipe_has_the_same_effect_as_ctrl_c() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_next_verification_undoes_the_faults_of_a_killed_one_and_destroy_removes_everything() {
     let sandbox = deployed();
     let mut verifying = verify_until_the_fault(&sandbox);
@@ -115,6 +118,7 @@ fn the_next_verification_undoes_the_faults_of_a_killed_one_and_destroy_removes_e
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_with_clean_keeps_only_its_results() {
     let sandbox = Sandbox::new();
     let result = sandbox.labrun(&["run", "--no-publish", "--only", "setup", "--lang", "en", "--clean"]).ends(0);

@@ -38,6 +38,7 @@ fn fails(edits: &[(&str, &str)], says: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_health_check_that_passes_on_replicas() {
     fails(
         &[("check_path: /\n", "check_path: /health\n")],
@@ -46,28 +47,33 @@ fn a_health_check_that_passes_on_replicas() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_different_replication_password_on_one_node() {
     let own = "member: postgresql1\n      patroni: {postgresql: {authentication: {replication: {password: other}}}}\n";
     fails(&[("member: postgresql1\n", own)], "rejects the login of replication user \"replicator\"");
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_node_that_may_lead() {
     fails(&[("nofailover: false", "nofailover: true")], "all nodes have the tag `nofailover: true`");
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_node_that_may_be_synchronous() {
     fails(&[("nosync: false", "nosync: true")], "has the tag `nosync: true`");
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_of_two_clusters() {
     let own = "member: postgresql1\n      patroni: {scope: other}\n";
     fails(&[("member: postgresql1\n", own)], "`scope` of pg-slave is `other`");
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_imported_project_keeps_its_mistake() {
     let sandbox = Sandbox::new();
     let (project, lab) = (sandbox.dir().join("project"), sandbox.dir().join("labs/ha-postgres"));

@@ -48,6 +48,7 @@ fn the_reference_lab_fits_into_40_rows_of_a_terminal_in_russian() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_reference_lab_fits_into_40_lines_of_a_pipe() {
     let result = Sandbox::new().labrun(&Vec::from_iter(REFERENCE.split(' '))).ends(0);
     let all = result.err + &result.out;

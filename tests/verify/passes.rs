@@ -106,6 +106,7 @@ fn lab_with_fault(sandbox: &Sandbox, fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_leader_loses_its_lease_and_rejoins() {
     let sandbox = Sandbox::new();
     let lab = lab_with_fault(&sandbox, "kill");

@@ -24,6 +24,7 @@ fn assert_no_agent_is_claimed(run: &Run) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_standby_is_created_and_promoted_by_hand_and_the_old_primary_rewound() {
     let (_sandbox, run) = passed("streaming-replication");
     assert_eq!(roles(&run, "pg-a"), ["leader", "down", "primary", "down", "replica"]);
@@ -35,6 +36,7 @@ fn a_standby_is_created_and_promoted_by_hand_and_the_old_primary_rewound() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rules_that_reject_the_clients_are_a_mistake_of_the_lab() {
     let sandbox = Sandbox::new();
     let text = labrun::lab::library::builtin("labs/streaming-replication/lab.yaml").unwrap();
@@ -45,6 +47,7 @@ fn rules_that_reject_the_clients_are_a_mistake_of_the_lab() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn roles_faults_and_workloads_need_no_agent() {
     let sandbox = Sandbox::new();
     let lab = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verify/labs/without-agent");

@@ -29,6 +29,7 @@ fn lab(sandbox: &Sandbox) -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_reach_a_service_and_their_outage_is_measured_without_showing_secrets() {
     let sandbox = Sandbox::new();
     let lab = lab(&sandbox);

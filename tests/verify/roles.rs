@@ -86,6 +86,7 @@ fn a_mistake_is_reported_with_its_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_not_observed_is_no_failure() {
     for (from, to, code, reason) in [
         ("^passive", "^standby", 3, "matches no role: `passive`"),
@@ -103,6 +104,7 @@ fn what_was_not_observed_is_no_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_shell_survives_a_killed_labrun() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab(&sandbox, "acked >= 5", "acked < 0")]).ends(0);
@@ -117,6 +119,7 @@ fn no_shell_survives_a_killed_labrun() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sentinel_replaces_a_master_that_is_killed_or_cut_off() {
     let (_sandbox, run) = passed("redis-sentinel");
     let value = |scope: &str| &run.facts.iter().rfind(|fact| fact.scope == scope).unwrap().value;

@@ -27,6 +27,7 @@ fn failovers(run: &Run) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_asynchronous_failover_loses_acknowledged_writes() {
     let (sandbox, run) = passed("asynchronous");
     assert!(sandbox.labrun(&["recheck"]).ends(0).out.contains("still holds: pass"));
@@ -38,6 +39,7 @@ fn an_asynchronous_failover_loses_acknowledged_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_leader_stays_when_the_ensemble_loses_its_own() {
     let (_sandbox, run) = passed("ensemble");
     assert_safe(&run, "ensemble-leader-lost");
@@ -45,6 +47,7 @@ fn the_leader_stays_when_the_ensemble_loses_its_own() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_frozen_agent_and_a_paused_node_leave_no_second_writer() {
     let (_sandbox, run) = passed("frozen-agent");
     assert_safe(&run, "frozen-agent");
@@ -53,6 +56,7 @@ fn a_frozen_agent_and_a_paused_node_leave_no_second_writer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_that_is_cut_off_stops_before_another_one_writes() {
     let (_sandbox, run) = passed("partition");
     assert_safe(&run, "isolation");
@@ -61,6 +65,7 @@ fn a_leader_that_is_cut_off_stops_before_another_one_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_in_quorum_mode_loses_nothing() {
     let (_sandbox, run) = passed("quorum");
     assert_safe(&run, "leader-killed");

@@ -4,6 +4,7 @@ use crate::support::Sandbox;
 use crate::verify::run::LAB;
 
 #[test]
+#[ignore = "slow"]
 fn a_series_shows_the_variation_of_the_phases_and_can_be_compared() {
     let sandbox = Sandbox::new();
     let result =

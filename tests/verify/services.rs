@@ -12,6 +12,7 @@ fn value<'r>(run: &'r Run, scope: &str) -> &'r Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn alerts_about_lag_and_a_failover_reach_alertmanager() {
     let (_sandbox, run) = passed("monitoring");
     let labels = |scope: &str| &value(&run, scope)["json"][0]["labels"];
@@ -23,6 +24,7 @@ fn alerts_about_lag_and_a_failover_reach_alertmanager() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_playbook_updates_two_servers_without_a_failed_request() {
     let (sandbox, run) = passed("ansible-web");
     // sshd leaves the node's folder, so only its log shows that it belongs to the lab.

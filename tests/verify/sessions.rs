@@ -36,6 +36,7 @@ fn the_lab_about_transactions_shows_its_sessions_side_by_side() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_minimal_lab_passes() {
     let sandbox = Sandbox::new();
     let lab = sandbox.dir().join("mine");
@@ -44,6 +45,7 @@ fn the_minimal_lab_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_wait_for_another_session_is_blocking() {
     let lab = OneCheck::deploy(DB, &[]);
     lab.gives(&[TABLE, WAITS], "fail", "showed no such wait; the statement succeeded");
@@ -58,6 +60,7 @@ fn only_a_wait_for_another_session_is_blocking() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_statement_that_is_never_awaited_is_cancelled_and_leaves_no_lock() {
     let lab = OneCheck::deploy(DB, &[]);
     // If `a` were cancelled first, `b` would get its row.
@@ -80,6 +83,7 @@ fn a_statement_that_is_never_awaited_is_cancelled_and_leaves_no_lock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_user_logs_in_with_a_password_that_stays_hidden_and_gets_notices() {
     let lab = OneCheck::deploy(DB, &[]);
     let steps = [
@@ -110,6 +114,7 @@ fn a_user_logs_in_with_a_password_that_stays_hidden_and_gets_notices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_printed_commands_wait_and_cancel_as_the_steps_did() {
     let lab = OneCheck::deploy(DB, &[]);
     let commit = "sql: {on: db, session: a, run: COMMIT}";

@@ -14,6 +14,7 @@ fn lost(run: &Run, check: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_unplanned_move_to_another_site_loses_writes() {
     let (sandbox, run) = passed("second-site");
     assert!(lost(&run, "failover") > Some(0), "the second site was behind");

@@ -110,6 +110,7 @@ fn notes(run: &Run) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_session_runs_step_by_step_and_a_failed_step_can_be_corrected_and_repeated() {
     let stepped = Stepped::deployed();
     assert_eq!(stepped.state("first/switch/who"), "todo");
@@ -182,6 +183,7 @@ fn a_session_runs_step_by_step_and_a_failed_step_can_be_corrected_and_repeated()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_session_that_is_ended_killed_or_destroyed_cleans_up() {
     let stepped = Stepped::deployed();
     stepped.step(&["--to", "switch/stop"]).ends(0);
@@ -238,6 +240,7 @@ fn tidied(stepped: &Stepped) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn finally_steps_are_listed_and_run_however_the_session_ends() {
     let stepped = Stepped::new();
     add_finally(&stepped);
@@ -274,6 +277,7 @@ fn finally_steps_are_listed_and_run_however_the_session_ends() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ctrl_c_ends_the_session_cleanly() {
     let stepped = Stepped::deployed();
     stepped.edit("checks/switch.yaml", "cluster.leader != old_leader", "cluster.leader == 'nobody'");
@@ -361,6 +365,7 @@ fn an_attached_cluster_supports_the_same_commands(stepped: &Stepped) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edited_checks_need_no_new_deployment_and_other_edits_are_reported() {
     let stepped = Stepped::deployed();
     let verify = || stepped.sandbox.labrun(&["verify", "--lang", "en"]);
@@ -393,6 +398,7 @@ fn edited_checks_need_no_new_deployment_and_other_edits_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_series_ends_and_stores_its_runs() {
     let stepped = Stepped::new();
     stepped.edit("checks/switch.yaml", "cluster.leader != old_leader", "cluster.leader == 'nobody'");

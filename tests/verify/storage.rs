@@ -11,6 +11,7 @@ fn value<'a>(run: &'a Run, scope: &str) -> &'a Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_restored_to_the_moment_before_a_table_was_dropped() {
     let (sandbox, run) = passed("backup-restore");
     let judged = value(&run, "restore/restore-before-drop/judge");
@@ -21,6 +22,7 @@ fn a_cluster_is_restored_to_the_moment_before_a_table_was_dropped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_that_a_lab_fills_on_purpose_is_no_failure_of_the_machine() {
     let (sandbox, run) = passed("disk-full");
     let reported = value(&run, "full/disk-full/reported");

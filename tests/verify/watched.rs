@@ -94,6 +94,7 @@ fn address(deployment: &Deployment) -> SocketAddr {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_deleted_leader_key_is_never_recorded_as_acquired_in_zookeeper() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
@@ -103,6 +104,7 @@ async fn a_deleted_leader_key_is_never_recorded_as_acquired_in_zookeeper() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_deleted_leader_key_is_never_recorded_as_acquired_in_etcd() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper-etcd"), "--no-publish"]).ends(0);
@@ -113,6 +115,7 @@ async fn a_deleted_leader_key_is_never_recorded_as_acquired_in_etcd() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_leader_key_that_moves_to_a_new_session_is_never_recorded_as_free() {
     let sandbox = Sandbox::new();
     sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use labrun_agent_core::config::Secret;
+use labrun_formats::config::Secret;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 

@@ -9,6 +9,7 @@ use super::status::status;
 use crate::clock::{self, Moment};
 use crate::cluster::json;
 use crate::decide::View;
+use crate::health_path::HealthPath;
 
 /// A status code, headers and a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -94,38 +95,25 @@ fn reading(path: &str, query: &Query, health: &Health, scope: &str, published: M
     })
 }
 
-/// Whether the health check succeeds. Like Patroni, this searches the path for these words in this order. Tags are only
-/// considered for checks that are not about the leader.
+/// Whether the health check succeeds. Tags are only considered for checks that are not about the leader.
 fn check(path: &str, query: &Query, health: &Health) -> bool {
-    let has = |word: &str| path.contains(word);
     let replica = || health.replica(query);
     let leads = || health.primary() || health.standby_leader();
-    if has("standby_leader") || has("standby-leader") {
-        return health.standby_leader();
-    } else if has("leader") {
-        return health.leads();
-    } else if has("master") || has("primary") || has("read-write") || path == "/" {
-        return health.primary();
-    }
-    let good = if has("replica") {
-        replica()
-    } else if has("read-only") && !has("sync") && !has("quorum") {
-        leads() || replica()
-    } else if has("health") {
-        health.is_running()
-    } else if health.view.dcs.cluster.is_none() {
-        false
-    } else {
-        let sync = health.is_sync_standby();
-        let quorum = health.is_quorum_standby();
-        match path {
-            "/sync" | "/synchronous" => sync && replica(),
-            "/quorum" => quorum && replica(),
-            "/async" | "/asynchronous" => !sync && !quorum && replica(),
-            "/read-only-sync" | "/read-only-synchronous" => leads() || (sync && replica()),
-            "/read-only-quorum" => leads() || (quorum && replica()),
-            _ => false,
-        }
+    let (sync, quorum) = (health.is_sync_standby(), health.is_quorum_standby());
+    let good = match HealthPath::of(path) {
+        HealthPath::StandbyLeader => return health.standby_leader(),
+        HealthPath::Leader => return health.leads(),
+        HealthPath::Primary => return health.primary(),
+        HealthPath::Replica => replica(),
+        HealthPath::LeaderOrReplica => leads() || replica(),
+        HealthPath::Running => health.is_running(),
+        _ if health.view.dcs.cluster.is_none() => false,
+        HealthPath::Synchronous => sync && replica(),
+        HealthPath::Quorum => quorum && replica(),
+        HealthPath::Asynchronous => !sync && !quorum && replica(),
+        HealthPath::LeaderOrSynchronous => leads() || (sync && replica()),
+        HealthPath::LeaderOrQuorum => leads() || (quorum && replica()),
+        HealthPath::Unknown => false,
     };
     good && health.tags_match(query)
 }

@@ -56,7 +56,7 @@ fn expand(variable: &str) -> String {
 }
 
 fn asks_for_leader(check: &Check) -> bool {
-    matches!(check, Check::Http { path, .. } if haproxy::health::is_path_of_leader(path))
+    matches!(check, Check::Http { path, .. } if crate::health_path::HealthPath::of_get(path).is_for_leader())
 }
 
 /// Reads a folder like `haproxy -f`: the visible files `*.cfg`, in the order of their names.

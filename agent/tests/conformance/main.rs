@@ -9,7 +9,8 @@ mod harness;
 mod scenarios;
 mod select;
 
-use libtest_mimic::{Arguments, run};
+use std::process::ExitCode;
+
 use select::{Level, Scenario, Traits};
 
 /// The table of scenarios: `name` is a function in `scenarios/`, and the words after it are its [`Traits`].
@@ -23,7 +24,7 @@ macro_rules! scenarios {
     };
 }
 
-fn main() {
+fn main() -> ExitCode {
     harness::wait::relax();
     // Scenarios that are not selected are omitted, and those that cannot run here are listed as ignored. The standard
     // test harness cannot decide this at run time.
@@ -36,7 +37,7 @@ fn main() {
     if harness::cast::released_agent().is_none() {
         eprintln!("the scenario with an older labrun-agent is skipped: LABRUN_RELEASED_AGENT names that program");
     }
-    run(&Arguments::from_args(), trials).exit();
+    labrun_test_runner::run("conformance", trials).unwrap()
 }
 
 scenarios! {

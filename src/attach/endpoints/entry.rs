@@ -118,15 +118,11 @@ fn of_uri(text: &str) -> Option<Keys> {
     Some(keys)
 }
 
+/// As in libpq, a `%` without two digits is a mistake.
 fn decoded(text: &str) -> Option<String> {
-    let mut pieces = text.split('%');
-    let mut bytes = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        let (code, rest) = piece.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(code, 16).ok()?);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8(bytes).ok()
+    let bytes = Vec::from_iter(percent_encoding::percent_decode_str(text));
+    let is_complete = bytes.len() + 2 * text.matches('%').count() == text.len();
+    String::from_utf8(bytes).ok().filter(|_| is_complete)
 }
 
 /// `KEY=VALUE KEY = 'A VALUE'`

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::file::absolute;
 use super::logins::{Given, Variables};
-use labrun_agent_core::config;
+use labrun_formats::config;
 use labrun_lab::localized;
 
 const SUPERUSER: &str = "postgresql/authentication/superuser";

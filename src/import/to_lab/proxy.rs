@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use serde_json::{Map, Value, json};
 
+use crate::lab::HealthPath;
 use super::member::lab_host;
 use super::{Differences, ports};
 use labrun_compose::haproxy::{Check, Haproxy, Pool, Server};
@@ -104,11 +105,11 @@ fn port(
     let path = own.get("check_path").cloned().unwrap_or(Value::Null);
     own.retain(|key, value| main.get(key) != Some(value));
     own.extend(route.map(|route| ("route".to_owned(), json!(route))));
-    let role = match path.as_str().unwrap_or_default() {
-        "/" | "/primary" | "/master" | "/read-write" => Some("leader"),
-        "/replica" => Some("replica"),
-        "/sync" | "/synchronous" => Some("sync_standby"),
-        "/read-only" => Some("any"),
+    let role = match path.as_str().filter(|path| !path.contains('?')).map(HealthPath::of) {
+        Some(HealthPath::Primary) => Some("leader"),
+        Some(HealthPath::Replica) => Some("replica"),
+        Some(HealthPath::Synchronous) => Some("sync_standby"),
+        Some(HealthPath::LeaderOrReplica) => Some("any"),
         _ => None,
     };
     match role {

@@ -1,140 +1,121 @@
 //! The table of rules. Each line is a file in the folder of its group, with a constant `RULE`.
 
+pub(crate) mod cluster;
+pub(crate) mod compose;
+pub(crate) mod data;
+pub(crate) mod failover;
+pub(crate) mod files;
+pub(crate) mod haproxy;
+pub(crate) mod images;
+pub(crate) mod patroni;
+pub(crate) mod replication;
+pub(crate) mod store;
+
 use crate::Rule;
 
-macro_rules! table {
-    ($($group:ident { $($rule:ident,)* })*) => {
-        $(pub(crate) mod $group {
-            $(pub(crate) mod $rule;)*
-        })*
-
-        /// All rules. Their order matters only for the reference page.
-        pub static RULES: &[Rule] = &[$($($group::$rule::RULE,)*)*];
-    };
-}
-
-table! {
-    files {
-        unreadable_file,
-        file_too_large,
-        invalid_yaml,
-        indentation_lost,
-        compose_file_not_found,
-        env_file_missing,
-        env_file_syntax,
-        script_line_ends,
-        included_file_missing,
-        configuration_not_in_container,
-    }
-    compose {
-        compose_syntax,
-        compose_value,
-        undefined_name,
-        service_option,
-        relative_mount_target,
-        container_name_twice,
-        dependency_cycle,
-        fixed_address,
-        no_common_network,
-        external_resource,
-        port_published_twice,
-        port_in_use,
-        port_without_listener,
-    }
-    cluster {
-        service_missing,
-        patroni_missing,
-        store_missing,
-        proxy_missing,
-        too_few_nodes,
-    }
-    images {
-        dockerfile_missing,
-        unknown_instruction,
-        copy_source_missing,
-        image_withdrawn,
-        packages_archived,
-        apt_key_removed,
-        pip_outside_venv,
-        patroni_not_in_image,
-        postgres_not_in_image,
-        runs_as_root,
-        bin_dir,
-    }
-    haproxy {
-        haproxy_syntax,
-        haproxy_file_ends,
-        haproxy_version,
-        proxy_starts_first,
-        unknown_server,
-        health_check_role,
-        health_check_expects_master,
-        server_not_checked,
-        server_port,
-        server_protocol,
-        node_without_server,
-        http_mode,
-        loopback_bind,
-        entry_port_not_published,
-        sessions_not_closed,
-        short_idle_timeout,
-    }
-    patroni {
-        ignored_key,
-        key_twice,
-        section_not_mapping,
-        cluster_parameter_on_node,
-        ignored_variable,
-        variable_in_address,
-        variable_taken_literally,
-        setting_missing,
-        invalid_value,
-        value_type,
-        bootstrap_missing,
-        initdb_option,
-        parameter_refused,
-    }
-    replication {
-        node_name,
-        different_scopes,
-        listen_address,
-        connect_address_missing,
-        connect_address,
-        rest_address,
-        replication_user_missing,
-        credentials_missing,
-        different_credentials,
-        hba_syntax,
-        hba_rejects_replicas,
-        hba_rejects_patroni,
-        hba_rejects_clients,
-    }
-    failover {
-        nobody_may_lead,
-        no_synchronous_standby,
-        watchdog_required,
-        no_spare_standby,
-        lease_timing,
-        rewind_cannot_work,
-        rewind_disabled,
-    }
-    data {
-        data_without_volume,
-        shared_data_directory,
-        data_in_host_folder,
-    }
-    store {
-        store_not_configured,
-        store_address,
-        second_store_ignored,
-        different_stores,
-        separate_store_servers,
-        store_server_count,
-        etcd_v2_unavailable,
-        etcd_v2_obsolete,
-        etcd_option,
-        etcd_peers,
-        etcd_client_address,
-        zookeeper_variable,
-    }
-}
+/// All rules. Their order matters only for the reference page.
+pub static RULES: &[Rule] = &[
+    files::unreadable_file::RULE,
+    files::file_too_large::RULE,
+    files::invalid_yaml::RULE,
+    files::indentation_lost::RULE,
+    files::compose_file_not_found::RULE,
+    files::env_file_missing::RULE,
+    files::env_file_syntax::RULE,
+    files::script_line_ends::RULE,
+    files::included_file_missing::RULE,
+    files::configuration_not_in_container::RULE,
+    compose::compose_syntax::RULE,
+    compose::compose_value::RULE,
+    compose::undefined_name::RULE,
+    compose::service_option::RULE,
+    compose::relative_mount_target::RULE,
+    compose::container_name_twice::RULE,
+    compose::dependency_cycle::RULE,
+    compose::fixed_address::RULE,
+    compose::no_common_network::RULE,
+    compose::external_resource::RULE,
+    compose::port_published_twice::RULE,
+    compose::port_in_use::RULE,
+    compose::port_without_listener::RULE,
+    cluster::service_missing::RULE,
+    cluster::patroni_missing::RULE,
+    cluster::store_missing::RULE,
+    cluster::proxy_missing::RULE,
+    cluster::too_few_nodes::RULE,
+    images::dockerfile_missing::RULE,
+    images::unknown_instruction::RULE,
+    images::copy_source_missing::RULE,
+    images::image_withdrawn::RULE,
+    images::packages_archived::RULE,
+    images::apt_key_removed::RULE,
+    images::pip_outside_venv::RULE,
+    images::patroni_not_in_image::RULE,
+    images::postgres_not_in_image::RULE,
+    images::runs_as_root::RULE,
+    images::bin_dir::RULE,
+    haproxy::haproxy_syntax::RULE,
+    haproxy::haproxy_file_ends::RULE,
+    haproxy::haproxy_version::RULE,
+    haproxy::proxy_starts_first::RULE,
+    haproxy::unknown_server::RULE,
+    haproxy::health_check_role::RULE,
+    haproxy::health_check_expects_master::RULE,
+    haproxy::server_not_checked::RULE,
+    haproxy::server_port::RULE,
+    haproxy::server_protocol::RULE,
+    haproxy::node_without_server::RULE,
+    haproxy::http_mode::RULE,
+    haproxy::loopback_bind::RULE,
+    haproxy::entry_port_not_published::RULE,
+    haproxy::sessions_not_closed::RULE,
+    haproxy::short_idle_timeout::RULE,
+    patroni::ignored_key::RULE,
+    patroni::key_twice::RULE,
+    patroni::section_not_mapping::RULE,
+    patroni::cluster_parameter_on_node::RULE,
+    patroni::ignored_variable::RULE,
+    patroni::variable_in_address::RULE,
+    patroni::variable_taken_literally::RULE,
+    patroni::setting_missing::RULE,
+    patroni::invalid_value::RULE,
+    patroni::value_type::RULE,
+    patroni::bootstrap_missing::RULE,
+    patroni::initdb_option::RULE,
+    patroni::parameter_refused::RULE,
+    replication::node_name::RULE,
+    replication::different_scopes::RULE,
+    replication::listen_address::RULE,
+    replication::connect_address_missing::RULE,
+    replication::connect_address::RULE,
+    replication::rest_address::RULE,
+    replication::replication_user_missing::RULE,
+    replication::credentials_missing::RULE,
+    replication::different_credentials::RULE,
+    replication::hba_syntax::RULE,
+    replication::hba_rejects_replicas::RULE,
+    replication::hba_rejects_patroni::RULE,
+    replication::hba_rejects_clients::RULE,
+    failover::nobody_may_lead::RULE,
+    failover::no_synchronous_standby::RULE,
+    failover::watchdog_required::RULE,
+    failover::no_spare_standby::RULE,
+    failover::lease_timing::RULE,
+    failover::rewind_cannot_work::RULE,
+    failover::rewind_disabled::RULE,
+    data::data_without_volume::RULE,
+    data::shared_data_directory::RULE,
+    data::data_in_host_folder::RULE,
+    store::store_not_configured::RULE,
+    store::store_address::RULE,
+    store::second_store_ignored::RULE,
+    store::different_stores::RULE,
+    store::separate_store_servers::RULE,
+    store::store_server_count::RULE,
+    store::etcd_v2_unavailable::RULE,
+    store::etcd_v2_obsolete::RULE,
+    store::etcd_option::RULE,
+    store::etcd_peers::RULE,
+    store::etcd_client_address::RULE,
+    store::zookeeper_variable::RULE,
+];

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hyper::Method;
-use labrun_agent_core::config::Secret;
+use labrun_formats::config::Secret;
 use labrun_etcd::{Client, Endpoint, Error, Repeat, Settings, Watch, base64, keys, number};
 use serde_json::{Value, json};
 

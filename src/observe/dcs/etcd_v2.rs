@@ -5,11 +5,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use hyper::Method;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use super::{DcsKey, Failure, Found};
 use crate::http;
 
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
 /// The `errorCode` for a key that does not exist. A server without this API answers 404, too.
 const KEY_NOT_FOUND: u64 = 100;
 
@@ -39,11 +41,7 @@ impl EtcdV2 {
     }
 
     async fn ask(&self, method: Method, path: &str) -> Result<Value, Failure> {
-        let escaped = |byte: u8| match byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte) {
-            true => char::from(byte).to_string(),
-            false => format!("%{byte:02X}"),
-        };
-        let path = format!("/v2/keys{}?quorum=true", path.bytes().map(escaped).collect::<String>());
+        let path = format!("/v2/keys{}?quorum=true", utf8_percent_encode(path, ESCAPED));
         let servers = self.servers.iter().enumerate().cycle().skip(self.first.load(Ordering::Relaxed));
         let mut reasons = Vec::new();
         for (place, server) in servers.take(self.servers.len()) {

@@ -3,14 +3,12 @@
 //! Why not `cargo test`: it runs one program after another, with one test per core, although most tests wait for servers.
 //! Why not cargo-nextest: a fresh machine does not have it, and it neither orders nor divides tests by their times.
 
-mod error;
 mod execute;
 mod machine;
 mod needs;
 mod programs;
 mod schedule;
 mod share;
-mod tiers;
 mod times;
 
 use std::path::PathBuf;
@@ -18,6 +16,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use clap::builder::FalseyValueParser;
+use labrun_test_runner::{error, tiers};
 
 use error::Error;
 use schedule::Test;

@@ -9,9 +9,9 @@ use std::process::Command;
 
 use nix::unistd::Uid;
 
-/// The tests and their needs in the output of the standard harness.
+/// The ignored tests and their reasons in the output of the standard harness.
 pub fn in_output(output: &str) -> impl Iterator<Item = (&str, &str)> {
-    output.lines().filter_map(|line| line.strip_prefix("test ")?.split_once(" ... ignored, needs "))
+    output.lines().filter_map(|line| line.strip_prefix("test ")?.split_once(" ... ignored, "))
 }
 
 /// `None` if the need is unknown.

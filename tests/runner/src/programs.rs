@@ -22,6 +22,8 @@ pub struct Listed {
     /// The name in its program.
     path: String,
     pub is_ignored: bool,
+    /// It has `#[ignore = "slow"]`, or `#[ignore = "slow, needs …"]`.
+    pub is_slow: bool,
 }
 
 impl Listed {
@@ -43,9 +45,10 @@ pub fn list_tests(messages: impl BufRead) -> Result<Vec<Listed>, Error> {
     for line in messages.lines() {
         let Some(program) = Program::from_message(&line.map_err(Error::io("standard input"))?) else { continue };
         let program = Rc::new(program);
-        let ignored = program.ignored_here()?;
+        let (ignored, slow) = program.ignored_here()?;
         for path in program.list(&[])? {
-            tests.push(Listed { program: Rc::clone(&program), is_ignored: ignored.contains(&path), path });
+            let (is_ignored, is_slow) = (ignored.contains(&path), slow.contains(&path));
+ tests.push(Listed { program: Rc::clone(&program), is_ignored, is_slow, path });
         }
     }
     Ok(tests)
@@ -69,20 +72,27 @@ impl Program {
             command.args(options).arg(&self.executable);
         }
         command.current_dir(&self.package_dir).env("CARGO_MANIFEST_DIR", &self.package_dir).stdin(Stdio::null());
+        // The runner selects the tier itself.
+        command.env(labrun_test_runner::TIER_VARIABLE, "full");
         command
     }
 
-    /// The ignored tests, except those whose need this machine meets.
-    fn ignored_here(&self) -> Result<Vec<String>, Error> {
-        let mut ignored = self.list(&["--ignored"])?;
+    /// The tests that cannot run on this machine, and those that are marked as slow.
+    fn ignored_here(&self) -> Result<(Vec<String>, Vec<String>), Error> {
+        let (mut ignored, mut slow) = (self.list(&["--ignored"])?, Vec::new());
         if ignored.is_empty() {
-            return Ok(ignored);
+            return Ok((ignored, slow));
         }
         // Only an attempt to run them prints the reasons. libtest-mimic rejects several names, but its programs have
         // already looked at the machine themselves.
         let output = self.command(&[]).args(["--format", "pretty", "--exact"]).args(&ignored).output();
         let output = output.map_err(Error::io(self.executable.display()))?;
-        for (path, need) in needs::in_output(&String::from_utf8_lossy(&output.stdout)) {
+        for (path, reason) in needs::in_output(&String::from_utf8_lossy(&output.stdout)) {
+            slow.extend(reason.starts_with("slow").then(|| path.to_owned()));
+            if reason == "slow" {
+                ignored.retain(|other| other != path);
+            }
+            let Some(need) = reason.trim_start_matches("slow, ").strip_prefix("needs ") else { continue };
             let test = format!("{}::{path}", self.name);
             match needs::is_met(need) {
                 Some(true) => ignored.retain(|other| other != path),
@@ -90,7 +100,7 @@ impl Program {
                 None => return Err(Error::UnknownNeed { test, need: need.to_owned() }),
             }
         }
-        Ok(ignored)
+        Ok((ignored, slow))
     }
 
     fn list(&self, options: &[&str]) -> Result<Vec<String>, Error> {

@@ -31,6 +31,7 @@ impl Test {
     pub fn new(listed: Listed, tiers: &Tiers, times: &Times) -> Test {
         let name = listed.name();
         let (tier, load) = tiers.of(&name);
+        let tier = if listed.is_slow { Tier::Full } else { tier };
         let seconds = times.of(&name).unwrap_or(if tier == Tier::Full { UNMEASURED_SECONDS } else { 0 });
         Test { name, listed, tier, load, seconds }
     }

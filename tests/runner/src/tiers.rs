@@ -46,7 +46,7 @@ impl Tiers {
         Tiers::parse(&path.display().to_string(), &text)
     }
 
-    fn parse(file: &str, text: &str) -> Result<Tiers, Error> {
+    pub(crate) fn parse(file: &str, text: &str) -> Result<Tiers, Error> {
         let mut rules = Vec::new();
         for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.starts_with('#')) {
             let (setting, pattern) = match text.split_whitespace().collect::<Vec<_>>()[..] {

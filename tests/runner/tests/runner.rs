@@ -82,6 +82,22 @@ fn a_test_with_a_need_runs_only_where_it_is_met_and_otherwise_counts_as_skipped(
 }
 
 #[test]
+fn a_test_that_is_marked_as_slow_runs_only_in_the_full_tier() {
+    for (reason, tier, has_run) in [
+        ("slow", "quick", false),
+        ("slow", "full", true),
+        ("slow, needs the program sh", "quick", false),
+        ("slow, needs the program sh", "full", true),
+        ("slow, needs the program that-nobody-has", "full", false),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("reason"), reason).unwrap();
+        assert!(start(dir.path(), &["--tier", tier, "good", "ignored"]).wait().unwrap().success());
+        assert_eq!(dir.path().join("ignored.ran").exists(), has_run, "{reason} in {tier}");
+    }
+}
+
+#[test]
 fn a_failed_test_fails_the_run_and_its_output_is_shown() {
     let (_dir, code, out) = run(&["--tier", "quick", "good", "bad"]);
     assert_eq!(code, 1);

@@ -10,23 +10,9 @@ use indexmap::IndexMap;
 
 use super::{Chore, Job, JobKind, LogicalSlot, Server, Slot, View};
 use crate::clock::Moment;
+pub use crate::cluster::slot_name;
 use crate::cluster::{Cluster, Lsn};
 use wanted::{Wanted, Whose};
-
-/// The name of a member's slot: lower case, with `-` and `.` replaced by `_`, and any other character by `u` and its
-/// code point in decimal, at most 63 bytes (as in Patroni's `slot_name_from_member_name`).
-pub fn slot_name(member: &str) -> String {
-    let mut name = String::new();
-    for c in member.to_lowercase().chars() {
-        match c {
-            'a'..='z' | '0'..='9' | '_' => name.push(c),
-            '-' | '.' => name.push('_'),
-            other => name.push_str(&format!("u{:04}", other as u32)),
-        }
-    }
-    name.truncate(63);
-    name
-}
 
 /// Whether this node needs hot_standby_feedback, so that the primary does not remove rows that a logical slot here, or
 /// on a node below, still needs.

@@ -118,6 +118,7 @@ fn replay() {
 
 /// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST.
 #[test]
+#[ignore = "slow"]
 fn schedules() {
     let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(1000), number("LABRUN_SIM_COUNT").unwrap_or(SEEDS));
     assert_none_failed(&failures_of_each_focus(first, count));

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, TcpListener, ToSocketAddrs};
 use std::path::Path;
 
 use bollard::query_parameters::{ListContainersOptionsBuilder, ListNetworksOptions};
+use ipnet::Ipv4Net;
 use sha2::{Digest, Sha256};
 
 use super::{DockerError, names};
@@ -34,7 +35,7 @@ pub async fn choose(
     let seed = Sha256::digest(dir.as_os_str().as_encoded_bytes());
     let start = u32::from_le_bytes([seed[0], seed[1], seed[2], seed[3]]) % COUNT;
     let blocks = (0..COUNT).map(|n| FIRST + (start + n) % COUNT).map(|at| [10, (at / 256) as u8, (at % 256) as u8]);
-    let free = |block: &[u8; 3]| taken.iter().all(|net| !net.overlaps(*block));
+    let free = |block: &[u8; 3]| taken.iter().all(|net| !overlaps(net, *block));
     let none = || DockerError::SubnetTaken {
         subnet: "10.192.0.0/10".into(),
         why: localized!("свободных адресов нет", "none is free"),
@@ -186,40 +187,24 @@ impl WaysIn {
     }
 }
 
-/// A range of addresses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Net {
-    address: u32,
-    mask: u32,
+/// Whether a network overlaps the block. A default route does not count.
+fn overlaps(net: &Ipv4Net, [a, b, c]: [u8; 3]) -> bool {
+    net.prefix_len() > 0 && (net.contains(&Ipv4Addr::new(a, b, c, 0)) || net.addr().octets()[..3] == [a, b, c])
 }
 
-impl Net {
-    fn parse(text: &str) -> Option<Net> {
-        let (address, bits) = text.split_once('/')?;
-        let (address, bits): (Ipv4Addr, u32) = (address.parse().ok()?, bits.parse().ok()?);
-        Some(Net { address: address.into(), mask: u32::MAX.checked_shl(32 - bits.min(32)).unwrap_or(0) })
-    }
-
-    /// Whether the range overlaps the block. A default route does not count.
-    fn overlaps(&self, [a, b, c]: [u8; 3]) -> bool {
-        let mask = self.mask & 0xffff_ff00;
-        mask != 0 && self.address & mask == u32::from(Ipv4Addr::new(a, b, c, 0)) & mask
-    }
-}
-
-async fn subnets(engine: &Engine) -> Result<Vec<Net>, EngineError> {
+async fn subnets(engine: &Engine) -> Result<Vec<Ipv4Net>, EngineError> {
     let all = engine.docker().list_networks(None::<ListNetworksOptions>).await;
     let all = all.map_err(engine.failed(localized!("получить список сетей", "list networks")))?;
     let configs = all.into_iter().filter_map(|network| network.ipam?.config).flatten();
-    Ok(configs.filter_map(|config| Net::parse(&config.subnet?)).collect())
+    Ok(configs.filter_map(|config| config.subnet?.parse().ok()).collect())
 }
 
 /// Parses the destinations in `/proc/net/route`: addresses and masks in hexadecimal, with the last byte first.
-fn routes(text: &str) -> Vec<Net> {
+fn routes(text: &str) -> Vec<Ipv4Net> {
     let number = |word: &str| u32::from_str_radix(word, 16).ok().map(u32::swap_bytes);
     let route = |line: &str| {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
-        Some(Net { address: number(words.get(1)?)?, mask: number(words.get(7)?)? })
+        Ipv4Net::with_netmask(number(words.get(1)?)?.into(), number(words.get(7)?)?.into()).ok()
     };
     text.lines().skip(1).filter_map(route).collect()
 }
@@ -230,16 +215,16 @@ mod tests {
 
     #[test]
     fn a_block_is_free_if_no_network_or_route_uses_it() {
-        let net = |text: &str| Net::parse(text).unwrap();
-        assert!(net("10.200.0.0/16").overlaps([10, 200, 7]) && !net("10.200.0.0/16").overlaps([10, 201, 7]));
-        assert!(net("10.200.7.128/25").overlaps([10, 200, 7]));
-        assert!(net("10.0.0.0/8").overlaps([10, 200, 7]) && !net("0.0.0.0/0").overlaps([10, 200, 7]));
+        let net = |text: &str| text.parse::<Ipv4Net>().unwrap();
+        assert!(overlaps(&net("10.200.0.0/16"), [10, 200, 7]) && !overlaps(&net("10.200.0.0/16"), [10, 201, 7]));
+        assert!(overlaps(&net("10.200.7.128/25"), [10, 200, 7]));
+        assert!(overlaps(&net("10.0.0.0/8"), [10, 200, 7]) && !overlaps(&net("0.0.0.0/0"), [10, 200, 7]));
         let text = "Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT\n\
                     eth0 00000000 010011AC 0003 0 0 0 00000000 0 0 0\n\
                     eth0 0000C80A 00000000 0001 0 0 0 0000FFFF 0 0 0\n";
         let found = routes(text);
         assert_eq!(found[1], net("10.200.0.0/16"));
-        assert!(!found[0].overlaps([10, 200, 7]) && found[1].overlaps([10, 200, 7]));
+        assert!(!overlaps(&found[0], [10, 200, 7]) && overlaps(&found[1], [10, 200, 7]));
     }
 
     #[test]

@@ -5,12 +5,14 @@
 
 use std::net::Ipv4Addr;
 
+use ipnet::Ipv4Net;
+
 use labrun_lab::model::{Node, Topology};
 use labrun_lab::settings::{at, patroni};
 use serde_json::Value;
 
 /// The addresses of all nodes with their own network: 10.64.0.0/10. See [`super::network::block`].
-const NODES: (Ipv4Addr, u32) = (Ipv4Addr::new(10, 64, 0, 0), 10);
+const NODES: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(10, 64, 0, 0), 10);
 /// The lists of rules, in the order in which Patroni prefers them.
 const RULES: [&[&str]; 3] =
     [&["postgresql", "pg_hba"], &["bootstrap", "dcs", "postgresql", "pg_hba"], &["bootstrap", "pg_hba"]];
@@ -49,14 +51,8 @@ fn covers_nodes(address: &str, next: Option<&str>) -> bool {
     if matches!(address, "all" | "samenet") {
         return true;
     }
-    let mask = |bits: u32| u32::MAX.checked_shl(32 - bits.min(32)).unwrap_or(0);
-    let (network, mask_of_rule) = match address.split_once('/') {
-        Some((network, bits)) => (network, bits.parse().ok().map(mask)),
-        None => (address, next.and_then(|mask| mask.parse::<Ipv4Addr>().ok()).map(u32::from)),
-    };
-    let (Ok(network), Some(rule)) = (network.parse::<Ipv4Addr>(), mask_of_rule) else { return false };
-    let (nodes, bits) = NODES;
-    rule & mask(bits) == rule && u32::from(network) & rule == u32::from(nodes) & rule
+    let with_mask = || Ipv4Net::with_netmask(address.parse().ok()?, next?.parse().ok()?).ok();
+    address.parse().ok().or_else(with_mask).is_some_and(|rule: Ipv4Net| rule.contains(&NODES))
 }
 
 #[cfg(test)]

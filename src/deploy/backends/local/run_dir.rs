@@ -111,7 +111,7 @@ pub fn agent_for(user: Option<&User>, installed: &Path, run_dir: &Path) -> PathB
 }
 
 fn own_agent(run_dir: &Path) -> PathBuf {
-    run_dir.join(BIN).join(labrun_agent_core::NAME)
+    run_dir.join(BIN).join(labrun_formats::AGENT)
 }
 
 /// Finds run folders whose `origin` is the deployment in `dir`. Only folders owned by the current user are trusted.

@@ -2,6 +2,7 @@
 
 use super::cause::both;
 use crate::{BackendKind, Deployment};
+use labrun_formats::haproxy::{self, Check};
 use labrun_lab::model::Text;
 use labrun_observe::ProxyView;
 use labrun_topology::Service;
@@ -68,26 +69,16 @@ impl ProxyConfig {
 
     /// Reads the main entry point. `is_other` says whether a section belongs to another one.
     fn read(text: &str, is_other: impl Fn(&str) -> bool) -> ProxyConfig {
-        let (mut read, mut mode, mut skipping) = (ProxyConfig::default(), None, false);
-        for line in text.lines() {
-            let words: Vec<&str> = line.split_whitespace().collect();
-            match words.as_slice() {
-                ["listen" | "backend" | "frontend", name, ..] => (mode, skipping) = (None, is_other(name)),
-                _ if skipping => {}
-                ["mode", name] => mode = Some(*name),
-                ["option", "httpchk", rest @ ..] => {
-                    read.check_path = Some(rest.last().copied().unwrap_or("/").to_owned());
-                }
-                ["server", name, address, options @ ..] => {
-                    let (node, port) = address.rsplit_once(':').unwrap_or((address, ""));
-                    let port = port.parse().ok();
-                    let asked = options.windows(2).find(|pair| pair[0] == "port").and_then(|pair| pair[1].parse().ok());
-                    let check_port = options.contains(&"check").then(|| asked.or(port)).flatten();
-                    read.expects_http |= mode == Some("http");
-                    read.servers.push(Server { name: (*name).to_owned(), node: node.to_owned(), port, check_port });
-                }
-                _ => {}
+        let mut read = ProxyConfig::default();
+        for pool in haproxy::read(text, &str::to_owned).pools.into_iter().filter(|pool| !is_other(&pool.name)) {
+            if let Check::Http { path, .. } = pool.check {
+                read.check_path = Some(path);
             }
+            read.expects_http |= pool.http.is_some();
+            read.servers.extend(pool.servers.into_iter().map(|server| {
+                let check_port = server.check_port.or(server.port).filter(|_| server.checked);
+                Server { name: server.name, node: server.host, port: server.port, check_port }
+            }));
         }
         read
     }

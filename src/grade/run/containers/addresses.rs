@@ -1,8 +1,6 @@
 //! Gives each container a fixed address. Otherwise a node that is started again gets the lowest free one, such as that of
 //! a finished job, and the checks would look for it in the wrong place.
 
-use std::net::Ipv4Addr;
-
 use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::localized;
@@ -63,11 +61,8 @@ async fn create(engine: &Engine, project: &str, name: &str) -> Result<String, En
 
 /// The first address is the gateway's, and the next ones stay free for labrun's own container and the lab's clients.
 fn assign(compose: &mut Value, network: &str, subnet: &str, clients: usize) -> Option<()> {
-    let (start, bits) = subnet.split_once('/')?;
-    let hosts = u32::MAX.checked_shr(bits.parse().ok()?)?;
-    let start = u32::from(start.parse::<Ipv4Addr>().ok()?) & !hosts;
+    let all = subnet.parse::<ipnet::Ipv4Net>().ok()?.hosts().skip(2);
     let written = compose.to_string();
-    let all = (3..hosts).map(|host| Ipv4Addr::from(start + host));
     let mut free = all.filter(|address| !written.contains(&format!("\"{address}\""))).skip(clients);
     for service in compose["services"].as_object_mut()?.values_mut() {
         let settings = service.get_mut("networks").and_then(|networks| networks.get_mut(network));

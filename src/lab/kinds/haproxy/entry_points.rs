@@ -7,7 +7,7 @@ use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyRoute, HaproxyServer, HaproxySettings, HaproxyTarget,
     Node, NodeDefaults, Topology,
 };
-use crate::{health, settings};
+use crate::{HealthPath, settings};
 
 /// The name of the main entry point, which every HAProxy node has.
 pub const MAIN: &str = "sql";
@@ -105,7 +105,7 @@ pub fn find_with_node<'t>(topology: &'t Topology, on: &str) -> Option<(&'t str, 
 
 /// Whether only the leader passes the health check with this path, so that all sessions can write.
 pub fn takes_writes(path: &str) -> bool {
-    !["sync_standby", "quorum_standby", "replica"].into_iter().any(|role| health::passes(path, role))
+    !HealthPath::of_get(path).passes_on_replicas()
 }
 
 /// The health check that nodes with the role pass (see "REST API", health checks, in Patroni's documentation).

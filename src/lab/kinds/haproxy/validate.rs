@@ -7,7 +7,7 @@ use crate::clusters;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points::{self, EntryPoint, takes_writes};
 use crate::kinds::postgres::{REST_PORT, SQL_PORT};
-use crate::localized;
+use crate::{HealthPath, localized};
 use crate::meaning::Meaning;
 use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyServer, HaproxySettings, Node, Topology,
@@ -15,9 +15,6 @@ use crate::model::{
 use crate::patroni_keys::is_host;
 use crate::settings;
 
-/// The paths of the agents' REST API that return 200 only on the leader (see "REST API", health checks, in Patroni's
-/// documentation).
-const LEADER_PATHS: [&str; 5] = ["/", "/primary", "/read-write", "/leader", "/master"];
 /// Names in haproxy.cfg that an entry point cannot have.
 const RESERVED: [&str; 2] = ["stats", "postgres"];
 /// The maximum number of entry points. Their ports follow each other.
@@ -173,6 +170,7 @@ impl Meaning<'_> {
             let expected = main.settings.check_expect.as_deref() == Some("status 200");
             main.settings.check == Some(HaproxyCheck::Http) && expected
         };
+        let method = main.and_then(|main| main.settings.check_method.as_deref()).unwrap_or("OPTIONS");
         if !sound {
             self.error(
                 Code::UnknownValue,
@@ -183,10 +181,18 @@ impl Meaning<'_> {
                 "путь начинается с `/` и не содержит пробелов и кавычек",
                 "a path starts with `/` and contains no spaces or quotes"
             ));
-        } else if main.is_some_and(is_usual) && !LEADER_PATHS.contains(&path.split('?').next().unwrap_or(path)) {
-            self.warning(Code::ProxyCheck, localized!("на `{path}` код 200 возвращают и реплики", "`{path}` also returns 200 on replicas"), place).with_help(localized!("HAProxy отправлял бы записи на реплику, доступную только для чтения; только на лидере код 200 возвращают пути: {}. Если точка входа предназначена только для чтения, напишите вместо этого `ports: {{sql: replica}}`", "HAProxy would send writes to a read-only replica; these paths return 200 only on the leader: {}. If the \
-                 entry point is meant to be read-only, write `ports: {{sql: replica}}` instead",
-                listed(LEADER_PATHS)
+        } else if main.is_some_and(is_usual) && HealthPath::of_request(method, path) == HealthPath::Unknown {
+            let message =
+                localized!("на `{path}` ни один узел не возвращает код 200", "`{path}` returns 200 on no node");
+            let help = localized!("только на лидере код 200 возвращает `/primary`", "`/primary` returns 200 only on the leader");
+            self.warning(Code::ProxyCheck, message, place).with_help(help);
+        } else if main.is_some_and(is_usual) && !takes_writes(path) {
+            let message = localized!("на `{path}` код 200 возвращают и реплики", "`{path}` also returns 200 on replicas");
+            self.warning(Code::ProxyCheck, message, place).with_help(localized!(
+                "HAProxy отправлял бы записи на реплику, доступную только для чтения; только на лидере код 200 возвращает \
+                 `/primary`. Если точка входа предназначена только для чтения, напишите вместо этого `ports: {{sql: replica}}`",
+                "HAProxy would send writes to a read-only replica; `/primary` returns 200 only on the leader. If the \
+                 entry point is meant to be read-only, write `ports: {{sql: replica}}` instead"
             ));
         }
     }

@@ -1,10 +1,14 @@
 //! The request that the options of an `http` step describe.
 
+use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 
 use super::{HttpLogin, HttpMethod, HttpStep};
 use crate::expr::{self, ExprError};
 use crate::steps::Fill;
+
+const ESCAPED_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'<').add(b'>').add(b'`');
+const ESCAPED_IN_QUERY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'*');
 
 impl HttpStep {
     /// The same with the values of its templates.
@@ -42,7 +46,7 @@ impl HttpStep {
 
     /// The target in the request line.
     pub fn path_and_query(&self) -> String {
-        let path = encoded(&self.path, |byte| byte.is_ascii_graphic() && !b"<>`".contains(&byte));
+        let path = utf8_percent_encode(&self.path, ESCAPED_IN_PATH).to_string();
         match pairs(&self.query) {
             query if query.is_empty() => path,
             query => format!("{path}{}{query}", if path.contains('?') { '&' } else { '?' }),
@@ -118,11 +122,5 @@ fn pairs(values: &Map<String, Value>) -> String {
 
 /// A text as a part of a query or a form.
 pub fn percent_encoded(text: &str) -> String {
-    encoded(text, |byte| byte.is_ascii_alphanumeric() || b"-._~*".contains(&byte))
-}
-
-fn encoded(text: &str, is_plain: impl Fn(u8) -> bool) -> String {
-    text.bytes()
-        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
-        .collect()
+    utf8_percent_encode(text, ESCAPED_IN_QUERY).to_string()
 }

@@ -1,4 +1,4 @@
-use labrun_agent_core::config::CMDLINE_OPTIONS;
+use labrun_formats::config::CMDLINE_OPTIONS;
 use labrun_compose::member::Member;
 use labrun_lab::diagnostic::Code;
 use labrun_lab::yaml::{Entry, Node};

@@ -1,6 +1,6 @@
 //! Reads the sections of a configuration.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use super::check::CheckLines;
@@ -38,6 +38,7 @@ pub const SECTIONS: [&str; 21] = [
 struct State {
     check: CheckLines,
     server: ServerOptions,
+    check_timeout: Option<String>,
     /// The location of `mode http`; `None` for `mode tcp`, which is the default.
     http: Option<Range<usize>>,
 }
@@ -80,6 +81,7 @@ struct ServerOptions {
     check_port: Option<u16>,
     cuts_sessions: bool,
     is_backup: bool,
+    timings: BTreeMap<&'static str, String>,
 }
 
 impl ServerOptions {
@@ -94,7 +96,10 @@ impl ServerOptions {
                 "port" => self.check_port = value().and_then(|port| port.parse().ok()),
                 "on-marked-down" => self.cuts_sessions = value() == Some("shutdown-sessions"),
                 "backup" => self.is_backup = true,
-                _ => {}
+                other => {
+                    let name = ["inter", "fastinter", "downinter", "fall", "rise"].into_iter().find(|it| *it == other);
+                    self.timings.extend(name.zip(value().map(str::to_owned)));
+                }
             }
         }
     }
@@ -173,7 +178,10 @@ pub fn read(text: &str, expand: &impl Fn(&str) -> String) -> Configuration {
 fn finish((section, state): &(String, State), pools: &mut [Pool]) {
     let Some(pool) = pools.last_mut().filter(|_| matches!(section.as_str(), "listen" | "backend")) else { return };
     (pool.check, pool.http) = (state.check.check(), state.http.clone());
-    pool.servers.iter_mut().for_each(|server| state.check.connect(server));
+    for server in &mut pool.servers {
+        state.check.connect(server);
+        server.timings.extend(state.check_timeout.clone().map(|time| ("timeout check", time)));
+    }
 }
 
 impl State {
@@ -181,6 +189,7 @@ impl State {
     fn take(&mut self, words: &[Word]) -> bool {
         match (words[0].text.as_str(), words.get(1)) {
             ("mode", Some(mode)) => self.http = (mode.text == "http").then(|| words[0].span.start..mode.span.end),
+            ("timeout", Some(kind)) if kind.text == "check" => self.check_timeout = words.get(2).map(|it| it.text.clone()),
             ("default-server", _) => self.server.take(&words[1..]),
             _ => return self.check.take(words),
         }
@@ -209,6 +218,7 @@ fn server(words: &[Word], defaults: &ServerOptions) -> Option<Server> {
         check_port: options.check_port,
         cuts_sessions: options.cuts_sessions,
         backup: options.is_backup,
+        timings: options.timings,
         span: words[0].span.start..words.last()?.span.end,
         address_span: address.span.clone(),
     })

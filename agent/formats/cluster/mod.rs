@@ -16,7 +16,7 @@ pub use dynamic::DynamicConfig;
 pub use failover::Failover;
 pub use history::{History, HistoryLine};
 pub use lsn::Lsn;
-pub use member::{Member, MemberData, MemberRole, PgState};
+pub use member::{Member, MemberData, MemberRole, PgState, slot_name};
 pub use status::Status;
 pub use sync::Sync;
 

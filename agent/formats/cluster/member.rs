@@ -213,6 +213,21 @@ impl PgState {
     }
 }
 
+/// The name of a member's slot: lower case, with `-` and `.` replaced by `_`, and any other character by `u` and its
+/// code point in decimal, at most 63 bytes (as in Patroni's `slot_name_from_member_name`).
+pub fn slot_name(member: &str) -> String {
+    let mut name = String::new();
+    for c in member.to_lowercase().chars() {
+        match c {
+            'a'..='z' | '0'..='9' | '_' => name.push(c),
+            '-' | '.' => name.push('_'),
+            other => name.push_str(&format!("u{:04}", other as u32)),
+        }
+    }
+    name.truncate(63);
+    name
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,6 +10,7 @@ mod read;
 pub mod runtime;
 mod words;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub use check::Check;
@@ -72,6 +73,8 @@ pub struct Server {
     pub cuts_sessions: bool,
     /// Whether it is a backup server, which is only used when all others are down.
     pub backup: bool,
+    /// Those of `inter`, `fastinter`, `downinter`, `fall`, `rise` and `timeout check` that are set.
+    pub timings: BTreeMap<&'static str, String>,
     /// The location of the line.
     pub span: Range<usize>,
     /// The location of the address.

@@ -71,14 +71,8 @@ impl HealthCheck {
     /// Whether it passes only on the node that holds the leader key, if it asks Patroni's REST API.
     pub fn is_for_leader(&self) -> bool {
         let path = self.request.split(' ').nth(1).unwrap_or_default();
-        is_path_of_leader(path) && self.expected.iter().any(Expect::rejects_unavailable)
+        crate::health_path::HealthPath::of_get(path).is_for_leader() && self.expected.iter().any(Expect::rejects_unavailable)
     }
-}
-
-/// Whether only the node that holds the leader key answers this path of Patroni's REST API with the status 200.
-pub fn is_path_of_leader(path: &str) -> bool {
-    let path = path.split('?').next().unwrap_or_default().trim_matches('/');
-    ["", "primary", "master", "leader", "read-write", "standby-leader", "standby_leader"].contains(&path)
 }
 
 #[cfg(test)]

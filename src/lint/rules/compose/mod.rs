@@ -1,0 +1,13 @@
+pub(crate) mod compose_syntax;
+pub(crate) mod compose_value;
+pub(crate) mod container_name_twice;
+pub(crate) mod dependency_cycle;
+pub(crate) mod external_resource;
+pub(crate) mod fixed_address;
+pub(crate) mod no_common_network;
+pub(crate) mod port_in_use;
+pub(crate) mod port_published_twice;
+pub(crate) mod port_without_listener;
+pub(crate) mod relative_mount_target;
+pub(crate) mod service_option;
+pub(crate) mod undefined_name;

@@ -1,0 +1,10 @@
+pub(crate) mod compose_file_not_found;
+pub(crate) mod configuration_not_in_container;
+pub(crate) mod env_file_missing;
+pub(crate) mod env_file_syntax;
+pub(crate) mod file_too_large;
+pub(crate) mod included_file_missing;
+pub(crate) mod indentation_lost;
+pub(crate) mod invalid_yaml;
+pub(crate) mod script_line_ends;
+pub(crate) mod unreadable_file;

@@ -1,0 +1,16 @@
+pub(crate) mod entry_port_not_published;
+pub(crate) mod haproxy_file_ends;
+pub(crate) mod haproxy_syntax;
+pub(crate) mod haproxy_version;
+pub(crate) mod health_check_expects_master;
+pub(crate) mod health_check_role;
+pub(crate) mod http_mode;
+pub(crate) mod loopback_bind;
+pub(crate) mod node_without_server;
+pub(crate) mod proxy_starts_first;
+pub(crate) mod server_not_checked;
+pub(crate) mod server_port;
+pub(crate) mod server_protocol;
+pub(crate) mod sessions_not_closed;
+pub(crate) mod short_idle_timeout;
+pub(crate) mod unknown_server;

@@ -1,0 +1,11 @@
+pub(crate) mod apt_key_removed;
+pub(crate) mod bin_dir;
+pub(crate) mod copy_source_missing;
+pub(crate) mod dockerfile_missing;
+pub(crate) mod image_withdrawn;
+pub(crate) mod packages_archived;
+pub(crate) mod patroni_not_in_image;
+pub(crate) mod pip_outside_venv;
+pub(crate) mod postgres_not_in_image;
+pub(crate) mod runs_as_root;
+pub(crate) mod unknown_instruction;

@@ -1,0 +1,13 @@
+pub(crate) mod bootstrap_missing;
+pub(crate) mod cluster_parameter_on_node;
+pub(crate) mod ignored_key;
+pub(crate) mod ignored_variable;
+pub(crate) mod initdb_option;
+pub(crate) mod invalid_value;
+pub(crate) mod key_twice;
+pub(crate) mod parameter_refused;
+pub(crate) mod section_not_mapping;
+pub(crate) mod setting_missing;
+pub(crate) mod value_type;
+pub(crate) mod variable_in_address;
+pub(crate) mod variable_taken_literally;

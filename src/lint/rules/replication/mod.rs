@@ -1,0 +1,13 @@
+pub(crate) mod connect_address;
+pub(crate) mod connect_address_missing;
+pub(crate) mod credentials_missing;
+pub(crate) mod different_credentials;
+pub(crate) mod different_scopes;
+pub(crate) mod hba_rejects_clients;
+pub(crate) mod hba_rejects_patroni;
+pub(crate) mod hba_rejects_replicas;
+pub(crate) mod hba_syntax;
+pub(crate) mod listen_address;
+pub(crate) mod node_name;
+pub(crate) mod replication_user_missing;
+pub(crate) mod rest_address;

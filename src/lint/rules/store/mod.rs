@@ -1,0 +1,12 @@
+pub(crate) mod different_stores;
+pub(crate) mod etcd_client_address;
+pub(crate) mod etcd_option;
+pub(crate) mod etcd_peers;
+pub(crate) mod etcd_v2_obsolete;
+pub(crate) mod etcd_v2_unavailable;
+pub(crate) mod second_store_ignored;
+pub(crate) mod separate_store_servers;
+pub(crate) mod store_address;
+pub(crate) mod store_not_configured;
+pub(crate) mod store_server_count;
+pub(crate) mod zookeeper_variable;
