@@ -340,7 +340,7 @@ fn a_proxy_that_would_connect_to_replicas() {
 fn a_health_path_is_judged_as_the_agent_answers_it() {
     let warnings = |path: &str| {
         let lab = labrun::lab::library::builtin("labs/ha-postgres/lab.yaml").unwrap();
-        let lab = lab.replacen("inter: 3s", &format!("inter: 3s\n        check_path: {path}"), 1);
+        let lab = lab.replacen("check_path: /", &format!("check_path: {path}"), 1);
         let loaded = labrun::lab::load_text("lab", &lab).unwrap();
         Vec::from_iter(loaded.warnings.iter().map(|warning| warning.message.to_string()))
     };

@@ -1,4 +1,4 @@
-//! The build of `make run` has its own settings, also for the library for TLS (scripts/first-build.toml).
+//! The build of `make run` has its own settings (scripts/first-build.toml).
 
 use std::process::Command;
 

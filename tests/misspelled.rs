@@ -59,7 +59,7 @@ fn check(step: &str, expect: &str) -> String {
 fn complaint(found: &[Diagnostic], wrong: &str, right: &str, what: &str) -> Option<String> {
     let is_reported = |finding: &Diagnostic| {
         let place = finding.labels.first().and_then(|(span, _)| finding.file.as_ref()?.text.get(span.clone()));
-        let is_suggested = finding.help.as_ref().is_some_and(|help| help.contains(right));
+        let is_suggested = finding.help.as_ref().is_some_and(|help| help.en().contains(right));
         !finding.warning && place == Some(wrong) && is_suggested
     };
     let message: Vec<String> = found

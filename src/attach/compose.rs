@@ -14,9 +14,8 @@ use labrun_compose::store::Store;
 use labrun_deploy::{NodeControl, Reach};
 use labrun_engine::Engine;
 use labrun_import as import;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::{AgentKind, Text, Topology};
+use labrun_lab::text;
 use labrun_observe::haproxy::Page;
 use labrun_topology::{Credentials, Service};
 
@@ -43,9 +42,10 @@ pub async fn understand(
     }
     let counterparts = find::in_containers(engine, containers, &submission.project, lab).await.found?;
     notes.extend(
-        counterparts.absent.iter().map(|node| {
-            in_each(|| localized!("в проекте нет сервиса `{node}`", "the project has no service `{node}`"))
-        }),
+        counterparts
+            .absent
+            .iter()
+            .map(|node| text!("в проекте нет сервиса `{node}`", "the project has no service `{node}`")),
     );
     let is_counterpart = |name: &str| counterparts.nodes.iter().any(|node| node.service == name);
     let has_cluster = !lab.is_plain() && lab.service_nodes().count() < lab.nodes.len();
@@ -121,7 +121,7 @@ fn meant(submission: &Submission, service: &str) -> Option<(Service, Option<Page
 }
 
 fn node(engine: &Engine, found: &Found, service: Service) -> Result<Member, AttachError> {
-    let way = |port: u16, what: String| {
+    let way = |port: u16, what: Text| {
         let node = found.service.clone();
         // A proxy that is not running has no address. The checks that do not need it can still run.
         let is_down = matches!(service, Service::Haproxy { .. }) && found.address.is_none();
@@ -129,17 +129,17 @@ fn node(engine: &Engine, found: &Found, service: Service) -> Result<Member, Atta
     };
     let (main, side) = match &service {
         Service::Postgres { sql_port, rest_port, .. } => (
-            way(*sql_port, "PostgreSQL".to_owned())?,
-            Some(way(*rest_port, localized!("REST API Patroni", "Patroni's REST API"))?),
+            way(*sql_port, "PostgreSQL".into())?,
+            Some(way(*rest_port, text!("REST API Patroni", "Patroni's REST API"))?),
         ),
         Service::Haproxy { sql_port, stats_port: 0 } => {
-            (way(*sql_port, localized!("вход HAProxy", "HAProxy's entry point"))?, None)
+            (way(*sql_port, text!("вход HAProxy", "HAProxy's entry point"))?, None)
         }
         Service::Haproxy { sql_port, stats_port } => (
-            way(*sql_port, localized!("вход HAProxy", "HAProxy's entry point"))?,
-            Some(way(*stats_port, localized!("статистика HAProxy", "HAProxy's statistics"))?),
+            way(*sql_port, text!("вход HAProxy", "HAProxy's entry point"))?,
+            Some(way(*stats_port, text!("статистика HAProxy", "HAProxy's statistics"))?),
         ),
-        other => (way(other.ports().0, other.title().to_owned())?, None),
+        other => (way(other.ports().0, other.title().into())?, None),
     };
     Ok(Member {
         name: found.service.clone(),

@@ -11,7 +11,7 @@ use indexmap::IndexMap;
 use super::AttachError;
 use labrun_engine::project::{PROJECT, SERVICE};
 use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 const FOLDER: &str = "com.docker.compose.project.working_dir";
 const ONE_OFF: &str = "com.docker.compose.oneoff";
@@ -109,9 +109,7 @@ pub async fn project_in(engine: &Engine, dir: &Path) -> Result<String, AttachErr
     let mut found: Vec<&String> =
         all.iter().filter(|(_, folders)| folders.iter().any(here)).map(|(name, _)| name).collect();
     match found.len() {
-        0 => {
-            Err(not_there(&localized!("проекта compose в папке {}", "the compose project in {}", dir.display()), &all))
-        }
+        0 => Err(not_there(&text!("проекта compose в папке {}", "the compose project in {}", dir.display()), &all)),
         1 => Ok(found.remove(0).clone()),
         _ => {
             let projects = found.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
@@ -140,7 +138,7 @@ pub async fn of_project(engine: &Engine, project: &str) -> Result<Containers, At
     }
     if found.all.is_empty() {
         return Err(not_there(
-            &localized!("проекта compose с именем {project}", "a compose project named {project}"),
+            &text!("проекта compose с именем {project}", "a compose project named {project}"),
             &projects(engine).await?,
         ));
     }
@@ -148,12 +146,12 @@ pub async fn of_project(engine: &Engine, project: &str) -> Result<Containers, At
     Ok(found)
 }
 
-fn not_there(project: &str, known: &BTreeMap<String, BTreeSet<String>>) -> AttachError {
+fn not_there(project: &Text, known: &BTreeMap<String, BTreeSet<String>>) -> AttachError {
     let names = known.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
     let known = if names.is_empty() {
-        String::new()
+        Text::default()
     } else {
-        localized!("; есть контейнеры таких проектов: {names}", "; projects with containers: {names}")
+        text!("; есть контейнеры таких проектов: {names}", "; projects with containers: {names}")
     };
     AttachError::NotThere { project: project.to_owned(), known }
 }
@@ -166,7 +164,7 @@ async fn labels_of(engine: &Engine, label: &str) -> Result<Vec<HashMap<String, S
         .docker()
         .list_containers(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список контейнеров", "list containers")))?;
+        .map_err(engine.failed(text!("получить список контейнеров", "list containers")))?;
     let with_id = |mut labels: HashMap<String, String>, id: String| {
         labels.insert(String::new(), id);
         labels

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use labrun_deploy::DeployError;
 use labrun_engine::EngineError;
 use labrun_lab::Diagnostic;
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// labrun cannot attach to a cluster.
 #[derive(Debug, thiserror::Error, miette::Diagnostic)]
@@ -16,9 +16,9 @@ pub enum AttachError {
         "start it first: docker compose up -d --build{known}")))]
     NotThere {
         /// The requested project.
-        project: String,
+        project: Text,
         /// The projects that have containers.
-        known: String,
+        known: Text,
     },
     /// Several projects were started from the folder.
     #[error("{}", localized!("из папки {} запущено несколько проектов: {projects}", 
@@ -124,7 +124,7 @@ pub enum AttachError {
         /// The port in its container.
         port: u16,
         /// The service on this port.
-        what: String,
+        what: Text,
     },
     /// A file of endpoints is not valid.
     #[error("{}: {why}", path.display())]
@@ -134,7 +134,7 @@ pub enum AttachError {
         /// The file.
         path: PathBuf,
         /// What is wrong with it.
-        why: String,
+        why: Text,
     },
     /// An address, a login or a certificate that is not from a file of endpoints cannot be used.
     #[error("{why}")]
@@ -142,7 +142,7 @@ pub enum AttachError {
         "docs/operators/attach.md describes where addresses, passwords and certificates come from")))]
     BadAccess {
         /// What is wrong.
-        why: String,
+        why: Text,
     },
     /// The running cluster contradicts its description or the lab.
     #[error(transparent)]

@@ -84,7 +84,7 @@ pub async fn read(
         && running.iter().any(|service| submission.member_of(service).is_some())
         && nodes.all(|service| running.contains(&service.name));
     if let Some(finding) = submission.broken.first().filter(|_| !submission.is_whole() && !are_nodes_running) {
-        return Err(Box::new(finding.diagnostic().clone()).into());
+        return Err(Box::new(finding.clone()).into());
     }
     let of_containers = files.split_off(in_folder);
     files.extend(of_containers.into_iter().filter(|file| is_in_use(file, &submission)));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use labrun_deploy::{BackendKind, Deployment, NodeStatus};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_observe::Sql;
 use labrun_observe::observer::QUESTION_LIMIT;
 
@@ -43,14 +44,13 @@ impl Before {
                 Ok(NodeStatus::Stopped) => backend.start(node).await,
             };
             notes.push(match undone {
-                Ok(()) => both(
-                    format!("{node} снова запущен, как до проверки"),
-                    format!("{node} was started again, because it was running before"),
+                Ok(()) => text!(
+                    "{node} снова запущен, как до проверки",
+                    "{node} was started again, because it was running before"
                 ),
-                Err(error) => both(
-                    format!("не удалось снова запустить {node}: {error}"),
-                    format!("could not start {node} again: {error}"),
-                ),
+                Err(error) => {
+                    text!("не удалось снова запустить {node}: {error}", "could not start {node} again: {error}")
+                }
             });
         }
         for client in &deployment.plan.clients {
@@ -74,10 +74,7 @@ pub async fn tidy(deployment: &Deployment) -> Option<Text> {
 async fn tables(deployment: &Deployment) -> Option<Text> {
     deployment.postgres_nodes().next()?;
     let stay = |ru: &str, en: &str| {
-        both(
-            format!("таблицы labrun_* могли остаться в базе: {ru}"),
-            format!("tables named labrun_* may be left in the database: {en}"),
-        )
+        text!("таблицы labrun_* могли остаться в базе: {ru}", "tables named labrun_* may be left in the database: {en}")
     };
     let leader = deployment.observer().look().await.leader;
     let Some(leader) = leader.as_deref().and_then(|leader| deployment.node(leader)) else {
@@ -93,8 +90,4 @@ async fn tables(deployment: &Deployment) -> Option<Text> {
          WHERE {own} LOOP EXECUTE format('DROP TABLE %I.%I', t.schemaname, t.tablename); END LOOP; END $$"
     );
     sql.run(&drop).await.err().map(|error| stay(&error.to_string(), &error.to_string()))
-}
-
-fn both(ru: String, en: String) -> Text {
-    Text::Each { ru, en }
 }

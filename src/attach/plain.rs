@@ -5,7 +5,7 @@ use super::cluster::Member;
 use super::containers::Found;
 use labrun_engine::Engine;
 use labrun_lab::model::AgentKind;
-use labrun_lab::{locale, localized};
+use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::sql;
 use labrun_topology::{Credentials, Service};
@@ -64,9 +64,9 @@ async fn rejection(servers: &[(Member, &Found)], login: &Credentials) -> Option<
     for (member, found) in servers {
         let why = match sql::once(member.main, login, QUESTION_LIMIT, "SHOW is_superuser").await {
             Ok(output) if output.rows != [[Some("on".to_owned())]] => {
-                locale::in_each(|| localized!("это не суперпользователь", "this is not a superuser"))
+                text!("это не суперпользователь", "this is not a superuser")
             }
-            Err(error) if error.is_about_access() => locale::in_each(|| error.to_string()),
+            Err(error) if error.is_about_access() => Text::each(|_| error.to_string()),
             _ => continue,
         };
         return Some(AttachError::NoLogin { service: found.service.clone(), user: login.superuser.clone(), why });

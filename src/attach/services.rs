@@ -17,6 +17,7 @@ use labrun_lab::kinds::postgres::{PostgresNode, PostgresUser};
 use labrun_lab::kinds::service::{KIND, Scalar, ServiceNode};
 use labrun_lab::kinds::{Probe, Site};
 use labrun_lab::model::{AgentKind, Node, Topology};
+use labrun_lab::text;
 use labrun_topology::{ContainerPlan, Service};
 
 /// A service with its ports: the number at the node, and the address as seen from this machine.
@@ -93,7 +94,7 @@ fn in_container(
     for (name, &port) in &wanted.ports {
         // The checks that do not need a stopped service can still run.
         let address = endpoint(port).or((found.address.is_none() && !found.on_host).then_some(NOWHERE));
-        let unreachable = || AttachError::NoWay { node: service.name.clone(), port, what: format!("`{name}`") };
+        let unreachable = || AttachError::NoWay { node: service.name.clone(), port, what: text!("`{name}`") };
         ports.insert(name.clone(), (port, address.ok_or_else(unreachable)?));
     }
     // The name of an image that the project builds says nothing about its program.

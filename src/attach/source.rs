@@ -1,6 +1,6 @@
 //! The value of `--attach`: where to find a cluster.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -17,14 +17,14 @@ pub enum Source {
 }
 
 impl FromStr for Source {
-    type Err = String;
+    type Err = Text;
 
-    fn from_str(text: &str) -> Result<Source, String> {
+    fn from_str(text: &str) -> Result<Source, Text> {
         match text.split_once(':') {
             Some(("compose", dir)) if !dir.is_empty() => Ok(Source::Compose(dir.into())),
             Some(("docker", project)) if !project.is_empty() => Ok(Source::Docker(project.to_owned())),
             _ if text.ends_with(".yaml") || text.ends_with(".yml") => Ok(Source::Endpoints(text.into())),
-            _ => Err(localized!(
+            _ => Err(text!(
                 "укажите compose:ПАПКА, docker:ПРОЕКТ или файл с адресами, имя которого оканчивается на .yaml",
                 "use compose:DIR, docker:PROJECT, or a file of endpoints that ends in .yaml"
             )),

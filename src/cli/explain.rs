@@ -63,7 +63,7 @@ fn explain_rule(name: &str, globals: &Globals) -> Result<(), CliError> {
     if globals.json {
         return output::json(&[serde_json::json!({"code": rule.code.to_string(), "rule": name, "markdown": page})]);
     }
-    output::print(&page)
+    output::print(&page.to_string())
 }
 
 /// The help for a name that no rule has.
@@ -71,14 +71,14 @@ pub fn unknown_rule(name: &str) -> String {
     let general = || {
         localized!("правила кода перечисляет `labrun explain КОД`", "`labrun explain CODE` lists the rules with a code")
     };
-    nearest(name, RULES.iter().map(|rule| rule.name)).map_or_else(general, did_you_mean)
+    nearest(name, RULES.iter().map(|rule| rule.name)).map_or_else(general, |near| did_you_mean(near).to_string())
 }
 
 /// The paragraph with the linter's rules that have a code; empty if there are none.
 fn rules_with(code: &str) -> String {
     let names = listed(RULES.iter().filter(|rule| rule.code.to_string() == code).map(|rule| rule.name));
     if names.is_empty() {
-        names
+        names.to_string()
     } else {
         localized!("\nПравила `labrun lint`: {names}.\n", "\nRules of `labrun lint`: {names}.\n")
     }

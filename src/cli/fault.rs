@@ -66,7 +66,9 @@ impl Args {
         let world = Live::new(backend.as_ref());
         let spec = self.spec(deployment).await?;
         let inapplicable = || spec.nodes.iter().find_map(|node| deployment.inapplicable(self.kind, Some(node)));
-        if let Some(why) = self.wrong(&spec).or_else(inapplicable).or_else(|| world.lacks(self.kind)) {
+        if let Some(why) =
+            self.wrong(&spec).or_else(|| Some(inapplicable().or_else(|| world.lacks(self.kind))?.to_string()))
+        {
             return Err(CliError::NoFault { fault: spec.words(), why });
         }
         let failed = |why: String| CliError::NoFault { fault: spec.words(), why };
@@ -77,7 +79,7 @@ impl Args {
         let mut entry =
             Entry { id, state: State::Planned, spec: spec.clone(), role: self.role(&spec), at: now.to_string() };
         journal.write(&entry).map_err(|error| failed(error.to_string()))?;
-        act::inject(&spec, &others, &world).await.map_err(|error| failed(error.words()))?;
+        act::inject(&spec, &others, &world).await.map_err(|error| failed(error.words().to_string()))?;
         entry.state = if self.kind.is_start() { State::Undone } else { State::Active };
         journal.write(&entry).map_err(|error| failed(error.to_string()))?;
         Ok(entry)

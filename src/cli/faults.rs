@@ -39,7 +39,7 @@ fn listed(deployment: Option<&Deployment>) -> Vec<Listed> {
         let unavailable = backend.as_ref().and_then(|backend| {
             backend.deployment().inapplicable(row.fault, None).or_else(|| backend.lacks(row.fault))
         });
-        Listed { row, unavailable }
+        Listed { row, unavailable: unavailable.map(|why| why.to_string()) }
     });
     rows.collect()
 }

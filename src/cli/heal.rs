@@ -18,9 +18,11 @@ impl Args {
         let _lock = Lock::take(&deployment.dir, "labrun heal")?;
         let backend = deployment.backend();
         let world = Live::new(backend.as_ref());
-        let healed = heal(&world).await.map_err(CliError::NotHealed)?;
+        let healed = heal(&world).await.map_err(|why| CliError::NotHealed(why.to_string()))?;
         if globals.json {
-            let rows = healed.iter().map(|healed| json!({"fault": healed.entry, "trouble": healed.trouble}));
+            let rows = healed.iter().map(
+                |healed| json!({"fault": healed.entry, "trouble": healed.trouble.as_ref().map(ToString::to_string)}),
+            );
             output::json(&rows.collect::<Vec<_>>())?;
         } else {
             for fault in healed.iter().filter(|healed| healed.trouble.is_none()) {
@@ -40,7 +42,7 @@ impl Args {
 /// Undoes all faults, and returns their descriptions.
 pub async fn undo(deployment: &Deployment) -> Result<Vec<String>, CliError> {
     let _lock = Lock::take(&deployment.dir, "labrun heal")?;
-    let healed = heal(&Live::new(&*deployment.backend())).await.map_err(CliError::NotHealed)?;
+    let healed = heal(&Live::new(&*deployment.backend())).await.map_err(|why| CliError::NotHealed(why.to_string()))?;
     all_undone(&healed)?;
     Ok(healed.iter().map(|healed| healed.entry.spec.words()).collect())
 }

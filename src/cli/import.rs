@@ -32,7 +32,7 @@ impl Args {
         let backend = if loaded.lab.file.topology.service_nodes().next().is_some() { " --backend docker" } else { "" };
         if globals.json {
             output::json(
-                &serde_json::json!({"lab": file, "left_out": imported.left_out, "changed": imported.changed}),
+                &serde_json::json!({"lab": file, "left_out": shown(&imported.left_out), "changed": shown(&imported.changed)}),
             )?;
         } else {
             output::line(&file.display().to_string())?;
@@ -55,4 +55,8 @@ impl Args {
         }
         Ok(exit::OK)
     }
+}
+
+fn shown(texts: &[labrun_lab::Text]) -> Vec<String> {
+    texts.iter().map(ToString::to_string).collect()
 }

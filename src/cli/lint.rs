@@ -1,6 +1,6 @@
 //! `labrun lint`.
 
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use labrun_supervise::ports::Listeners;
 
 use super::{CliError, Globals, exit, output};
 use labrun_lab::Diagnostic;
-use labrun_lab::locale::{self, Text, in_each};
+use labrun_lab::locale::{self, Text};
 use labrun_lab::model::Topology;
 use labrun_lint::{Expected, Finding, Lint, PortHolders, Rule, Severity, lint_for_lab, lint_project};
 
@@ -89,12 +89,8 @@ fn rule(name: &str) -> Result<&'static Rule, String> {
 /// The errors in the files of a running project. They can explain failed checks.
 pub fn errors(dir: &Path, lab: &Topology) -> Vec<Text> {
     let findings = lint_for_lab(dir, &Expected::of(lab)).map(|(found, _)| found.findings).unwrap_or_default();
-    let line = |one: Diagnostic| format!("{}: {}{}", one.code, place(&one), one.message);
-    findings
-        .iter()
-        .filter(|finding| finding.is_error())
-        .map(|error| in_each(|| line(error.diagnostic(locale::lang()))))
-        .collect()
+    let line = |one: Diagnostic| text!("{}: {}{}", one.code, place(&one), one.message);
+    findings.iter().filter(|finding| finding.is_error()).map(|error| line(error.diagnostic())).collect()
 }
 
 fn place(diagnostic: &Diagnostic) -> String {
@@ -105,7 +101,7 @@ fn place(diagnostic: &Diagnostic) -> String {
 fn grouped(findings: &[Finding]) -> Vec<Vec<&Finding>> {
     let (mut groups, mut places) = (Vec::<Vec<_>>::new(), HashMap::new());
     for finding in findings {
-        let Diagnostic { message, help, .. } = finding.diagnostic(locale::lang());
+        let Diagnostic { message, help, .. } = finding.diagnostic();
         // A line of advice has room for other places, but not for other messages.
         let own = (finding.severity() == Severity::Advice || help.is_none()).then_some(message);
         let place = *places.entry((finding.rule.name, finding.severity(), help, own)).or_insert(groups.len());
@@ -119,15 +115,15 @@ fn grouped(findings: &[Finding]) -> Vec<Vec<&Finding>> {
 
 /// Mere advice takes one line. The other findings quote their file.
 fn shown(group: &[&Finding]) -> String {
-    let (mut first, rule) = (group[0].diagnostic(locale::lang()), group[0].rule.name);
+    let (mut first, rule) = (group[0].diagnostic(), group[0].rule.name);
     let others = group[1..].iter().map(|finding| {
-        let other = finding.diagnostic(locale::lang());
+        let other = finding.diagnostic();
         let other = if other.message == first.message {
             other.place().unwrap_or_default()
         } else {
-            place(&other) + &other.message
+            format!("{}{}", place(&other), other.message)
         };
-        localized!("также {other}", "also {other}")
+        text!("также {other}", "also {other}")
     });
     let mut help: Vec<_> = first.help.iter().cloned().chain(others).collect();
     if group[0].severity() == Severity::Advice {
@@ -136,12 +132,12 @@ fn shown(group: &[&Finding]) -> String {
             "{}advice: {}; {} [{} {rule}]",
             place(&first),
             first.message,
-            help.join("; "),
+            Text::join(&help, "; "),
             first.code
         );
     }
-    help.push(localized!("подробнее: `labrun explain {rule}`", "more: `labrun explain {rule}`"));
-    first.help = Some(help.join("\n"));
+    help.push(text!("подробнее: `labrun explain {rule}`", "more: `labrun explain {rule}`"));
+    first.help = Some(Text::join(&help, "\n"));
     format!("{:?}", miette::Report::new(first))
 }
 

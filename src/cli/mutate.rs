@@ -48,21 +48,17 @@ impl Args {
         let listening = cancel_on_request(canceller);
         let workshop = Workshop { loaded: &loaded, dir: dir.clone(), backend: self.backend, cancel: cancel.clone() };
         let (workshop, cancel) = (&workshop, &cancel);
-        // A mutant names a part of the English message that must detect it.
-        let lang = locale::lang();
-        let english = locale::english();
         let fates: Vec<(&Mutant, Fate)> = stream::iter(&chosen)
             .map(|mutant| async move {
                 let fate = if cancel.is_cancelled() { not_reached() } else { workshop.try_out(mutant).await };
                 if !globals.json {
-                    output::message!("{}", locale::within(lang, || outcome_text(mutant, &fate)));
+                    output::message!("{}", outcome_text(mutant, &fate));
                 }
                 (mutant, fate)
             })
             .buffer_unordered(self.jobs())
             .collect()
             .await;
-        drop(english);
         listening.abort();
         if fates.iter().all(|(_, fate)| matches!(fate, Fate::Killed(_))) {
             // The folders of mutants that were not killed are kept for inspection.

@@ -10,7 +10,7 @@ use super::{CliError, Globals, deploy, exit, output, services};
 use labrun_deploy::{Backend, DeployedNode, Deployment, NodeStatus, Phase, unready_reason};
 use labrun_lab::kinds::Layer;
 use labrun_lab::model::Lang;
-use labrun_lab::{locale, localized};
+use labrun_lab::{Text, locale, localized};
 use labrun_observe::{ClusterView, Observer, ProxyView, ServerView, not_ready};
 use labrun_record::secrets::Secrets;
 use labrun_verify::roles::{self, ServiceRoles};
@@ -34,7 +34,7 @@ impl Args {
                 let looks = observers.iter().zip(&views);
                 looks
                     .filter_map(|(observer, view)| not_ready(view, observer.proxy_page()))
-                    .map(|found| found.why)
+                    .map(|found| found.why.to_string())
                     .next()
                     // SQL cannot tell a node without data from a stopped one.
                     .or_else(|| {
@@ -70,7 +70,7 @@ impl Args {
 }
 
 /// Each proxy's view of its servers, or why it does not answer.
-type Proxies = [(String, Result<ProxyView, String>)];
+type Proxies = [(String, Result<ProxyView, Text>)];
 
 fn not_running((node, status): (&DeployedNode, &NodeStatus)) -> Option<String> {
     (!matches!(status, NodeStatus::Running { .. }))
@@ -142,8 +142,8 @@ fn as_text(
     let more = views
         .iter()
         .flat_map(|view| view.disagreements.iter().chain(&view.troubles))
-        .filter(|line| line.as_str() != known)
-        .cloned();
+        .map(Text::to_string)
+        .filter(|line| line != known);
     text.extend(more.chain(silent).map(|line| format!("! {line}\n")));
     text
 }
@@ -277,7 +277,7 @@ mod tests {
         let proxies = [
             ("haproxy".to_owned(), Ok(first)),
             ("haproxy-read".to_owned(), Ok(servers("pg-slave", "pg-master"))),
-            ("haproxy-old".to_owned(), Err("no answer".to_owned())),
+            ("haproxy-old".to_owned(), Err("no answer".into())),
         ];
         let nodes = [1001, 1002, 1003, 1004].map(running);
         let text = as_text(&deployment(), &nodes, (&[view], &proxies), None);
@@ -323,7 +323,7 @@ mod tests {
             leader: Some("pg-slave".into()),
             members: vec![down, member("pg-slave", "postgresql1", "leader", "running")],
             disagreements: vec!["/sync names pg-master, but pg_stat_replication does not show it".into()],
-            troubles: troubles.map(str::to_owned).to_vec(),
+            troubles: troubles.map(Text::from).to_vec(),
             ..ClusterView::default()
         };
         let failing = NodeStatus::Failing { last_exit: "exit code 1 at 2026-11-23T06:12:40Z".into(), restarts: 1 };

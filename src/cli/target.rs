@@ -8,9 +8,8 @@ use super::{CliError, Globals, output};
 use labrun_attach::{Interpreter, Mapping, Mismatch, Source};
 use labrun_deploy::{BackendKind, DeployError, Deployment, Lock, Placement, state};
 use labrun_lab::model::{Lang, Text};
-use labrun_lab::{Loaded, localized};
+use labrun_lab::{Loaded, localized, text};
 use labrun_operation::file_error::FileAct;
-use labrun_record::texts::{both, displayed};
 use labrun_verify::faults::heal::{self, heal};
 use labrun_verify::faults::journal::{self, Journal};
 use labrun_verify::world::live::Live;
@@ -99,7 +98,7 @@ async fn attached(
     if let Source::Compose(dir) = source {
         notes.extend(crate::lint::errors(dir, &loaded.lab.file.topology));
     }
-    notes.extend(found.mismatch.as_ref().map(displayed));
+    notes.extend(found.mismatch.as_ref().map(Text::of));
     let labrun_attach::Attachment { deployment, loaded, mapping, interpreter, mismatch, lock, .. } = found;
     Ok(Held { deployment, loaded, notes, interpreter: Some(interpreter), mismatch, lock, mapping })
 }
@@ -150,12 +149,12 @@ fn notes_of_edit(loaded: &Loaded, deployment: &Deployment) -> Result<Vec<Text>, 
     if loaded.sha256 == deployment.lab_sha256 {
         return Ok(Vec::new());
     }
-    let differences = deployment.differs_from(loaded)?.join("; ");
+    let differences = Text::join(&deployment.differs_from(loaded)?, "; ");
     Ok(match differences.is_empty() {
         true => Vec::new(),
-        false => vec![both(
-            format!("проверка идёт на существующем развёртывании; эти изменения требуют нового: {differences}"),
-            format!("using the existing deployment; these changes need a new one: {differences}"),
+        false => vec![text!(
+            "проверка идёт на существующем развёртывании; эти изменения требуют нового: {differences}",
+            "using the existing deployment; these changes need a new one: {differences}"
         )],
     })
 }

@@ -51,7 +51,7 @@ fn line(one: &Validation, colors: bool) -> String {
                 ),
             )
         }
-        (errors, _) => ("broken", 31, counted(errors, ["ошибка", "ошибки", "ошибок"], ["error", "errors"])),
+        (errors, _) => ("broken", 31, counted(errors, ["ошибка", "ошибки", "ошибок"], ["error", "errors"]).to_string()),
     };
     let word = if colors { format!("\x1b[{color}m{word:<8}\x1b[0m") } else { format!("{word:<8}") };
     format!("{word}{}: {rest}", one.source)

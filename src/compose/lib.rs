@@ -6,7 +6,6 @@ use labrun_lab as lab;
 use labrun_topology as topology;
 
 pub mod base;
-mod defect;
 pub mod etcd;
 pub mod files;
 pub mod folder;
@@ -28,7 +27,6 @@ pub mod surroundings;
 mod template;
 pub mod value;
 
-pub use defect::Defect;
 pub use files::{Unread, read as read_files};
 pub use kind::Kind;
 pub use member::is_one as is_patroni;

@@ -7,7 +7,7 @@ use super::project::COMPOSE_NAMES;
 use crate::lab::diagnostic::{Code, Diagnostic, File};
 use crate::lab::patroni_keys::SECTIONS;
 use crate::lab::{indentation, yaml};
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// The possible contents of a key.
 enum Shape {
@@ -156,7 +156,7 @@ pub fn with_likely_original(file: &Arc<File>, finding: Diagnostic) -> Diagnostic
         return finding;
     }
     match likely_original(file) {
-        Some(text) => finding.advice(localized!(
+        Some(text) => finding.advice(text!(
             "отступы часто теряются при копировании через чат или текстовый редактор; вероятно, исходный файл был \
              таким:\n\n{text}",
             "copying through a chat or a word processor often loses indentation; the likely original:\n\n{text}"
@@ -293,7 +293,7 @@ tags:
         let finding = lost(&file).expect("lost");
         assert_eq!(finding.code, Code::IndentationLost);
         assert_eq!(likely_original(&file).as_deref(), Some(PATRONI_FILE));
-        assert!(finding.help.unwrap().contains("\n    postgresql:\n      use_pg_rewind: true\n"));
+        assert!(finding.help.unwrap().en().contains("\n    postgresql:\n      use_pg_rewind: true\n"));
     }
 
     #[test]

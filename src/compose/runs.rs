@@ -13,9 +13,10 @@ use super::member::Member;
 use super::origin::{self, Origin};
 use super::project::{Dockerfile, Project, ProjectFile, Reach, Service, expand};
 use super::spilo;
+use crate::lab::Diagnostic;
 use crate::lab::diagnostic::File;
 use crate::lab::yaml::{self, Data, Node};
-use crate::{Defect, shell};
+use crate::shell;
 
 /// A configuration file of Patroni.
 pub(super) type Config = (Arc<File>, Arc<Node>);
@@ -133,7 +134,7 @@ pub(super) struct Members {
     /// Configuration files that no service uses.
     pub unused: Vec<Arc<File>>,
     /// Findings about configurations in variables that cannot be parsed.
-    pub broken: Vec<Defect>,
+    pub broken: Vec<Diagnostic>,
 }
 
 /// Finds the nodes with Patroni and their configuration files: first by the path in the service's command, then by the
@@ -259,7 +260,7 @@ struct Texts {
 
 impl Texts {
     /// A node that has no configuration file.
-    fn member(&mut self, service: &Service, sources: &HashMap<String, Arc<File>>) -> Result<Member, Defect> {
+    fn member(&mut self, service: &Service, sources: &HashMap<String, Arc<File>>) -> Result<Member, Diagnostic> {
         let is_spilo = spilo::runs(service);
         let service = if is_spilo { spilo::translated(service) } else { service.clone() };
         let is_own = is_spilo && service.environment.contains_key(spilo::CONFIGURATION);
@@ -276,7 +277,7 @@ impl Texts {
         if !self.parsed.contains_key(text) {
             let name = format!("{variable} of {}", service.name);
             let file = Arc::new(File::new(name, text.as_str()));
-            let tree = Arc::new(Defect::catch(|| yaml::parse(&file))?);
+            let tree = Arc::new(yaml::parse(&file)?);
             self.parsed.insert(text.clone(), (file, tree));
         }
         let (file, tree) = self.parsed[text].clone();

@@ -15,9 +15,9 @@ use super::runs::Members;
 use super::store::Store;
 use super::surroundings::Surroundings;
 use super::{helpers, restore, runs, startup, template};
-use crate::Defect;
+use crate::lab::Diagnostic;
 use crate::lab::diagnostic::{Code, File};
-use crate::lab::localized;
+use crate::lab::text;
 use crate::lab::yaml::{self, Entry, Node};
 use crate::topology::ConfigFile;
 
@@ -41,7 +41,7 @@ pub struct Submission {
     /// Configuration files of Patroni that no service uses.
     pub unused: Vec<Arc<File>>,
     /// Findings about files that cannot be used.
-    pub broken: Vec<Defect>,
+    pub broken: Vec<Diagnostic>,
     /// Files that were not read.
     pub unread: Vec<Unread>,
     /// Files that look like a compose file, but that Compose does not read.
@@ -134,41 +134,33 @@ impl Submission {
                         configs.push((Arc::clone(file), Arc::new(tree)));
                         continue;
                     }
-                    let why = || {
-                        localized!(
-                            "не проверен, потому что это шаблон, который заполняет скрипт",
-                            "was not checked, because it is a template that a script fills in"
-                        )
-                    };
+                    let why = text!(
+                        "не проверен, потому что это шаблон, который заполняет скрипт",
+                        "was not checked, because it is a template that a script fills in"
+                    );
                     unread.push(Unread::skipped(file.name.clone(), why));
                 }
                 Err(_) if lacks_services && file.text.contains("{{") => {
-                    let why = || {
-                        localized!(
-                            "не проверен: это шаблон, а без сервисов неизвестно, заполняет ли его скрипт",
-                            "was not checked: it is a template, and without the services it is unknown whether a script fills it in"
-                        )
-                    };
+                    let why = text!(
+                        "не проверен: это шаблон, а без сервисов неизвестно, заполняет ли его скрипт",
+                        "was not checked: it is a template, and without the services it is unknown whether a script fills it in"
+                    );
                     unread.push(Unread::skipped(file.name.clone(), why));
                 }
                 // For example a template. It must not hide mistakes in the files that are used.
                 Err(finding) if !runs::may_use(&project, &file.name) => {
-                    let why = || {
-                        localized!(
-                            "не проверен, потому что его не использует ни один сервис и {}",
-                            "was not checked, because no service uses it and {}",
-                            finding.diagnostic().message
-                        )
-                    };
+                    let why = text!(
+                        "не проверен, потому что его не использует ни один сервис и {}",
+                        "was not checked, because no service uses it and {}",
+                        finding.message
+                    );
                     unread.push(Unread::skipped(file.name.clone(), why));
                 }
                 Err(finding) => {
                     // The rest of a template that nothing fills in can have further mistakes.
                     match template::parse(file).filter(|_| file.text.contains("{{")) {
                         Some(tree) => configs.push((Arc::clone(file), Arc::new(tree))),
-                        None => {
-                            unread.push(Unread::reported(file.name.clone(), || finding.diagnostic().message.clone()))
-                        }
+                        None => unread.push(Unread::reported(file.name.clone(), finding.message.clone())),
                     }
                     broken.push(finding);
                 }
@@ -369,14 +361,14 @@ impl Submission {
     pub fn has_broken_compose_file(&self) -> bool {
         self.broken
             .iter()
-            .filter_map(|finding| finding.diagnostic().file.as_ref())
+            .filter_map(|finding| finding.file.as_ref())
             .any(|file| self.project.parts.contains(&file.name))
             && self.project.services.is_empty()
     }
 
     /// Whether there are serious mistakes, so that other findings could be mere consequences.
     pub fn is_whole(&self) -> bool {
-        self.broken.iter().all(|finding| finding.diagnostic().code == Code::TooLarge)
+        self.broken.iter().all(|finding| finding.code == Code::TooLarge)
     }
 }
 
@@ -390,11 +382,11 @@ fn is_template(member: &Member, sources: &HashMap<String, Arc<File>>) -> bool {
         && !service.environment.contains_key("PATRONI_NAME")
 }
 
-fn parse(file: &Arc<File>) -> Result<Node, Defect> {
-    Defect::catch(|| match restore::lost(file) {
+fn parse(file: &Arc<File>) -> Result<Node, Diagnostic> {
+    match restore::lost(file) {
         Some(finding) => Err(finding),
         None => yaml::parse(file).map_err(|finding| restore::with_likely_original(file, finding)),
-    })
+    }
 }
 
 /// The configurations of HAProxy with their services. If another one is in use, a file that no service uses is an example

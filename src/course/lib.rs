@@ -9,7 +9,7 @@
 //!   labs/NN-NAME/given.yaml                                         the lab file that students got
 //! ```
 //!
-//! Each lab of the catalogue, except the [`EXCLUDED_LABS`], becomes an [`Exercise`], whose mistake is one of its mutants.
+//! Each lab of the catalogue, except the [`EXCLUDED_LABS`], becomes an `Exercise`, whose mistake is one of its mutants.
 
 pub mod ci;
 mod exercise;
@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use exercise::Exercise;
 use labrun_lab::catalogue::catalogue;
 use labrun_lab::model::Lang;
-use labrun_lab::{Code, Diagnostic, NewFile, into_new_folder, localized, schema};
+use labrun_lab::{Code, Diagnostic, NewFile, into_new_folder, schema, text};
 
 /// The folder for students.
 pub const STUDENTS: &str = "students";
@@ -67,7 +67,7 @@ fn file(folder: &str, path: &str, text: String) -> NewFile {
 fn unusable(error: impl std::fmt::Display) -> Diagnostic {
     Diagnostic::error(
         Code::NoSuchLab,
-        localized!("встроенную лабораторную нельзя использовать: {error}", "an included lab cannot be used: {error}"),
+        text!("встроенную лабораторную нельзя использовать: {error}", "an included lab cannot be used: {error}"),
     )
 }
 

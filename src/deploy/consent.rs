@@ -2,7 +2,7 @@
 //! be somebody else's: it can hide an included lab, and it can contain an output folder with a deployment.
 
 use labrun_lab::library::builtin_labs;
-use labrun_lab::{Loaded, localized};
+use labrun_lab::{Loaded, text};
 use labrun_topology::Service;
 
 use crate::state::file::{self, FolderId};
@@ -15,12 +15,12 @@ pub fn check_lab(name: &str, loaded: &Loaded, backend: BackendKind) -> Result<()
         return Ok(());
     }
     Err(DeployError::UnnamedLab {
-        why: localized!(
+        why: text!(
             "`{name}` — это и встроенная лабораторная, и {} в текущей папке",
             "`{name}` is both an included lab and {} in the current folder",
             loaded.source
         ),
-        help: localized!(
+        help: text!(
             "для лабораторной из этой папки напишите ./{name}, для встроенной — builtin:{name}",
             "write ./{name} for the lab in this folder, or builtin:{name} for the included one"
         ),
@@ -40,11 +40,8 @@ pub fn check_deployment(deployment: &Deployment) -> Result<(), DeployError> {
     }
     let (dir, name) = (deployment.dir.display(), &deployment.name);
     Err(DeployError::UnnamedLab {
-        why: localized!(
-            "папка {dir} скопирована сюда, а не развёрнута здесь",
-            "{dir} was copied here, not deployed here"
-        ),
-        help: localized!(
+        why: text!("папка {dir} скопирована сюда, а не развёрнута здесь", "{dir} was copied here, not deployed here"),
+        help: text!(
             "назовите лабораторную: labrun deploy ЛАБОРАТОРНАЯ --name {name}; или удалите развёртывание: labrun destroy --name {name}",
             "name the lab: labrun deploy LAB --name {name}; or remove the deployment: labrun destroy --name {name}"
         ),

@@ -1,6 +1,6 @@
 //! The errors of nodes and deployments, each with a remedy.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 use std::path::PathBuf;
 
 use crate::disk::DiskError;
@@ -17,9 +17,9 @@ pub enum DeployError {
         /// The program.
         program: String,
         /// Where labrun searched for it.
-        looked: String,
+        looked: Text,
         /// The command that installs it (`apt-get install haproxy`).
-        package: String,
+        package: Text,
     },
     /// A port to publish is in use.
     #[error("{}", localized!("порт {port} на 127.0.0.1, который публикует {node}, уже занят{holder}", 
@@ -33,7 +33,7 @@ pub enum DeployError {
         /// The node that publishes it.
         node: String,
         /// The program that uses it: ` by NAME (pid N)`, if known.
-        holder: String,
+        holder: Text,
     },
     /// A node or the cluster did not become ready in time.
     #[error("{}", localized!("{node} не готов за {after_s} с: {last_status}", 
@@ -41,22 +41,22 @@ pub enum DeployError {
     #[diagnostic(code(LR0303), help("{evidence}"))]
     NotUp {
         /// The node, or `the cluster`.
-        node: String,
+        node: Text,
         /// The waiting time.
         after_s: u64,
         /// What was missing at the end.
-        last_status: String,
+        last_status: Text,
         /// The status of each node that may be the cause, with the last lines of its log.
-        evidence: String,
+        evidence: Text,
     },
     /// The machine works, but the lab has a mistake.
     #[error("{}", localized!("развёртывание не может стать готовым: {reason}", "the deployment cannot become ready: {reason}"))]
     #[diagnostic(code(LR0322), help("{evidence}"))]
     Mistake {
         /// The mistake.
-        reason: String,
+        reason: Text,
         /// The status of each node that shows it, with the last lines of its log.
-        evidence: String,
+        evidence: Text,
     },
     /// There is no such node.
     #[error("{}", localized!("в {deployment} нет узла `{node}` (есть: {known})", 
@@ -65,7 +65,7 @@ pub enum DeployError {
     UnknownNode {
         /// The roles that could be named instead.
         #[help]
-        roles: Option<String>,
+        roles: Option<Text>,
         /// The requested name.
         node: String,
         /// The deployment.
@@ -88,7 +88,7 @@ pub enum DeployError {
         /// The deployment.
         deployment: String,
         /// What is left.
-        left: String,
+        left: Text,
     },
     /// A file or folder could not be read or written.
     #[error(transparent)]
@@ -99,9 +99,9 @@ pub enum DeployError {
     #[diagnostic(code(LR0307))]
     Process {
         /// The operation.
-        what: String,
+        what: Text,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// There is no such deployment.
     #[error("{}", localized!("развёртывания {}нет в {}", "there is no deployment {}in {}", name.as_ref().map(|n| format!(
@@ -113,7 +113,7 @@ pub enum DeployError {
         /// The output folder.
         output: PathBuf,
         /// The existing deployments, or how to create one.
-        known: String,
+        known: Text,
     },
     /// There are several deployments, and none was selected.
     #[error("{}", localized!("в {} несколько развёртываний: {names}", "there are several deployments in {}: {names}", output.display()))]
@@ -147,7 +147,7 @@ pub enum DeployError {
         /// The file.
         path: PathBuf,
         /// What is wrong with it.
-        why: String,
+        why: Text,
     },
     /// The deployment exists, but differs from the requested one.
     #[error("{}", localized!("{deployment} уже развёрнут с другой конфигурацией:\n{differences}", 
@@ -161,7 +161,7 @@ pub enum DeployError {
         /// The deployment.
         deployment: String,
         /// The differences, one per line.
-        differences: String,
+        differences: Text,
     },
     /// No block of loopback addresses is free.
     #[error("{}", localized!(
@@ -180,7 +180,7 @@ pub enum DeployError {
         /// The address that is in use.
         address: std::net::SocketAddr,
         /// The program that uses it: ` by NAME (pid N)`, if known.
-        holder: String,
+        holder: Text,
     },
     /// The nodes cannot run as the selected user.
     #[error("{}", localized!("узлы не могут работать от имени пользователя `{user}`: {why}", 
@@ -192,7 +192,7 @@ pub enum DeployError {
         /// The user.
         user: String,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// The name is not valid for a deployment.
     #[error("{}", localized!("`{name}` не подходит как имя развёртывания", 
@@ -234,7 +234,7 @@ pub enum DeployError {
         /// The deployment.
         deployment: String,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// The deployment is incomplete.
     #[error("{}", localized!("{deployment} неполон: {why}", "{deployment} is incomplete: {why}"))]
@@ -243,10 +243,10 @@ pub enum DeployError {
         /// The deployment.
         deployment: String,
         /// What is missing.
-        why: String,
+        why: Text,
         /// What to do.
         #[help]
-        help: String,
+        help: Text,
     },
     /// The folder is a copy; the deployment is in another one.
     #[error("{}", localized!("{} — копия; само развёртывание в {}", "{} is a copy; the deployment is in {}", dir.display(), original.display()))]
@@ -258,7 +258,7 @@ pub enum DeployError {
         original: PathBuf,
         /// What to do.
         #[help]
-        help: String,
+        help: Text,
     },
     /// The folder was moved, but the configuration of its servers contains the old path.
     #[error("{}", localized!("{} — перемещённая или скопированная папка {}, а развёртывание работает только там", 
@@ -271,7 +271,7 @@ pub enum DeployError {
         from: PathBuf,
         /// What to do.
         #[help]
-        help: String,
+        help: Text,
     },
     /// A folder that was moved or copied, and whose removal would also remove something outside of it.
     #[error(
@@ -286,10 +286,10 @@ pub enum DeployError {
         /// Where it was deployed.
         from: PathBuf,
         /// What is outside of the folder.
-        what: String,
+        what: Text,
         /// What to do.
         #[help]
-        help: String,
+        help: Text,
     },
     /// The programs of a lab that the user may not have meant would run as processes of this machine.
     #[error("{}", localized!("{why}; программы сервисов запускаются на этом компьютере, только если вы назвали их лабораторную",
@@ -297,10 +297,10 @@ pub enum DeployError {
     #[diagnostic(code(LR0323))]
     UnnamedLab {
         /// Where the lab is from.
-        why: String,
+        why: Text,
         /// How to name it.
         #[help]
-        help: String,
+        help: Text,
     },
     /// A disk that is too small, or full.
     #[error(transparent)]
@@ -327,7 +327,7 @@ pub enum DeployError {
     #[diagnostic(code(LR0316), help("{left}"))]
     Interrupted {
         /// What is left and how to remove it.
-        left: String,
+        left: Text,
     },
 }
 
@@ -342,7 +342,7 @@ impl DeployError {
     }
 
     /// The error of an operation on a process.
-    pub fn process(what: impl Into<String>, why: impl std::fmt::Display) -> DeployError {
-        DeployError::Process { what: what.into(), why: why.to_string() }
+    pub fn process(what: impl Into<Text>, why: impl std::fmt::Display) -> DeployError {
+        DeployError::Process { what: what.into(), why: Text::of(why) }
     }
 }

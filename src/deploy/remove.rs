@@ -7,7 +7,7 @@ use crate::backends::containers;
 use crate::backends::local::{Remains, end_orphans, take_down};
 use crate::state::{file, location};
 use crate::{DeployError, Deployment, Location, Lock, Phase, Placement, Progress, state};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 
 /// Removes the deployment `name` in `output`, and returns a list of what was removed. Its state file can be missing or
@@ -77,13 +77,13 @@ async fn remove_located(
 }
 
 /// The parts of a deployment outside its folder. Every copy of the state file refers to them.
-fn outside(deployment: &Deployment) -> Option<String> {
+fn outside(deployment: &Deployment) -> Option<Text> {
     match &deployment.placement {
         Placement::Local(placement) => {
             let is_outside = !placement.run_dir.starts_with(&deployment.dir) && placement.run_dir.exists();
-            is_outside.then(|| localized!("его узлы в {}", "its nodes in {}", placement.run_dir.display()))
+            is_outside.then(|| text!("его узлы в {}", "its nodes in {}", placement.run_dir.display()))
         }
-        Placement::Docker(placement) => Some(localized!("контейнеры в {}", "the containers of {}", placement.project)),
+        Placement::Docker(placement) => Some(text!("контейнеры в {}", "the containers of {}", placement.project)),
         Placement::Attached(_) => None,
     }
 }

@@ -1,8 +1,7 @@
 //! Selects the node and the messages that explain a failure.
 
 use labrun_lab::diagnostic::passwords;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 use crate::log::Message;
 use crate::message::{Severity, has_address, has_no_route, is_about_network, is_information, origin, without_prefix};
@@ -69,13 +68,11 @@ impl Observations<'_> {
             _ => (errors.iter().map(|error| quote(&error.lines, error.times)).collect(), self.origin(&errors, &log)),
         };
         let summary = match node.process {
-            Process::Exited(0) if errors.is_empty() => in_each(|| {
-                localized!(
-                    "главный процесс {} завершился с кодом 0; так бывает, например, если сервер уходит в фоновый режим",
-                    "the main process of {} has ended with exit code 0, as it does if a server goes into the background",
-                    node.title()
-                )
-            }),
+            Process::Exited(0) if errors.is_empty() => text!(
+                "главный процесс {} завершился с кодом 0; так бывает, например, если сервер уходит в фоновый режим",
+                "the main process of {} has ended with exit code 0, as it does if a server goes into the background",
+                node.title()
+            ),
             _ => node.process_failure().unwrap_or(symptom),
         };
         let ending = node.process.ending();

@@ -1,8 +1,8 @@
 //! A diagnosis, as it is stored and shown.
 
-use labrun_lab::locale::{in_each, lang, within};
-use labrun_lab::localized;
+use labrun_lab::locale::within;
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::{localized, text};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -61,7 +61,7 @@ impl Listening {
     /// As a sentence.
     pub fn text(&self) -> Text {
         let (node, list) = (&self.node, Vec::from_iter(self.addresses.iter().map(|it| format!("`{it}`"))).join(", "));
-        in_each(|| match list.is_empty() {
+        Text::each(|_| match list.is_empty() {
             true => localized!("{node} не слушает ни один порт TCP", "{node} listens on no TCP port"),
             false => localized!("{node} слушает {list}", "{node} listens on {list}"),
         })
@@ -133,7 +133,7 @@ impl Diagnosis {
     /// The summary with the first error, on one line.
     pub fn brief(&self) -> Text {
         let error = self.error().map(|error| format!(": {}", error.lines.join(" "))).unwrap_or_default();
-        in_each(|| format!("{}{error}", self.summary.get(lang())))
+        text!("{}{error}", self.summary)
     }
 
     /// All of it, as plain text.

@@ -1,8 +1,7 @@
 //! What is known about one node.
 
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 
 use crate::{Ending, Log};
 
@@ -99,22 +98,20 @@ impl Node {
         Some(match &self.process {
             Process::Stopped | Process::Running => return None,
             Process::Unhealthy(_) => {
-                in_each(|| localized!("{name} не проходит `healthcheck`", "{name} fails its `healthcheck`"))
+                text!("{name} не проходит `healthcheck`", "{name} fails its `healthcheck`")
             }
             Process::Restarted(_) => {
-                in_each(|| localized!("{name} завершился и был перезапущен", "{name} has ended and was restarted"))
+                text!("{name} завершился и был перезапущен", "{name} has ended and was restarted")
             }
             // As the first process of a container, some programs end so after a fatal error, too.
-            Process::Exited(0) => in_each(|| localized!("{name} завершился", "{name} has ended")),
+            Process::Exited(0) => text!("{name} завершился", "{name} has ended"),
             Process::Exited(code) => {
-                in_each(|| localized!("{name} завершился с кодом {code}", "{name} has ended with exit code {code}"))
+                text!("{name} завершился с кодом {code}", "{name} has ended with exit code {code}")
             }
-            Process::OutOfMemory => in_each(|| {
-                localized!(
-                    "{name} остановлен из-за нехватки памяти; её ограничивает `mem_limit` или `memory`",
-                    "{name} was killed for lack of memory, which `mem_limit` or `memory` limits"
-                )
-            }),
+            Process::OutOfMemory => text!(
+                "{name} остановлен из-за нехватки памяти; её ограничивает `mem_limit` или `memory`",
+                "{name} was killed for lack of memory, which `mem_limit` or `memory` limits"
+            ),
         })
     }
 }

@@ -148,7 +148,7 @@ async fn check_entry(
         };
         let server = access::Server { host: host.clone(), ..entry.server.clone() };
         access::register(address, &server)
-            .map_err(|why| DrillError::Certificate { server: entry.name.clone(), why })?;
+            .map_err(|why| DrillError::Certificate { server: entry.name.clone(), why: why.to_string() })?;
         match ask(address, credentials).await {
             Ok(server) => Ok(Ok(server)),
             Err(error) => rejection(&entry.name, &error).map_or_else(|| Ok(Err(error.to_string())), Err),

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use labrun_lab::{locale, localized};
+use labrun_lab::{Text, localized};
 use labrun_record::drill::{Difference, ReplicationMode};
-use labrun_record::texts::each;
 
 use super::Member;
 use super::inventory::Inventory;
 
 /// A difference that the operator should know.
 pub(crate) fn change(kind: &str, text: impl Fn() -> String) -> Difference {
-    let text = each(|lang| locale::within(lang, &text).replace(char::is_control, " "));
+    let text = Text::each(|_| text().replace(char::is_control, " "));
     Difference { kind: kind.to_owned(), needs_action: false, text }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labrun_lab::expr::{self, Purpose};
 use labrun_lab::model::StepCondition;
-use labrun_lab::{Loaded, locale, localized};
+use labrun_lab::{Loaded, Text, locale, localized};
 use labrun_observe::{ClusterView, Observer};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -24,7 +24,7 @@ const LONGEST_DELAY_MS: u64 = 60_000;
 /// The first condition that does not hold. `lab` is the lab of a drill.
 pub(crate) fn judge(lab: &Loaded, nodes: &SpecialNodes, view: &ClusterView) -> Result<(), Refusal> {
     if !view.troubles.iter().all(|trouble| view.proxy_troubles.contains(trouble)) {
-        return Err(Refusal::Unobserved(view.troubles.join("; ").replace(char::is_control, " ")));
+        return Err(Refusal::Unobserved(Text::join(&view.troubles, "; ").to_string().replace(char::is_control, " ")));
     }
     let context = json!({"cluster": view, "params": nodes});
     let steps = lab.lab.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.check.steps);

@@ -1,10 +1,9 @@
 //! The cluster and the plan of a drill, as the user reads them before agreeing.
 
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::{localized, text};
 use labrun_observe::table::table;
 use labrun_record::drill::ReplicationMode;
-use labrun_record::texts::both;
 
 use super::lab::{DrillFault, TABLE, WRITES_PER_SECOND};
 use super::{Cluster, Drill};
@@ -64,15 +63,11 @@ fn step(fault: DrillFault, leader: &str, candidate: &str) -> String {
 
 /// The caveat about an entry point whose connections the firewall cannot tell from labrun's.
 pub(crate) fn evades_isolation(entry: &str) -> Text {
-    both(
-        format!(
-            "Сбой isolate не отрезает точку входа {entry}: лидер видит у неё тот же адрес, что у labrun. При настоящем \
-                 отказе простой может быть дольше, а потерь меньше."
-        ),
-        format!(
-            "The fault isolate does not cut off the entry point {entry}, because the leader sees it at labrun's own \
+    text!(
+        "Сбой isolate не отрезает точку входа {entry}: лидер видит у неё тот же адрес, что у labrun. При настоящем \
+                 отказе простой может быть дольше, а потерь меньше.",
+        "The fault isolate does not cut off the entry point {entry}, because the leader sees it at labrun's own \
                  address. A real failure can have a longer outage and fewer losses."
-        ),
     )
 }
 

@@ -225,7 +225,7 @@ async fn possible_faults(
     for &(fault, is_named) in &wanted {
         let obstacle = fault.kind().and_then(|kind| backend.lacks(kind).or_else(|| on_a_node(kind)));
         // Without ssh, the backend's reasons are about a file of endpoints, which the user of a drill need not have.
-        match obstacle.map(|why| if has_ssh { why } else { needs_ssh() }) {
+        match obstacle.map(|why| if has_ssh { why.to_string() } else { needs_ssh() }) {
             Some(why) if is_named => return Err(DrillError::Impossible { fault: fault.word(), why }),
             Some(why) => impossible.push((fault, why)),
             None => faults.push(fault),

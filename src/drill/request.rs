@@ -87,7 +87,7 @@ fn fault_words() -> clap::builder::PossibleValuesParser {
 }
 
 fn span(text: &str) -> Result<Span, String> {
-    Span::try_from(text.to_owned())
+    Span::try_from(text.to_owned()).map_err(|why| why.to_string())
 }
 
 impl Request {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::EngineError;
-use labrun_locale::localized;
+use labrun_locale::{Text, text};
 
 /// Docker's socket.
 const DOCKER: &str = "/var/run/docker.sock";
@@ -53,19 +53,17 @@ impl Address {
 
     /// Parses `DOCKER_HOST`. If TLS is requested without a folder of certificates, `~/.docker` is used.
     pub fn parse(host: &str, tls: bool, certs: Option<String>) -> Result<Address, EngineError> {
-        let bad = |why: String| EngineError::BadAddress { address: host.to_owned(), why };
+        let bad = |why: Text| EngineError::BadAddress { address: host.to_owned(), why };
         let (scheme, rest) =
-            host.split_once("://").ok_or_else(|| bad(localized!("не указана схема", "the scheme is missing")))?;
+            host.split_once("://").ok_or_else(|| bad(text!("не указана схема", "the scheme is missing")))?;
         if rest.is_empty() {
-            return Err(bad(localized!("после схемы ничего нет", "there is nothing after the scheme")));
+            return Err(bad(text!("после схемы ничего нет", "there is nothing after the scheme")));
         }
         let rest = rest.trim_end_matches('/');
         match scheme {
             "unix" if rest.starts_with('/') => Ok(Address::Unix(PathBuf::from(rest))),
-            "unix" => {
-                Err(bad(localized!("путь к сокету должен начинаться с /", "the path of a socket must start with /")))
-            }
-            "ssh" if rest.starts_with('-') || rest.contains('/') => Err(bad(localized!(
+            "unix" => Err(bad(text!("путь к сокету должен начинаться с /", "the path of a socket must start with /"))),
+            "ssh" if rest.starts_with('-') || rest.contains('/') => Err(bad(text!(
                 "адрес должен иметь вид пользователь@хост[:порт]",
                 "it must have the form user@host[:port]"
             ))),
@@ -77,10 +75,7 @@ impl Address {
                         certs
                             .or_else(home)
                             .ok_or_else(|| {
-                                bad(localized!(
-                                    "для TLS нужна переменная DOCKER_CERT_PATH",
-                                    "TLS requires DOCKER_CERT_PATH"
-                                ))
+                                bad(text!("для TLS нужна переменная DOCKER_CERT_PATH", "TLS requires DOCKER_CERT_PATH"))
                             })?
                             .into(),
                     ),
@@ -90,7 +85,7 @@ impl Address {
                 let host = if rest.contains(':') { rest.to_owned() } else { format!("{rest}:{port}") };
                 Ok(Address::Tcp { host, certs })
             }
-            _ => Err(bad(localized!("схема должна быть unix, tcp или ssh", "the scheme must be unix, tcp or ssh"))),
+            _ => Err(bad(text!("схема должна быть unix, tcp или ssh", "the scheme must be unix, tcp or ssh"))),
         }
     }
 

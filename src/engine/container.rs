@@ -14,7 +14,7 @@ use futures_util::StreamExt;
 use jiff::Timestamp;
 
 use super::{Engine, EngineError};
-use labrun_locale::localized;
+use labrun_locale::{Text, text};
 use labrun_operation::output::LimitedOutput;
 
 /// The maximum size of a file that is read. A configuration file has a few KiB.
@@ -74,7 +74,7 @@ impl Container<'_> {
     /// Returns all data that the engine has about it.
     pub async fn inspect(&self) -> Result<ContainerInspectResponse, EngineError> {
         let found = self.engine.docker().inspect_container(self.name, None).await;
-        found.map_err(self.failed(localized!("проверить", "inspect")))
+        found.map_err(self.failed(text!("проверить", "inspect")))
     }
 
     /// Its state, and how often the engine has restarted it.
@@ -87,7 +87,7 @@ impl Container<'_> {
     /// The command lines of its processes. The engine lists them, so the image needs no program for it.
     pub async fn commands(&self) -> Result<Vec<String>, EngineError> {
         let listed = self.engine.docker().top_processes(self.name, None).await;
-        let listed = listed.map_err(self.failed(localized!("получить список процессов", "list the processes of")))?;
+        let listed = listed.map_err(self.failed(text!("получить список процессов", "list the processes of")))?;
         Ok(listed
             .processes
             .into_iter()
@@ -98,11 +98,7 @@ impl Container<'_> {
 
     /// Starts it; no error if it is already running.
     pub async fn start(&self) -> Result<(), EngineError> {
-        self.engine
-            .docker()
-            .start_container(self.name, None)
-            .await
-            .map_err(self.failed(localized!("запустить", "start")))
+        self.engine.docker().start_container(self.name, None).await.map_err(self.failed(text!("запустить", "start")))
     }
 
     /// Stops it with SIGTERM, and with SIGKILL after `limit`; no error if it is already stopped.
@@ -113,7 +109,7 @@ impl Container<'_> {
             .docker()
             .stop_container(self.name, Some(options))
             .await
-            .map_err(self.failed(localized!("остановить", "stop")))
+            .map_err(self.failed(text!("остановить", "stop")))
     }
 
     /// Sends a signal to its first process; no error if it is not running. The engine does not restart a container that
@@ -125,7 +121,7 @@ impl Container<'_> {
             .docker()
             .kill_container(self.name, Some(options))
             .await
-            .map_err(self.failed(localized!("убить", "kill")))
+            .map_err(self.failed(text!("убить", "kill")))
         {
             Err(error) if error.is_conflict() => Ok(()),
             other => other,
@@ -134,12 +130,7 @@ impl Container<'_> {
 
     /// Freezes all its processes; no error if they are already frozen.
     pub async fn pause(&self) -> Result<(), EngineError> {
-        match self
-            .engine
-            .docker()
-            .pause_container(self.name)
-            .await
-            .map_err(self.failed(localized!("заморозить", "freeze")))
+        match self.engine.docker().pause_container(self.name).await.map_err(self.failed(text!("заморозить", "freeze")))
         {
             Err(error) if error.is_conflict() && self.is_paused().await? => Ok(()),
             other => other,
@@ -148,12 +139,7 @@ impl Container<'_> {
 
     /// Resumes its processes; no error if they are not frozen.
     pub async fn unpause(&self) -> Result<(), EngineError> {
-        match self
-            .engine
-            .docker()
-            .unpause_container(self.name)
-            .await
-            .map_err(self.failed(localized!("разморозить", "thaw")))
+        match self.engine.docker().unpause_container(self.name).await.map_err(self.failed(text!("разморозить", "thaw")))
         {
             Err(error @ EngineError::Refused { .. }) if !error.is_missing() && !self.is_paused().await? => Ok(()),
             other => other,
@@ -177,22 +163,17 @@ impl Container<'_> {
         env: &[String],
         limit: Duration,
     ) -> Result<Ran, EngineError> {
-        let what = localized!("запустить {}", "run {}", argv.first().map_or("nothing", String::as_str));
+        let what = text!("запустить {}", "run {}", argv.first().map_or("nothing", String::as_str));
         match tokio::time::timeout(limit, self.run(user, argv, env, &what)).await {
             Ok(ran) => ran,
             Err(_) => {
-                let why =
-                    localized!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis());
-                Err(EngineError::Refused {
-                    what: localized!("{what} в {}", "{what} in {}", self.name),
-                    status: 408,
-                    why,
-                })
+                let why = text!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis());
+                Err(EngineError::Refused { what: text!("{what} в {}", "{what} in {}", self.name), status: 408, why })
             }
         }
     }
 
-    async fn run(&self, user: Option<&str>, argv: &[String], env: &[String], what: &str) -> Result<Ran, EngineError> {
+    async fn run(&self, user: Option<&str>, argv: &[String], env: &[String], what: &Text) -> Result<Ran, EngineError> {
         let docker = self.engine.docker();
         let options = CreateExecOptions {
             attach_stdout: Some(true),
@@ -230,7 +211,7 @@ impl Container<'_> {
         let mut stream = self.engine.docker().logs(self.name, Some(options));
         let mut end = mark;
         while let Some(piece) = stream.next().await {
-            let piece = piece.map_err(self.failed(localized!("прочитать журнал контейнера", "read the log of")))?;
+            let piece = piece.map_err(self.failed(text!("прочитать журнал контейнера", "read the log of")))?;
             let Some((at, line)) = timed(piece.as_ref()) else { continue };
             if at > mark {
                 end = end.max(at);
@@ -259,7 +240,7 @@ impl Container<'_> {
         let options = UploadToContainerOptionsBuilder::new().path("/").build();
         let put =
             self.engine.docker().upload_to_container(self.name, Some(options), bollard::body_full(archive.into()));
-        put.await.map_err(self.failed(localized!("скопировать файлы в", "copy files to")))
+        put.await.map_err(self.failed(text!("скопировать файлы в", "copy files to")))
     }
 
     async fn download(&self, path: &str) -> Option<Vec<u8>> {
@@ -275,11 +256,11 @@ impl Container<'_> {
         Some(archive)
     }
 
-    fn failed(&self, what: impl Into<String>) -> impl FnOnce(bollard::errors::Error) -> EngineError {
-        let (what, container) = (format!("{} {}", what.into(), self.name), self.name.to_owned());
-        let other = self.engine.failed(what);
+    fn failed(&self, what: impl Into<Text>) -> impl FnOnce(bollard::errors::Error) -> EngineError {
+        let (what, container): (Text, _) = (what.into(), self.name.to_owned());
+        let other = self.engine.failed(text!("{what} {container}"));
         move |error| match other(error) {
-            EngineError::Refused { status: 404, why, .. } if why.contains("o such container") => {
+            EngineError::Refused { status: 404, why, .. } if why.en().contains("o such container") => {
                 EngineError::NoContainer { container }
             }
             error => error,

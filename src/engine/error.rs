@@ -3,7 +3,7 @@
 use bollard::errors::Error;
 
 use super::Address;
-use labrun_locale::localized;
+use labrun_locale::{Text, localized, text};
 
 /// An error of a container engine.
 #[derive(Debug, thiserror::Error, miette::Diagnostic)]
@@ -16,9 +16,9 @@ pub enum EngineError {
         /// Its address.
         address: String,
         /// Why not.
-        why: String,
+        why: Text,
         /// What to do.
-        help: String,
+        help: Text,
     },
     /// `DOCKER_HOST` is not valid.
     #[error("{}", localized!("неверный адрес в DOCKER_HOST: `{address}`: {why}", 
@@ -30,18 +30,18 @@ pub enum EngineError {
         /// The value.
         address: String,
         /// What is wrong with it.
-        why: String,
+        why: Text,
     },
     /// It rejected a request.
     #[error("{}", localized!("контейнерный движок не смог {what}: {why}", "the container engine cannot {what}: {why}"))]
     #[diagnostic(code(LR0803))]
     Refused {
         /// The operation.
-        what: String,
+        what: Text,
         /// The HTTP status of the response.
         status: u16,
         /// The engine's error message.
-        why: String,
+        why: Text,
     },
     /// The connection broke during a request.
     #[error("{}", localized!("связь с контейнерным движком прервалась; не удалось {what}: {why}", "lost the connection to the container engine: {what}: {why}"))]
@@ -55,9 +55,9 @@ pub enum EngineError {
     )]
     Lost {
         /// The operation.
-        what: String,
+        what: Text,
         /// The error.
-        why: String,
+        why: Text,
     },
     /// Its disk is full.
     #[error("{}", localized!("на диске контейнерного движка нет места; не удалось {what}: {why}", "the disk of the container engine is full: {what}: {why}"))]
@@ -66,9 +66,9 @@ pub enum EngineError {
         "show what uses the space with `docker system df`, free some, then try again")))]
     DiskFull {
         /// The operation.
-        what: String,
+        what: Text,
         /// The engine's error message.
-        why: String,
+        why: Text,
     },
     /// A container does not exist.
     #[error("{}", localized!("контейнера {container} нет: его удалили не через labrun", 
@@ -83,10 +83,10 @@ pub enum EngineError {
 
 impl EngineError {
     /// The error for an engine that does not answer, with a remedy for the kind of address.
-    pub fn unreachable(address: &Address, why: String) -> EngineError {
+    pub fn unreachable(address: &Address, why: Text) -> EngineError {
         let help = match address {
-            Address::Unix(_) if why.contains("ermission denied") => {
-                localized!(
+            Address::Unix(_) if why.en().contains("ermission denied") => {
+                text!(
                     "у вашего пользователя нет прав: добавьте его в группу docker (usermod -aG docker ПОЛЬЗОВАТЕЛЬ) \
                      или используйте движок без root",
                     "your user has no permission: join the docker group (usermod -aG docker USER), or use a rootless \
@@ -94,19 +94,19 @@ impl EngineError {
                 )
             }
             Address::Unix(_) => {
-                localized!(
+                text!(
                     "запустите его (systemctl start docker) или укажите его адрес: DOCKER_HOST=unix:///ПУТЬ",
                     "start it (systemctl start docker), or set its address: DOCKER_HOST=unix:///PATH"
                 )
             }
             Address::Tcp { certs: None, .. } => {
-                localized!(
+                text!(
                     "проверьте, слушает ли он этот адрес; для TLS задайте DOCKER_TLS_VERIFY=1 и DOCKER_CERT_PATH=ПАПКА",
                     "check that it listens on this address; for TLS set DOCKER_TLS_VERIFY=1 and DOCKER_CERT_PATH=DIR"
                 )
             }
             Address::Tcp { certs: Some(certs), .. } => {
-                localized!(
+                text!(
                     "проверьте, слушает ли он этот адрес и есть ли в {} файлы ca.pem, cert.pem и key.pem",
                     "check that it listens on this address, and that {} contains ca.pem, cert.pem and key.pem",
                     certs.display()
@@ -114,7 +114,7 @@ impl EngineError {
             }
             Address::Ssh(host) => {
                 let words = super::ssh::words(host).join(" ").replace("-- ", "");
-                localized!(
+                text!(
                     "проверьте, что эта команда работает и ничего не спрашивает: ssh {words} docker version",
                     "check that this works without a prompt: ssh {words} docker version"
                 )
@@ -124,9 +124,9 @@ impl EngineError {
     }
 
     /// Converts an error of the client library.
-    pub fn of(what: String, address: &Address, error: Error) -> EngineError {
+    pub fn of(what: Text, address: &Address, error: Error) -> EngineError {
         let why = reason(&error);
-        if why.contains("no space left on device") || why.contains("disk quota exceeded") {
+        if why.en().contains("no space left on device") || why.en().contains("disk quota exceeded") {
             return EngineError::DiskFull { what, why };
         }
         match error {
@@ -157,9 +157,9 @@ fn connects(error: &Error) -> bool {
 }
 
 /// An error with its causes, as text.
-pub fn reason(error: &Error) -> String {
+pub fn reason(error: &Error) -> Text {
     if let Error::DockerResponseServerError { message, .. } = error {
-        return message.trim().to_owned();
+        return message.trim().into();
     }
     // Leave out wrappers that add no information.
     let first: &dyn std::error::Error = match error {
@@ -180,20 +180,20 @@ pub fn reason(error: &Error) -> String {
 
 /// rustls ends these messages with a name from its code, such as `UnknownIssuer`. Those that it has words for begin in
 /// lower case.
-fn without_tls_names(text: &str) -> String {
+fn without_tls_names(text: &str) -> Text {
     let known = [
         (
             "invalid peer certificate: ",
-            localized!("его сертификат не прошёл проверку по ca.pem", "its certificate cannot be verified with ca.pem"),
+            text!("его сертификат не прошёл проверку по ca.pem", "its certificate cannot be verified with ca.pem"),
         ),
-        ("received fatal alert: ", localized!("он отклонил соединение по TLS", "it rejected the TLS connection")),
-        ("received corrupt message of type ", localized!("он отвечает не по TLS", "it does not answer in TLS")),
+        ("received fatal alert: ", text!("он отклонил соединение по TLS", "it rejected the TLS connection")),
+        ("received corrupt message of type ", text!("он отвечает не по TLS", "it does not answer in TLS")),
     ];
     let replaced = known.into_iter().find_map(|(start, words)| {
         let (before, name) = text.split_once(start)?;
-        name.starts_with(char::is_uppercase).then(|| format!("{before}{words}"))
+        name.starts_with(char::is_uppercase).then(|| text!("{before}{words}"))
     });
-    replaced.unwrap_or_else(|| text.to_owned())
+    replaced.unwrap_or_else(|| text.into())
 }
 
 #[cfg(test)]
@@ -221,7 +221,7 @@ mod tests {
         let error = super::super::Engine::connect(&address).await.unwrap_err();
         let EngineError::Unreachable { address, help, .. } = error else { panic!("{error}") };
         assert_eq!(address, "unix:///nonexistent/docker.sock");
-        assert!(help.contains("DOCKER_HOST"), "{help}");
+        assert!(help.en().contains("DOCKER_HOST"), "{help}");
     }
 
     #[tokio::test]
@@ -234,7 +234,7 @@ mod tests {
         let error = super::super::Engine::connect(&address).await.unwrap_err();
         let EngineError::Unreachable { why, help, .. } = error else { panic!("{error}") };
         // The second text appears if ssh is not installed.
-        assert!(why.contains("Connection refused") || why.contains("No such file"), "{why}");
-        assert!(help.contains(&format!("ssh -p {port} somebody@127.0.0.1 docker version")), "{help}");
+        assert!(why.en().contains("Connection refused") || why.en().contains("No such file"), "{why}");
+        assert!(help.en().contains(&format!("ssh -p {port} somebody@127.0.0.1 docker version")), "{help}");
     }
 }

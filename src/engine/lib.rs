@@ -13,6 +13,7 @@ mod ssh;
 pub mod visit;
 
 use bollard::{API_DEFAULT_VERSION, Docker};
+use labrun_locale::Text;
 
 pub use address::Address;
 pub use error::EngineError;
@@ -59,7 +60,7 @@ impl Engine {
                     Some(messages) => messages.last().await,
                     None => None,
                 };
-                Err(why.map_or_else(|| unreachable(error), |why| EngineError::unreachable(address, why)))
+                Err(why.map_or_else(|| unreachable(error), |why| EngineError::unreachable(address, Text::Same(why))))
             }
         }
     }
@@ -75,7 +76,7 @@ impl Engine {
     }
 
     /// For `map_err`: an error that names the failed operation.
-    pub fn failed(&self, what: impl Into<String>) -> impl FnOnce(bollard::errors::Error) -> EngineError {
+    pub fn failed(&self, what: impl Into<Text>) -> impl FnOnce(bollard::errors::Error) -> EngineError {
         let (what, address) = (what.into(), self.address.clone());
         move |error| EngineError::of(what, &address, error)
     }

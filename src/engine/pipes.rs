@@ -8,7 +8,7 @@ use futures_util::stream::BoxStream;
 use tokio::io::AsyncWrite;
 
 use super::{Engine, EngineError};
-use labrun_locale::localized;
+use labrun_locale::text;
 
 /// The ends of a running program. It reads the end of its input when they are dropped, or when labrun is killed.
 pub struct Pipes {
@@ -21,7 +21,7 @@ pub struct Pipes {
 impl Engine {
     /// Starts a program in a container, with these additional variables.
     pub async fn spawn(&self, container: &str, program: &str, env: Vec<String>) -> Result<Pipes, EngineError> {
-        let what = localized!("запустить {program} в {container}", "run {program} in {container}");
+        let what = text!("запустить {program} в {container}", "run {program} in {container}");
         let options = CreateExecOptions {
             attach_stdin: Some(true),
             attach_stdout: Some(true),
@@ -36,7 +36,7 @@ impl Engine {
                 Ok(Pipes { input, output: output.boxed() })
             }
             StartExecResults::Detached => {
-                let why = localized!("к программе не удалось подключиться", "the program could not be attached");
+                let why = text!("к программе не удалось подключиться", "the program could not be attached");
                 Err(EngineError::Refused { what, status: 500, why })
             }
         }

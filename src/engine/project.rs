@@ -6,7 +6,7 @@ use bollard::query_parameters::{
     ListContainersOptionsBuilder, ListNetworksOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder,
     RemoveVolumeOptionsBuilder,
 };
-use labrun_locale::localized;
+use labrun_locale::text;
 
 use crate::{Engine, EngineError};
 
@@ -40,8 +40,7 @@ impl Project<'_> {
     pub async fn containers(&self) -> Result<Vec<(String, String)>, EngineError> {
         let options = ListContainersOptionsBuilder::new().all(true).filters(&self.filters()).build();
         let listed = self.engine.docker.list_containers(Some(options)).await;
-        let listed =
-            listed.map_err(self.engine.failed(localized!("получить список контейнеров", "list containers")))?;
+        let listed = listed.map_err(self.engine.failed(text!("получить список контейнеров", "list containers")))?;
         Ok(listed
             .into_iter()
             .filter_map(|one| Some((one.id?, one.labels?.remove(SERVICE).unwrap_or_default())))
@@ -60,18 +59,18 @@ impl Project<'_> {
         let (engine, docker) = (self.engine, &self.engine.docker);
         let removals = self.containers().await?.into_iter().map(|(id, _)| async move {
             let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
-            ignore_missing(docker.remove_container(&id, Some(options)).await.map_err(engine.failed(&id)))
+            ignore_missing(docker.remove_container(&id, Some(options)).await.map_err(engine.failed(id.as_str())))
         });
         futures_util::future::join_all(removals).await.into_iter().collect::<Result<(), _>>()?;
         for id in self.networks().await? {
-            ignore_missing(docker.remove_network(&id).await.map_err(engine.failed(&id)))?;
+            ignore_missing(docker.remove_network(&id).await.map_err(engine.failed(id.as_str())))?;
         }
         let options = ListVolumesOptionsBuilder::new().filters(&self.filters()).build();
         let volumes = docker.list_volumes(Some(options)).await.map_err(engine.failed("volumes"))?;
         for volume in volumes.volumes.unwrap_or_default() {
             let options = RemoveVolumeOptionsBuilder::new().force(true).build();
             ignore_missing(
-                docker.remove_volume(&volume.name, Some(options)).await.map_err(engine.failed(&volume.name)),
+                docker.remove_volume(&volume.name, Some(options)).await.map_err(engine.failed(volume.name.as_str())),
             )?;
         }
         Ok(())

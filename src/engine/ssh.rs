@@ -15,7 +15,7 @@ use hyper::rt::ReadBufCursor;
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use labrun_locale::localized;
+use labrun_locale::text;
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;
@@ -114,7 +114,7 @@ fn begin(host: &str, messages: &Messages) -> io::Result<Pipe> {
         (Some(input), Some(output)) => {
             Ok(Pipe { input: TokioIo::new(input), output: TokioIo::new(output), _child: child })
         }
-        _ => Err(io::Error::other(localized!("у ssh нет стандартных потоков", "ssh has no standard streams"))),
+        _ => Err(io::Error::other(text!("у ssh нет стандартных потоков", "ssh has no standard streams"))),
     }
 }
 

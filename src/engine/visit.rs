@@ -17,7 +17,8 @@ use futures_util::StreamExt;
 
 use super::container::{Pieces, Ran};
 use super::{Engine, EngineError};
-use labrun_locale::localized;
+use labrun_locale::Text;
+use labrun_locale::text;
 
 /// The time limit for the program.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -34,7 +35,7 @@ impl Engine {
         args: &[String],
         labels: HashMap<String, String>,
     ) -> Result<Ran, EngineError> {
-        let what = localized!("запустить программу в сети контейнера {host}", "run a program in the network of {host}");
+        let what = text!("запустить программу в сети контейнера {host}", "run a program in the network of {host}");
         let image = self.container(host).inspect().await?.image;
         let body = ContainerCreateBody {
             image,
@@ -57,12 +58,12 @@ impl Engine {
         let ran = tokio::time::timeout(LIMIT, self.carry_out(&visitor, packed, &what)).await;
         let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
         let removed = self.docker().remove_container(&visitor, Some(options)).await.map_err(self.failed(&what));
-        let why = || localized!("программа не завершилась за {} с", "it did not end within {} s", LIMIT.as_secs());
+        let why = || text!("программа не завершилась за {} с", "it did not end within {} s", LIMIT.as_secs());
         let ran = ran.map_err(|_| EngineError::Refused { what: what.clone(), status: 408, why: why() })??;
         removed.map(|()| ran)
     }
 
-    async fn carry_out(&self, visitor: &str, packed: bytes::Bytes, what: &str) -> Result<Ran, EngineError> {
+    async fn carry_out(&self, visitor: &str, packed: bytes::Bytes, what: &Text) -> Result<Ran, EngineError> {
         let docker = self.docker();
         let options = UploadToContainerOptionsBuilder::new().path("/").build();
         docker.upload_to_container(visitor, Some(options), body_full(packed)).await.map_err(self.failed(what))?;

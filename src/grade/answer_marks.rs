@@ -5,11 +5,9 @@ use std::path::Path;
 use labrun_compose::project::{COMPOSE_NAMES, facts};
 use labrun_lab::answers::{self, Answers, Grade, GradedAnswer};
 use labrun_lab::library::{LAB_FILE, in_folder};
-use labrun_lab::locale::within;
 use labrun_lab::model::Lang;
-use labrun_lab::{Code, Diagnostic, encoding, localized};
+use labrun_lab::{Code, Diagnostic, Text, encoding, text};
 use labrun_record::Run;
-use labrun_record::texts::each;
 use labrun_topology::ConfigFile;
 use serde_json::Value;
 
@@ -72,22 +70,17 @@ fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<Gra
     if questions.iter().all(|question| question.answer.is_some()) {
         return (Vec::new(), Vec::new());
     }
-    let [(_, ru), (texts, en)] = [Lang::Ru, Lang::En].map(|lang| {
-        within(lang, || {
-            let mut findings = Vec::new();
-            let texts = answers::read(&in_folder(dir), questions, &mut findings);
-            findings.extend(other_file(dir, &folder.files(), course, &texts));
-            (texts, findings)
-        })
-    });
+    let mut findings = Vec::new();
+    let texts = answers::read(&in_folder(dir), questions, &mut findings);
+    findings.extend(other_file(dir, &folder.files(), course, &texts));
     // Students do not need the paths on the instructor's machine.
     let prefix = dir.join("").display().to_string();
     let shortened = |mistake: Mistake| Mistake {
         file: mistake.file.as_ref().map(|file| file.replace(&prefix, "")),
-        message: each(|lang| mistake.message.get(lang).replace(&prefix, "")),
+        message: Text::each(|lang| mistake.message.get(lang).replace(&prefix, "")),
         ..mistake
     };
-    let mistakes = ru.iter().zip(&en).map(|(ru, en)| shortened(mistake(ru, en)));
+    let mistakes = findings.iter().map(mistake).map(shortened);
     (answers::grade(questions, &texts, facts), mistakes.collect())
 }
 
@@ -119,8 +112,8 @@ fn other_file(dir: &Path, root: &Path, course: &Course, texts: &Answers) -> Opti
     let path = files(root).into_iter().find(|path| is_near(path) && is_other(path) && !is_of_other_lab(path))?;
     let shown = path.strip_prefix(if course.work == Work::Lab && path.starts_with(dir) { dir } else { root });
     let (path, file) = (shown.unwrap_or(&path).display(), answers::FILE);
-    let message = localized!("ответы в `{path}` не прочитаны", "the answers in `{path}` were not read");
-    Some(Diagnostic::error(Code::Unreadable, message).advice(localized!(
+    let message = text!("ответы в `{path}` не прочитаны", "the answers in `{path}` were not read");
+    Some(Diagnostic::error(Code::Unreadable, message).advice(text!(
         "напишите их в {file} рядом с файлом compose или lab.yaml",
         "write them in {file}, beside the compose file or lab.yaml"
     )))

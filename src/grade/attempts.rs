@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use labrun_diagnosis::Origin;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lint::Component;
-use labrun_record::texts::{and, both};
+use labrun_record::texts::and;
 use labrun_record::{Run, Verdict};
 use labrun_verify::Cancel;
 
@@ -175,7 +176,7 @@ impl Running<'_> {
         let points = run.map_or(self.course.nothing(), |run| Points { reached: run.points.0, of: run.points.1 });
         let (sign, passed_steps) = (sign(ran, prediction == Prediction::Error), run.map_or(0, passed_steps));
         let observed = Observed { ending, points, cause, sign, passed_steps, prediction, load };
-        let overloaded = both("компьютер был перегружен", "the machine was overloaded");
+        let overloaded = text!("компьютер был перегружен", "the machine was overloaded");
         let attempt = Attempt {
             run: run.map(|run| run.id.clone()),
             verdict: if matches!(ran, Ran::Broken { .. }) && !observed.counts() {
@@ -199,7 +200,7 @@ impl Running<'_> {
         };
         let reason = described.iter().rev().find_map(|attempt| attempt.reason.clone());
         let reason =
-            reason.unwrap_or_else(|| both("результаты запусков различаются", "the runs have different results"));
+            reason.unwrap_or_else(|| text!("результаты запусков различаются", "the runs have different results"));
         let points = Vec::from_iter(described.iter().filter_map(|attempt| attempt.points));
         outcome.notes.extend(last.run().and_then(mapping_note));
         let (mut outcome, caveats) = match last {
@@ -226,23 +227,23 @@ impl Running<'_> {
             return outcome.open(reason);
         }
         if decision == Decision::Proposal {
-            let unproved = both(
+            let unproved = text!(
                 "запуск не доказывает, что причина в проекте",
-                "the run does not prove that the cause is in the project",
+                "the run does not prove that the cause is in the project"
             );
             let found = outcome.diagnosis.as_ref().filter(|found| !found.quotes.is_empty());
             outcome.attention.push(and(unproved, ": ", &found.map_or(reason, |found| found.brief())));
         }
         if described.last().is_some_and(|attempt| attempt.points.is_none()) {
-            outcome.details.push(both(
+            outcome.details.push(text!(
                 "компьютер был перегружен, но три запуска не прошли на одном и том же шаге",
-                "the machine was overloaded, but three runs failed at the same step",
+                "the machine was overloaded, but three runs failed at the same step"
             ));
         }
         if points.windows(2).any(|pair| pair[0] != pair[1]) {
-            outcome.notes.push(both(
+            outcome.notes.push(text!(
                 "результаты запусков различались; засчитан тот, который повторился",
-                "the runs had different results; the repeated one counts",
+                "the runs had different results; the repeated one counts"
             ));
         }
         outcome
@@ -256,10 +257,13 @@ impl Running<'_> {
                 withdraw_disproved(&mut outcome, run);
             }
             let errors = Vec::from_iter(outcome.errors());
-            let hidden = errors.iter().find(|error| is_hidden_by_isolation(error)).map(|error| both(
-                format!("ошибка {} не даёт выполнить `docker compose up`, но не мешает копии, которая не публикует порты", error.code),
-                format!("the error {} stops `docker compose up`, but not the copy, which publishes no ports", error.code),
-            ));
+            let hidden = errors.iter().find(|error| is_hidden_by_isolation(error)).map(|error| {
+                text!(
+                    "ошибка {} не даёт выполнить `docker compose up`, но не мешает копии, которая не публикует порты",
+                    "the error {} stops `docker compose up`, but not the copy, which publishes no ports",
+                    error.code
+                )
+            });
             let doubts = [hidden, doubt_reason(run, &errors), lucky_pass_reason(run, &errors)];
             outcome.attention.extend(doubts.into_iter().flatten());
             outcome.notes.extend(asynchronous_note(run));
@@ -275,5 +279,5 @@ fn mapping_note(run: &Run) -> Option<Text> {
         Some(format!("{} = {}", node.name, labrun_attach::with_ports(node.compose_service.as_ref()?, &ports)))
     });
     let list = Some(Vec::from_iter(pairs).join("; ")).filter(|list| !list.is_empty())?;
-    Some(both(format!("узлы лабораторной в проекте: {list}"), format!("the lab's nodes in the project: {list}")))
+    Some(text!("узлы лабораторной в проекте: {list}", "the lab's nodes in the project: {list}"))
 }

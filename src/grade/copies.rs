@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use regex::bytes::Regex;
 use serde::{Deserialize, Serialize};
 
@@ -46,10 +46,10 @@ impl Kind {
     /// What it is.
     pub fn title(self) -> Text {
         match self {
-            Kind::System => both("системный идентификатор PostgreSQL", "PostgreSQL's system identifier"),
-            Kind::Container => both("идентификатор контейнера", "the id of a container"),
+            Kind::System => text!("системный идентификатор PostgreSQL", "PostgreSQL's system identifier"),
+            Kind::Container => text!("идентификатор контейнера", "the id of a container"),
             Kind::Time => {
-                both("время строк журнала с точностью до миллисекунды", "the times of log lines, to the millisecond")
+                text!("время строк журнала с точностью до миллисекунды", "the times of log lines, to the millisecond")
             }
         }
     }

@@ -1,10 +1,11 @@
 //! Failed runs of a project that do not show what it is worth, so that a person must decide.
 
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lint::Component;
 use labrun_observe::ClusterView;
 use labrun_record::run::RoleChange;
-use labrun_record::texts::{and, both};
+use labrun_record::texts::and;
 use labrun_record::{Run, Verdict};
 use labrun_topology::Service;
 use serde::Deserialize;
@@ -19,29 +20,29 @@ pub fn doubt_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
     let replicates = last_view(run).is_some_and(|view| !view.replicas.is_empty());
     let is_skipping = is_first && checks().any(|check| check.verdict == Verdict::Skipped);
     if is_skipping && replicates && asynchronous_note(run).is_none() {
-        let doubt = both(
+        let doubt = text!(
             "репликация работает, но первая проверка не пройдена, и из-за этого пропущены другие",
-            "the cluster replicates, but the first check failed, so that others were skipped",
+            "the cluster replicates, but the first check failed, so that others were skipped"
         );
         return Some(failed.reason.iter().filter(|_| !failed.hidden).fold(doubt, |all, why| and(all, ": ", why)));
     }
     let mut waits = failed.steps.iter().filter(|step| step.action == "wait" && step.verdict == Verdict::Fail);
     if waits.any(|step| has_late_failover(&run.timeline, step.span_ms.1)) {
-        return Some(both(
+        return Some(text!(
             "другой узел стал лидером, но чуть позже, чем допускает проверка",
-            "another node became the leader, but slightly later than the check allows",
+            "another node became the leader, but slightly later than the check allows"
         ));
     }
     let mut steps = checks().flat_map(|check| &check.steps);
     steps.find(|step| step.action == "haproxy" && step.verdict == Verdict::Fail)?;
     match run.nodes.iter().map(|node| &node.service).find(|service| service.kind() == "haproxy") {
-        Some(Service::Haproxy { stats_port: 0, .. }) => Some(both(
+        Some(Service::Haproxy { stats_port: 0, .. }) => Some(text!(
             "у HAProxy нет страницы статистики (`stats uri`), а без неё labrun не может проверить маршрутизацию",
-            "HAProxy has no statistics page (`stats uri`), without which labrun cannot check the routing",
+            "HAProxy has no statistics page (`stats uri`), without which labrun cannot check the routing"
         )),
-        None if errors.iter().all(|error| error.component != Component::Proxy) => Some(both(
+        None if errors.iter().all(|error| error.component != Component::Proxy) => Some(text!(
             "labrun не нашёл HAProxy, который ведёт к узлам, и не может проверить маршрутизацию",
-            "labrun found no HAProxy that leads to the nodes, and cannot check the routing",
+            "labrun found no HAProxy that leads to the nodes, and cannot check the routing"
         )),
         _ => None,
     }
@@ -52,11 +53,11 @@ pub fn asynchronous_note(run: &Run) -> Option<Text> {
     let first = run.parts.first()?.checks.first().filter(|check| check.verdict == Verdict::Fail)?;
     let is_needed = first.uses == "cluster-ready" && first.params.get("sync_standbys")?.as_u64()? > 0;
     (is_needed && is_asynchronous(&last_view(run)?)).then(|| {
-        both(
+        text!(
             "репликация асинхронная, а в лабораторной нужна синхронная реплика: задайте `synchronous_mode: true` в \
              `bootstrap.dcs` на каждом узле",
             "replication is asynchronous, but the lab needs a synchronous standby: set `synchronous_mode: true` under \
-             `bootstrap.dcs` on each node",
+             `bootstrap.dcs` on each node"
         )
     })
 }

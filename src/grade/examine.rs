@@ -2,11 +2,9 @@
 
 use std::path::Path;
 
-use labrun_compose::Defect;
 use labrun_lab::Diagnostic;
 use labrun_lab::diagnostic::File;
-use labrun_lab::locale::within;
-use labrun_lab::model::{Lang, Text};
+use labrun_lab::model::Text;
 use labrun_lint::{Component, Expected, Finding, components, lint_for_lab};
 
 use crate::host;
@@ -35,40 +33,34 @@ pub struct Examined {
 
 /// Checks a project whose paths must stay in `root`. An error means that there is nothing to check.
 pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined, Box<Mistake>> {
-    let (found, submission) = Defect::catch(|| lint_for_lab(dir, expected))
-        .map_err(|error| Box::new(mistake(error.get(Lang::Ru), error.get(Lang::En))))?;
+    let (found, submission) = lint_for_lab(dir, expected).map_err(|error| Box::new(mistake(&error)))?;
     let of_finding = |(finding, component): (&Finding, Component)| Mistake {
         rule: Some(finding.rule.name.to_owned()),
         component,
-        ..mistake(&finding.diagnostic(Lang::Ru), &finding.diagnostic(Lang::En))
+        ..mistake(&finding.diagnostic())
     };
     let mistakes =
         found.findings.iter().zip(components(&found.findings, &submission, expected)).map(of_finding).collect();
     let above = dir.strip_prefix(root).map_or(0, |below| below.components().count());
-    let [ru, en] = [Lang::Ru, Lang::En].map(|lang| within(lang, || host::judge(&submission, above)));
+    let all = host::judge(&submission, above);
     let place = |found: &Diagnostic| Some((found.file.as_ref()?.name.clone(), found.labels.first()?.0.clone()));
     let invalid = found.findings.iter().filter(|finding| finding.is_error() && finding.rule.name == INVALID_KEY);
-    let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic(Lang::En))));
-    let is_access = |(_, en): &(_, &Diagnostic)| place(en).is_none_or(|place| !invalid.contains(&place));
-    let access = Vec::from_iter(ru.iter().zip(&en).filter(is_access).map(|(ru, en)| mistake(ru, en)));
-    Ok(Examined { mistakes, has_invalid_key: access.len() < en.len(), access, skipped: found.skipped })
+    let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic())));
+    let is_access = |found: &&Diagnostic| place(found).is_none_or(|place| !invalid.contains(&place));
+    let access = Vec::from_iter(all.iter().filter(is_access).map(mistake));
+    Ok(Examined { mistakes, has_invalid_key: access.len() < all.len(), access, skipped: found.skipped })
 }
 
-fn text(ru: &str, en: &str) -> Text {
-    if ru == en { Text::Same(en.to_owned()) } else { Text::Each { ru: ru.to_owned(), en: en.to_owned() } }
-}
-
-/// A finding in both languages.
-pub fn mistake(ru: &Diagnostic, en: &Diagnostic) -> Mistake {
-    let at = en.file.as_ref().zip(en.labels.first()).map(|(file, (span, _))| (file, file.position(span.start).0));
-    let help = en.help.as_ref().map(|help| text(ru.help.as_ref().unwrap_or(help), help));
+/// A finding as it is stored.
+pub fn mistake(found: &Diagnostic) -> Mistake {
+    let at = found.file.as_ref().zip(found.labels.first()).map(|(file, (span, _))| (file, file.position(span.start).0));
     Mistake {
-        code: en.code.to_string(),
+        code: found.code.to_string(),
         rule: None,
-        is_warning: en.warning,
-        message: text(&ru.message, &en.message),
-        help,
-        file: en.file.as_ref().map(|file| file.name.clone()),
+        is_warning: found.warning,
+        message: found.message.clone(),
+        help: found.help.clone(),
+        file: found.file.as_ref().map(|file| file.name.clone()),
         line: at.map(|(_, line)| line),
         excerpt: at.map(|(file, line)| excerpt(file, line)).unwrap_or_default(),
         component: Component::Cluster,
@@ -84,6 +76,7 @@ fn excerpt(file: &File, line: usize) -> Vec<(usize, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use labrun_lab::model::Lang;
 
     #[test]
     fn mistakes_have_both_languages_and_the_lines_around_them() {

@@ -2,8 +2,8 @@
 //! node wins, and few if it loses. So that chance does not decide a mark, only runs in which the first node won count then.
 
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_record::run::RoleChange;
-use labrun_record::texts::both;
 use labrun_record::{Run, Verdict};
 
 use crate::mark::Mistake;
@@ -36,9 +36,9 @@ pub fn lucky_pass_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
     let has_led = |name: &str| run.timeline.iter().any(|change| change.node == name && change.role == "leader");
     let have_all_led = run.nodes.iter().filter(|node| node.service.member().is_some()).all(|node| has_led(&node.name));
     let code = code_of_one_node(errors).filter(|_| run.verdict == Verdict::Pass && !have_all_led)?;
-    Some(both(
-        format!("проверки пройдены, но при ошибке {code} это может зависеть от того, какие узлы стали лидерами"),
-        format!("the checks passed, but with the mistake {code}, that can depend on which nodes became the leader"),
+    Some(text!(
+        "проверки пройдены, но при ошибке {code} это может зависеть от того, какие узлы стали лидерами",
+        "the checks passed, but with the mistake {code}, that can depend on which nodes became the leader"
     ))
 }
 
@@ -53,11 +53,9 @@ pub fn code_of_one_node<'a>(errors: &[&'a Mistake]) -> Option<&'a str> {
 
 fn reason(first: &str, timeline: &[RoleChange], code: &str) -> Option<Text> {
     let leader = &timeline.iter().find(|change| change.role == "leader").filter(|change| change.node != first)?.node;
-    Some(both(
-        format!("кластер создал {leader}, а не {first}; при ошибке {code} от этого могут зависеть баллы"),
-        format!(
-            "{leader} created the cluster instead of {first}; with the mistake {code}, the points can depend on that"
-        ),
+    Some(text!(
+        "кластер создал {leader}, а не {first}; при ошибке {code} от этого могут зависеть баллы",
+        "{leader} created the cluster instead of {first}; with the mistake {code}, the points can depend on that"
     ))
 }
 

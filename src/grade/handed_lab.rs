@@ -9,8 +9,7 @@ use std::sync::Arc;
 use labrun_lab::answers;
 use labrun_lab::diagnostic::File;
 use labrun_lab::library::{LAB_FILE, in_folder};
-use labrun_lab::locale::within;
-use labrun_lab::model::{Lang, Topology};
+use labrun_lab::model::Topology;
 use labrun_lab::{Diagnostic, LabError, Library, Loaded, load_text, load_text_in, yaml};
 use serde_json::{Value, json};
 
@@ -95,12 +94,8 @@ fn only_topology(topology: &Value) -> Option<Loaded> {
 /// The mistakes because of which the lab cannot be started. Warnings can be the mistake that students have to find, so they
 /// are left out.
 pub fn examine(dir: &Path, course: &Course) -> Vec<Mistake> {
-    let errors = |lang| {
-        let found = within(lang, || load(dir, course)).map_err(|error| error.diagnostics).err().unwrap_or_default();
-        found.into_iter().filter(|finding| !finding.warning).collect::<Vec<_>>()
-    };
-    // Findings about the same lab have the same order in both languages.
-    let mut mistakes: Vec<_> = errors(Lang::Ru).iter().zip(&errors(Lang::En)).map(|(ru, en)| mistake(ru, en)).collect();
+    let found = load(dir, course).map_err(|error| error.diagnostics).err().unwrap_or_default();
+    let mut mistakes: Vec<_> = found.iter().filter(|finding| !finding.warning).map(mistake).collect();
     for file in mistakes.iter_mut().filter_map(|mistake| mistake.file.as_mut()) {
         *file = Path::new(file).strip_prefix(dir).unwrap_or(Path::new(file)).display().to_string();
     }

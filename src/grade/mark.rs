@@ -6,7 +6,6 @@ use labrun_lab::answers::{Grade, GradedAnswer};
 use labrun_lab::expr::render;
 use labrun_lab::model::{Lang, Question, Text};
 use labrun_lint::{Component, Rule};
-use labrun_record::texts::each;
 use labrun_record::{Run, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -124,7 +123,7 @@ pub struct Outcome {
 
 /// An explanation with the facts about the student's project. If they are missing, it stays as written.
 fn explained(text: &Text, facts: &Value) -> Text {
-    each(|lang| render(text.get(lang), facts).unwrap_or_else(|_| text.get(lang).to_owned()))
+    Text::each(|lang| render(text.get(lang), facts).unwrap_or_else(|_| text.get(lang).to_owned()))
 }
 
 /// Systems assign feedback to students by the names of the files that were downloaded.
@@ -185,7 +184,7 @@ impl Mistake {
     pub fn with_place(&self) -> Text {
         let place =
             self.file.as_ref().zip(self.line).map(|(file, line)| format!("{file}:{line}: ")).unwrap_or_default();
-        each(|lang| format!("{place}{}", self.message.get(lang)))
+        Text::each(|lang| format!("{place}{}", self.message.get(lang)))
     }
 }
 

@@ -1,8 +1,8 @@
 //! Model answers for the instructor, beside the answers that are graded by hand. They come from the templates with which
 //! reports answer control questions, so they contain the measurements of the student's own run.
 
+use labrun_lab::Text;
 use labrun_lab::answers::Grade;
-use labrun_lab::locale::in_each;
 use labrun_lab::model::Lang;
 use labrun_record::Run;
 use labrun_report::{ReportError, Templates, render};
@@ -31,7 +31,7 @@ pub fn add(outcome: &mut Outcome, run: &Run, course: &Course) {
             let text = found.into_iter().find(|(name, _)| name.trim() == of_run.question).map(|(_, text)| text.trim());
             text.unwrap_or_default().to_owned()
         };
-        let model = in_each(|| match labrun_lab::locale::lang() {
+        let model = Text::each(|lang| match lang {
             Lang::Ru => find(&ru),
             Lang::En => find(&en),
         });

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use labrun_lab::locale;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use labrun_report::put;
 
 use crate::corrections::{Entry, PointsFile, final_mark};
@@ -81,9 +81,9 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
         for row in &assignment.rows {
             let name = sheet.name(*row);
             if rows.iter().filter(|other| *other == row).count() > 1 {
-                conflicts.push(both(
-                    format!("у студента «{name}» есть и другая работа, поэтому оценка не записана в таблицу"),
-                    format!("`{name}` has another submission, too, so the mark was not entered in the grade sheet"),
+                conflicts.push(text!(
+                    "у студента «{name}» есть и другая работа, поэтому оценка не записана в таблицу",
+                    "`{name}` has another submission, too, so the mark was not entered in the grade sheet"
                 ));
             } else if let Err(why) = sheet.fill(*row, points, &comment(outcome)) {
                 outcome.attention.push(why);
@@ -93,10 +93,7 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
         for name in
             assignment.possible_rows.iter().map(|row| sheet.name(*row)).filter(|name| results.without.contains(name))
         {
-            outcome.attention.push(both(
-                format!("«{name}» стоит в списке рядом с этой командой, но не получает оценку; дайте каждому участнику строку с названием команды"),
-                format!("`{name}` is listed next to this team, but gets no mark; give each member a row with the team's name"),
-            ));
+            outcome.attention.push(text!("«{name}» стоит в списке рядом с этой командой, но не получает оценку; дайте каждому участнику строку с названием команды", "`{name}` is listed next to this team, but gets no mark; give each member a row with the team's name"));
         }
         if !conflicts.is_empty() {
             results.conflicts.push(outcome.folder.clone());
@@ -105,9 +102,9 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
         if !assignment.absent.is_empty() {
             let names = assignment.absent.join(", ");
             results.not_in_sheet.push(outcome.folder.clone());
-            outcome.attention.push(both(
-                format!("в таблице оценок не найдена строка для: {names}"),
-                format!("no row was found in the grade sheet for: {names}"),
+            outcome.attention.push(text!(
+                "в таблице оценок не найдена строка для: {names}",
+                "no row was found in the grade sheet for: {names}"
             ));
         }
     }

@@ -4,8 +4,8 @@
 use labrun_lab::Code;
 use labrun_lint::{Component, Effect};
 
+use labrun_lab::text;
 use labrun_record::Run;
-use labrun_record::texts::both;
 
 use crate::first_leader::code_of_one_node;
 use crate::mark::{Mistake, Outcome};
@@ -29,9 +29,9 @@ pub fn withdraw_disproved(outcome: &mut Outcome, run: &Run) {
     };
     for Mistake { code, file, line, .. } in outcome.mistakes.extract_if(.., is_disproved) {
         let place = file.zip(line).map(|(file, line)| format!(" ({file}:{line})")).unwrap_or_default();
-        outcome.notes.push(both(
-            format!("ошибка {code}{place} снята: проект запустился и прошёл проверки"),
-            format!("the error {code}{place} is withdrawn: the project started and passed the checks"),
+        outcome.notes.push(text!(
+            "ошибка {code}{place} снята: проект запустился и прошёл проверки",
+            "the error {code}{place} is withdrawn: the project started and passed the checks"
         ));
     }
 }

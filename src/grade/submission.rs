@@ -1,10 +1,8 @@
 //! Unpacks one submission and checks its files.
 
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::{localized, text};
 use labrun_lint::Expected;
-use labrun_record::texts::{both, displayed};
 
 use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
@@ -33,7 +31,7 @@ pub fn prepare(
 ) -> Prepared {
     let done = |outcome: Outcome| Prepared::Done(Box::new(outcome));
     let unpacked =
-        folder.clear_files().map_err(displayed).and_then(|()| delivery.unpack(&folder.files()).map_err(displayed));
+        folder.clear_files().map_err(Text::of).and_then(|()| delivery.unpack(&folder.files()).map_err(Text::of));
     let basis = Basis { files: folder.digest(), ..basis };
     let mut outcome = Outcome::new(name, delivery, basis);
     let folders = match unpacked {
@@ -45,7 +43,7 @@ pub fn prepare(
         Some(course) => project::choose_lab(&folders, course.name()),
         None => project::choose(&folders, expected),
     };
-    let Some(chosen) = chosen else { return done(outcome.open(in_each(|| nothing(lab)))) };
+    let Some(chosen) = chosen else { return done(outcome.open(Text::each(|_| nothing(lab)))) };
     if lab.is_none()
         && let Some(why) = project::other_lab(&chosen.dir, expected)
     {
@@ -54,12 +52,10 @@ pub fn prepare(
     outcome.project = chosen.dir.strip_prefix(folder.files()).ok().map(|dir| dir.display().to_string());
     outcome.notes.extend(about(&chosen, folder));
     if chosen.is_unclear {
-        outcome.attention.push(in_each(|| {
-            localized!(
-                "в работе несколько проектов, и непонятно, какой из них последний",
-                "the submission contains several projects, and it is not clear which one is the latest"
-            )
-        }));
+        outcome.attention.push(text!(
+            "в работе несколько проектов, и непонятно, какой из них последний",
+            "the submission contains several projects, and it is not clear which one is the latest"
+        ));
     }
     if let Some(course) = lab {
         return lab_of_student(outcome, chosen, course);
@@ -104,9 +100,10 @@ fn nothing(lab: Option<&Course>) -> String {
 fn lab_of_student(mut outcome: Outcome, chosen: Chosen, course: &Course) -> Prepared {
     outcome.basis.files = handed_lab::digest_of(&chosen.dir, course);
     if handed_lab::is_untouched(&chosen.dir, course) {
-        outcome.notes.push(in_each(|| {
-            localized!("лабораторная не изменена, и ответов нет", "the lab was not changed, and there are no answers")
-        }));
+        outcome.notes.push(text!(
+            "лабораторная не изменена, и ответов нет",
+            "the lab was not changed, and there are no answers"
+        ));
         return Prepared::Done(Box::new(outcome.graded(course.nothing())));
     }
     outcome.mistakes = handed_lab::examine(&chosen.dir, course);
@@ -124,8 +121,8 @@ fn about(chosen: &Chosen, folder: &Folder) -> Option<Text> {
         return None;
     }
     let (counts, older) = (shown(&chosen.dir), older.join(", "));
-    Some(both(
-        format!("в работе несколько проектов; проверен последний, `{counts}`, а не {older}"),
-        format!("the submission contains several projects; the latest one was graded, `{counts}`, not {older}"),
+    Some(text!(
+        "в работе несколько проектов; проверен последний, `{counts}`, а не {older}",
+        "the submission contains several projects; the latest one was graded, `{counts}`, not {older}"
     ))
 }

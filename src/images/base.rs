@@ -13,7 +13,7 @@ use super::ImageError;
 use super::build::Last;
 use super::host::{HandedIn, SUITE};
 use super::recipe::{base_files, is_program};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::progress::Progress;
 use labrun_operation::stop;
@@ -92,19 +92,16 @@ fn may_make(root: bool, text: &dyn Fn(&str) -> String) -> Result<(), ImageError>
     if root {
         return Ok(());
     }
-    let refused = |why: String, allow: &str| Err(ImageError::NoRight { why, allow: allow.to_owned() });
+    let refused = |why: Text, allow: &str| Err(ImageError::NoRight { why, allow: allow.to_owned() });
     if text("/proc/sys/kernel/unprivileged_userns_clone").trim() == "0" {
         return refused(
-            localized!("пользовательские пространства имён отключены", "user namespaces are disabled"),
+            text!("пользовательские пространства имён отключены", "user namespaces are disabled"),
             "sysctl kernel.unprivileged_userns_clone=1",
         );
     }
     if text("/proc/sys/kernel/apparmor_restrict_unprivileged_userns").trim() == "1" {
         return refused(
-            localized!(
-                "AppArmor ограничивает пользовательские пространства имён",
-                "AppArmor restricts user namespaces"
-            ),
+            text!("AppArmor ограничивает пользовательские пространства имён", "AppArmor restricts user namespaces"),
             "sysctl kernel.apparmor_restrict_unprivileged_userns=0",
         );
     }
@@ -113,7 +110,7 @@ fn may_make(root: bool, text: &dyn Fn(&str) -> String) -> Result<(), ImageError>
     if !user.is_empty() && (lacks("/etc/subuid") || lacks("/etc/subgid")) {
         let allow = format!("usermod --add-subuids 100000-165535 --add-subgids 100000-165535 {user}");
         return refused(
-            localized!("у пользователя {user} нет подчинённых идентификаторов", "{user} has no subordinate ids"),
+            text!("у пользователя {user} нет подчинённых идентификаторов", "{user} has no subordinate ids"),
             &allow,
         );
     }
@@ -153,7 +150,7 @@ mod tests {
         let off = |path: &str| if path.ends_with("userns_clone") { "0\n".to_owned() } else { String::new() };
         let ImageError::NoRight { why, allow } = may_make(false, &off).unwrap_err() else { panic!() };
         assert_eq!(
-            (why.as_str(), allow.as_str()),
+            (why.en(), allow.as_str()),
             ("user namespaces are disabled", "sysctl kernel.unprivileged_userns_clone=1")
         );
         let none = may_make(false, &|_| "1\n".to_owned()).unwrap_err().to_string();

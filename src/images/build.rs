@@ -11,7 +11,7 @@ use super::list::{Known, known};
 use super::recipe::{base_digest, is_program};
 use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, StandIn, base, import, name_in_engine, scratch};
 use labrun_engine::Engine;
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::progress::Progress;
 
@@ -126,9 +126,13 @@ async fn build_one(engine: &Engine, one: &StandIn, digest: &str, progress: &dyn 
                 }
             }
             Err(bollard::errors::Error::DockerStreamError { error }) => {
-                return Err(ImageError::Build { image: one.image.to_owned(), why: error, last: last.text() });
+                return Err(ImageError::Build {
+                    image: one.image.to_owned(),
+                    why: Text::Same(error),
+                    last: last.text(),
+                });
             }
-            Err(error) => return Err(engine.failed(localized!("собрать {}", "build {}", one.image))(error).into()),
+            Err(error) => return Err(engine.failed(text!("собрать {}", "build {}", one.image))(error).into()),
         }
     }
     Ok(())
@@ -159,11 +163,8 @@ async fn drop_former(engine: &Engine, former: &Known) {
 }
 
 async fn same_architecture(engine: &Engine) -> Result<(), ImageError> {
-    let version = engine
-        .docker()
-        .version()
-        .await
-        .map_err(engine.failed(localized!("сообщить свою версию", "report its version")))?;
+    let version =
+        engine.docker().version().await.map_err(engine.failed(text!("сообщить свою версию", "report its version")))?;
     let here = match std::env::consts::ARCH {
         "x86_64" => "amd64",
         "aarch64" => "arm64",

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use labrun_engine::EngineError;
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 use labrun_operation::file_error::{FileAct, FileError};
 
 /// An error of building, listing or removing images.
@@ -25,7 +25,7 @@ pub enum ImageError {
         "run it as root (sudo labrun images build), or allow user namespaces: {allow}")))]
     NoRight {
         /// The missing permission.
-        why: String,
+        why: Text,
         /// The command that grants it.
         allow: String,
     },
@@ -48,7 +48,7 @@ pub enum ImageError {
         /// The image.
         image: String,
         /// The engine's error message.
-        why: String,
+        why: Text,
         /// The last lines that the build printed.
         last: String,
     },
@@ -80,7 +80,7 @@ pub enum ImageError {
         /// The image.
         image: String,
         /// The engine's error message.
-        why: String,
+        why: Text,
     },
     /// The engine's machine has another architecture.
     #[error(

@@ -10,7 +10,7 @@ use tokio::io::AsyncReadExt;
 
 use super::{BASE, ImageError, RECIPE, STAND_IN};
 use labrun_engine::Engine;
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 
 /// The number of bytes that are read and sent at once.
@@ -37,6 +37,6 @@ pub async fn import(engine: &Engine, archive: &Path, digest: &str) -> Result<(),
     answers
         .try_for_each(|_| async { Ok(()) })
         .await
-        .map_err(engine.failed(localized!("загрузить {BASE}", "import {BASE}")))?;
+        .map_err(engine.failed(text!("загрузить {BASE}", "import {BASE}")))?;
     Ok(())
 }

@@ -7,7 +7,7 @@ use super::host::Host;
 use super::recipe::base_digest;
 use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, name_in_engine};
 use labrun_engine::Engine;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// The image that the engine has under a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub async fn known(engine: &Engine, image: &str) -> Result<Known, ImageError> {
         Ok(found) => Ok(meant(image, &found)),
         Err(bollard::errors::Error::DockerResponseServerError { status_code: 404, .. }) => Ok(Known::Missing),
         Err(error) => {
-            Err(engine.failed(localized!("проверить образ {image}", "inspect the image {image}"))(error).into())
+            Err(engine.failed(text!("проверить образ {image}", "inspect the image {image}"))(error).into())
         }
     }
 }

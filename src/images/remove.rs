@@ -5,7 +5,7 @@ use bollard::query_parameters::RemoveImageOptionsBuilder;
 use super::list::{Known, known};
 use super::{BASE, ImageError, STAND_INS, name_in_engine, scratch};
 use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// Removes all replacements, then the base image, and returns the names of the removed ones. An image that a container
 /// uses is kept and causes an error.
@@ -19,8 +19,7 @@ pub async fn remove(engine: &Engine) -> Result<Vec<String>, ImageError> {
         let image = &name_in_engine(image);
         let options = RemoveImageOptionsBuilder::new().force(false).noprune(false).build();
         let answer = engine.docker().remove_image(image, Some(options), None).await;
-        match answer.map_err(engine.failed(localized!("удалить образ {image}", "remove the image {image}")))
-        {
+        match answer.map_err(engine.failed(text!("удалить образ {image}", "remove the image {image}"))) {
             Ok(_) => removed.push(image.to_owned()),
             Err(EngineError::Refused { status: 409, why, .. }) => {
                 return Err(ImageError::InUse { image: image.to_owned(), why });

@@ -1,7 +1,7 @@
 //! The lab with which compose projects are checked.
 
 use crate::diagnostic::{Code, Diagnostic, LabError};
-use crate::{library, localized, yaml};
+use crate::{library, text, yaml};
 
 /// The source of the lab that `for_projects` of this one names, or else `source` itself. Other mistakes are left to its loading.
 pub fn for_projects(source: &str) -> Result<String, LabError> {
@@ -11,8 +11,8 @@ pub fn for_projects(source: &str) -> Result<String, LabError> {
     let Some(name) = value.text() else { return Ok(source.to_owned()) };
     let file = found.library.file(name).map_err(|finding| LabError::one(source, finding))?;
     file.filter(|_| !name.contains('/')).map(|file| file.name.clone()).ok_or_else(|| {
-        let message = localized!("рядом с этим файлом нет файла `{name}`", "there is no file `{name}` beside this one");
-        let help = localized!("добавьте его или уберите `for_projects`", "add it, or remove `for_projects`");
+        let message = text!("рядом с этим файлом нет файла `{name}`", "there is no file `{name}` beside this one");
+        let help = text!("добавьте его или уберите `for_projects`", "add it, or remove `for_projects`");
         let finding = Diagnostic::error(Code::MissingFile, message).at(&found.file, value.span.clone(), "");
         LabError::one(source, finding.advice(help))
     })

@@ -54,7 +54,7 @@ pub(crate) mod tests {
         let found = load_text("mine", &lab(parts)).err().map(|error| error.diagnostics).unwrap_or_default();
         let shown = |one: &crate::Diagnostic| {
             let (line, _) = one.file.as_ref().unwrap().position(one.labels[0].0.start);
-            format!("{line}: {}; {}", one.message, one.help.as_deref().unwrap_or_default())
+            format!("{line}: {}; {}", one.message, one.help.as_ref().map(crate::Text::en).unwrap_or_default())
         };
         found.iter().map(shown).collect()
     }

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::diagnostic::{Code, Diagnostic, File};
-use crate::localized;
+use crate::text;
 
 /// A key that ends with a colon, and a line after it that should have been indented.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,13 +50,13 @@ pub fn lost(file: &Arc<File>, header: Range<usize>, child: Range<usize>) -> Diag
     let key = file.text.get(header.clone()).unwrap_or_default();
     Diagnostic::error(
         Code::IndentationLost,
-        localized!(
+        text!(
             "у ключа `{key}:` нет значения, потому что потеряны отступы",
             "`{key}:` is empty, because the indentation was lost"
         ),
     )
-    .at(file, header, localized!("у этого ключа нет значения", "this key is empty"))
-    .at(file, child, localized!("сдвиньте эту строку на два пробела вправо", "indent this line by two spaces"))
+    .at(file, header, text!("у этого ключа нет значения", "this key is empty"))
+    .at(file, child, text!("сдвиньте эту строку на два пробела вправо", "indent this line by two spaces"))
 }
 
 struct Line<'a> {

@@ -18,7 +18,7 @@ use super::diagnostic::{Code, Diagnostic, did_you_mean, nearest};
 use super::library::{LAB_FILE, builtin, builtin_files, builtin_labs};
 use super::load::load;
 use super::schema;
-use crate::localized;
+use crate::{Text, text};
 
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
@@ -54,9 +54,9 @@ pub fn into_new_folder(dir: &Path, files: impl IntoIterator<Item = NewFile>) -> 
     if occupied {
         return Err(Diagnostic::error(
             Code::NotEmpty,
-            localized!("папка {} не пуста", "the folder {} is not empty", dir.display()),
+            text!("папка {} не пуста", "the folder {} is not empty", dir.display()),
         )
-        .advice(localized!(
+        .advice(text!(
             "укажите новую или пустую папку: labrun не перезаписывает файлы",
             "use a new or empty folder; labrun does not overwrite files"
         )));
@@ -114,7 +114,7 @@ fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
 /// The checks of an included lab, and the files beside its lab file.
 fn other_files(lab: &str, folder: &str) -> Result<Vec<(String, String)>, Diagnostic> {
     let loaded =
-        load(&format!("builtin:{lab}")).map_err(|error| Diagnostic::error(Code::NoSuchLab, error.to_string()))?;
+        load(&format!("builtin:{lab}")).map_err(|error| Diagnostic::error(Code::NoSuchLab, Text::of(&error)))?;
     let mut files = Vec::new();
     for path in loaded.checks.keys().map(|check| format!("checks/{check}.yaml")) {
         if let Some(file) = loaded.library.file(&path)? {
@@ -129,12 +129,12 @@ fn other_files(lab: &str, folder: &str) -> Result<Vec<(String, String)>, Diagnos
 
 fn unknown(lab: &str) -> Diagnostic {
     let help = nearest(lab, builtin_labs().chain([MINIMAL, GRADING])).map(did_you_mean).unwrap_or_else(|| {
-        localized!(
+        text!(
             "укажите `{MINIMAL}`, `{GRADING}` или имя из `labrun labs`",
             "use `{MINIMAL}`, `{GRADING}`, or a name from `labrun labs`"
         )
     });
-    let message = localized!("встроенной лабораторной `{lab}` нет", "there is no included lab `{lab}`");
+    let message = text!("встроенной лабораторной `{lab}` нет", "there is no included lab `{lab}`");
     Diagnostic::error(Code::NoSuchLab, message).advice(help)
 }
 
@@ -159,7 +159,7 @@ fn write_new(path: &Path, file: &NewFile) -> io::Result<()> {
 fn unwritable(path: &Path, error: &io::Error) -> Diagnostic {
     Diagnostic::error(
         Code::Unwritable,
-        localized!("не удалось записать {}: {error}", "cannot write {}: {error}", path.display()),
+        text!("не удалось записать {}: {error}", "cannot write {}: {error}", path.display()),
     )
 }
 
@@ -199,7 +199,7 @@ mod tests {
             assert!(from != GRADING || loaded.source_text.lines().count() <= 20);
         }
         let error = init(&dir.path().join("other"), "minimall").expect_err("unknown");
-        assert_eq!(error.help.as_deref(), Some("did you mean `minimal`?"));
+        assert_eq!(error.help.as_ref().map(crate::Text::en), Some("did you mean `minimal`?"));
         assert!(!dir.path().join("other").exists());
     }
 

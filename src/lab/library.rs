@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use super::diagnostic::{Code, Diagnostic, File, listed, nearest};
 use super::encoding;
 use super::yaml::MAX_BYTES;
-use crate::{localized, source_files};
+use crate::{source_files, text};
 
 /// The built-in files with their paths from the project's root, sorted by path.
 static FILES: OnceLock<&[(&str, &str)]> = OnceLock::new();
@@ -110,13 +110,13 @@ fn find_builtin(name: &str) -> Option<Found> {
 fn no_such_lab(source: &str, name: &str) -> Diagnostic {
     let labs: Vec<_> = builtin_labs().collect();
     let near = nearest(name, labs.iter().copied())
-        .map(|near| localized!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "));
-    Diagnostic::error(Code::NoSuchLab, localized!("лабораторной `{source}` нет", "there is no lab `{source}`")).advice(
-        localized!(
+        .map(|near| text!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "));
+    Diagnostic::error(Code::NoSuchLab, text!("лабораторной `{source}` нет", "there is no lab `{source}`")).advice(
+        text!(
             "{}укажите файл лабораторной, папку с файлом `{LAB_FILE}` или встроенную лабораторную: {}",
             "{}use a lab file, a folder that contains a `{LAB_FILE}`, or an included lab: {}",
-            near.unwrap_or_default(),
-            listed(labs)
+            near.clone().unwrap_or_default(),
+            listed(labs.clone())
         ),
     )
 }
@@ -307,13 +307,13 @@ fn read_bytes(path: &Path, shown: &str) -> Result<Vec<u8>, Diagnostic> {
     let too_large = || {
         Diagnostic::error(
             Code::TooLarge,
-            localized!("{shown} больше {} КиБ", "{shown} is larger than {} KiB", MAX_BYTES / 1024),
+            text!("{shown} больше {} КиБ", "{shown} is larger than {} KiB", MAX_BYTES / 1024),
         )
-        .advice(localized!("проверьте, тот ли это файл", "check that this is the right file"))
+        .advice(text!("проверьте, тот ли это файл", "check that this is the right file"))
     };
     let found = fs::metadata(path).map_err(|error| unreadable(shown, &error))?;
     if !found.is_file() {
-        return Err(Diagnostic::error(Code::Unreadable, localized!("{shown} — не файл", "{shown} is not a file")));
+        return Err(Diagnostic::error(Code::Unreadable, text!("{shown} — не файл", "{shown} is not a file")));
     }
     if found.len() > MAX_BYTES {
         return Err(too_large());
@@ -331,28 +331,25 @@ fn not_utf8(shown: &str, error: std::string::FromUtf8Error) -> Diagnostic {
     let end = error.utf8_error().valid_up_to();
     let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
     let file = Arc::new(File::new(shown, text));
-    Diagnostic::error(Code::NotYaml, localized!("файл не в кодировке UTF-8", "the file is not written in UTF-8"))
-        .at(&file, end..end + char::REPLACEMENT_CHARACTER.len_utf8(), localized!("недопустимые байты", "invalid UTF-8"))
-        .advice(localized!("сохраните его в кодировке UTF-8", "save it as UTF-8"))
+    Diagnostic::error(Code::NotYaml, text!("файл не в кодировке UTF-8", "the file is not written in UTF-8"))
+        .at(&file, end..end + char::REPLACEMENT_CHARACTER.len_utf8(), text!("недопустимые байты", "invalid UTF-8"))
+        .advice(text!("сохраните его в кодировке UTF-8", "save it as UTF-8"))
 }
 
 fn unreadable(shown: &str, error: &io::Error) -> Diagnostic {
-    Diagnostic::error(
-        Code::Unreadable,
-        localized!("не удалось прочитать {shown}: {error}", "cannot read {shown}: {error}"),
-    )
+    Diagnostic::error(Code::Unreadable, text!("не удалось прочитать {shown}: {error}", "cannot read {shown}: {error}"))
 }
 
 fn outside(path: &str, folder: &Path) -> Diagnostic {
     Diagnostic::error(
         Code::OutsideFolder,
-        localized!(
+        text!(
             "`{path}` ведёт за пределы папки лабораторной {}",
             "`{path}` is outside the lab's folder {}",
             folder.display()
         ),
     )
-    .advice(localized!(
+    .advice(text!(
         "лабораторная может использовать только файлы из своей папки: скопируйте файл туда",
         "a lab can only use files in its own folder; copy the file there"
     ))
@@ -434,14 +431,20 @@ mod tests {
         fs::write(dir.path().join("checks"), "").expect("write");
         let error = library.own_names("checks", ".yaml").expect_err("not a folder");
         assert_eq!(error.code, Code::Unreadable);
-        assert!(error.message.contains("checks"), "{error}");
+        assert!(error.message.en().contains("checks"), "{error}");
     }
 
     #[test]
     fn a_similar_lab_is_suggested() {
         let error = find("ha-postgre").err().expect("none");
         assert_eq!(error.code, Code::NoSuchLab);
-        assert!(error.help.as_deref().is_some_and(|help| help.starts_with("did you mean `ha-postgres`?")));
+        assert!(
+            error
+                .help
+                .as_ref()
+                .map(crate::Text::en)
+                .is_some_and(|help| help.starts_with("did you mean `ha-postgres`?"))
+        );
         assert!(find("ha-postgres").is_ok() && find("builtin:ha-postgres").is_ok());
     }
 }

@@ -16,6 +16,7 @@ use super::types::Type;
 use super::valid::{Check, ChecksFrom, Lab, Loaded, Part};
 use super::yaml::{self, Node, lookalikes};
 use super::{answers, in_place, naming, schema, shape, templates};
+use crate::Text;
 
 /// Loads a lab from a file or from a folder that contains a `lab.yaml`, or an included lab by name. A mistake in its
 /// templates is only a warning, because it affects no check.
@@ -233,7 +234,7 @@ fn read<T: DeserializeOwned>(file: &Arc<File>, schema: &Value, findings: &mut Ve
         // Mistakes in the shape were already reported, unless the type is stricter than the schema.
         Err(_) if findings.len() > before => None,
         Err(error) => {
-            findings.push(Diagnostic::error(Code::WrongType, error.to_string()).at(file, 0..0, ""));
+            findings.push(Diagnostic::error(Code::WrongType, Text::of(&error)).at(file, 0..0, ""));
             None
         }
     }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::diagnostic::{did_you_mean, listed, nearest};
 use super::settings::at;
-use crate::localized;
+use crate::{Text, text};
 
 /// Settings that labrun sets itself, because they depend on the backend.
 pub const OWN: &[&str] = &[
@@ -82,9 +82,9 @@ pub fn is_of_another_cluster(path: &str, key: &str) -> bool {
 }
 
 /// The help text for a misplaced key: a similar name, or the place where Patroni reads it.
-pub fn advice(path: &str, key: &str) -> String {
+pub fn advice(path: &str, key: &str) -> Text {
     if path == "bootstrap" && key == "users" {
-        return localized!(
+        return text!(
             "Patroni 4.0 и новее не создаёт пользователей; создайте их в скрипте `post_bootstrap`",
             "Patroni 4.0 and later do not create users; create them in a `post_bootstrap` script"
         );
@@ -105,18 +105,19 @@ pub fn advice(path: &str, key: &str) -> String {
     let elsewhere: Vec<&str> = sections.chain(tags.contains(&key).then_some("tags")).collect();
     match (elsewhere.as_slice(), nearest(key, known.iter().copied())) {
         ([], Some(near)) => did_you_mean(near),
-        ([], None) => localized!(
+        ([], None) => text!(
             "в Patroni 4.1 такой настройки нет; здесь есть такие: {}",
             "Patroni 4.1 has no such setting; available here: {}",
             listed(known.iter().copied())
         ),
         (places, _) => {
-            let top = localized!("верхний уровень", "the top level");
-            let places = places.iter().map(|path| if path.is_empty() { top.as_str() } else { *path });
-            localized!(
+            let top = text!("верхний уровень", "the top level");
+            let places =
+                || places.iter().map(|path| if path.is_empty() { top.get(crate::locale::lang()) } else { *path });
+            text!(
                 "здесь этот ключ ни на что не влияет; Patroni читает его в другом месте: {}",
                 "it has no effect here; Patroni reads it under {}",
-                listed(places)
+                listed(places())
             )
         }
     }

@@ -1,5 +1,5 @@
 //! The JSON Schemas of labs and checks, derived from the model. Editors use them for completion and validation, and
-//! [`super::shape`] validates with them. They are committed as `schema/lab.schema.json` and `schema/check.schema.json`.
+//! `super::shape` validates with them. They are committed as `schema/lab.schema.json` and `schema/check.schema.json`.
 
 use std::sync::LazyLock;
 

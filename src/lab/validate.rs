@@ -9,7 +9,8 @@ use super::diagnostic::{Code, Diagnostic, File, LabError, listed};
 use super::library::{self, Library};
 use super::load::{arrange, load_found, read_single_check};
 use super::{answers, templates, yaml};
-use crate::{locale, localized};
+use crate::localized;
+use crate::{Text, locale, text};
 
 /// The result for one file or folder.
 #[derive(Debug, Clone, Serialize)]
@@ -75,7 +76,7 @@ pub fn validate(source: &str) -> Validation {
                 locale::counted(checks, ["проверка", "проверки", "проверок"], ["check", "checks"]),
                 locale::counted(file.questions.len(), ["вопрос", "вопроса", "вопросов"], ["question", "questions"]),
             ];
-            let summary = localized!("лабораторная {}: {}", "lab {}: {}", file.name, counts.join(", "));
+            let summary = text!("лабораторная {}: {}", "lab {}: {}", file.name, Text::join(&counts, ", "));
             let mut others = templates::check(&found.library, Some(&loaded));
             answers::read(&found.library, &file.questions, &mut others);
             (Some(summary), [loaded.warnings, others].concat())
@@ -85,7 +86,7 @@ pub fn validate(source: &str) -> Validation {
     own_checks(&found.library, &mut diagnostics);
     diagnostics.extend(in_lab_for_projects(source));
     arrange(&mut diagnostics, &main);
-    Validation::new(source, Kind::Lab, summary, diagnostics)
+    Validation::new(source, Kind::Lab, summary.as_ref().map(Text::to_string), diagnostics)
 }
 
 /// The findings in the lab that `for_projects` names.
@@ -116,14 +117,14 @@ fn check(source: &str, file: &Arc<File>) -> Validation {
     let check = read_single_check(file, &name, &mut findings);
     arrange(&mut findings, &file.name);
     let summary = check.map(|source| {
-        localized!(
+        text!(
             "проверка {}: {}",
             "check {}: {}",
             source.check.name,
             locale::counted(source.check.steps.len(), ["шаг", "шага", "шагов"], ["step", "steps"])
         )
     });
-    Validation::new(source, Kind::Check, summary, findings)
+    Validation::new(source, Kind::Check, summary.as_ref().map(Text::to_string), findings)
 }
 
 /// Validates a template. Its place in the lab's folder determines what it can read.
@@ -140,11 +141,11 @@ fn template(source: &str) -> Validation {
     };
     let mut findings = findings.unwrap_or_else(|| {
         let folders = listed(templates::FOLDERS);
-        let message = localized!(
+        let message = text!(
             "{source} не в той папке, из которой labrun читает шаблоны",
             "{source} is not in a folder from which labrun reads templates"
         );
-        vec![Diagnostic::error(Code::MissingFile, message).advice(localized!(
+        vec![Diagnostic::error(Code::MissingFile, message).advice(text!(
             "в папке лабораторной шаблоны хранятся здесь: {folders}",
             "in the lab's folder, these are {folders}"
         ))]
@@ -219,15 +220,18 @@ questions:
         let found = validate(&dir.path().display().to_string()).diagnostics;
         assert_eq!(found.len(), 1, "{found:?}");
         let (message, users) = (&found[0].message, ["superuser", "replication"]);
-        assert!(message.starts_with("the Patroni settings have no `postgresql.authentication.superuser"), "{message}");
-        assert!(users.iter().all(|user| message.contains(&format!("{user}.password"))), "{message}");
+        assert!(
+            message.en().starts_with("the Patroni settings have no `postgresql.authentication.superuser"),
+            "{message}"
+        );
+        assert!(users.iter().all(|user| message.en().contains(&format!("{user}.password"))), "{message}");
 
         let users = "postgresql: {authentication: {superuser: {username: a, password: b}, replication: {username: c}}}";
         let some = LAB.replace("scope: mine", &format!("scope: mine, {users}"));
         let own = "{kind: postgres, patroni: {postgresql: {authentication: {replication: {password: d}}}}}";
         fs::write(dir.path().join("lab.yaml"), some.replacen("{kind: postgres}", own, 1)).expect("written");
         let found = validate(&dir.path().display().to_string()).diagnostics;
-        let messages: Vec<&str> = found.iter().map(|finding| finding.message.as_str()).collect();
+        let messages: Vec<&str> = found.iter().map(|finding| finding.message.en()).collect();
         assert_eq!(messages, ["`b`, `c` have no `postgresql.authentication.replication.password`"]);
     }
 
@@ -258,8 +262,8 @@ questions:
         };
         assert_eq!(help("postgres}}", "postgres, volumes: {}}}"), "only nodes of kind `service` have `volumes`");
         let similar = help("expect:", "except: 3, expect:");
-        assert!(similar.starts_with("possible keys: `id`") && !similar.contains("`expect`"), "{similar}");
-        assert!(help("name: mine", "name: mine\nvolumes: {}").ends_with("under `topology.nodes.NAME`"));
+        assert!(similar.en().starts_with("possible keys: `id`") && !similar.en().contains("`expect`"), "{similar}");
+        assert!(help("name: mine", "name: mine\nvolumes: {}").en().ends_with("under `topology.nodes.NAME`"));
     }
 
     #[test]
@@ -278,7 +282,8 @@ questions:
             let found = validate(&file.display().to_string()).diagnostics;
             assert_eq!(found.len(), 1, "{found:?}");
             assert!(
-                found[0].message.contains("has no unit") && found[0].help.as_ref().is_some_and(|it| it.contains(help))
+                found[0].message.en().contains("has no unit")
+                    && found[0].help.as_ref().is_some_and(|it| it.en().contains(help))
             );
         }
     }
@@ -293,7 +298,10 @@ questions:
         fs::write(&file, "{{ sql_prt }}").expect("written");
         let found = validate(&source).diagnostics;
         assert_eq!(found.len(), 1, "{found:?}");
-        assert!(found[0].help.as_deref().is_some_and(|help| help.contains("`sql_port`")), "{found:?}");
+        assert!(
+            found[0].help.as_ref().map(crate::Text::en).is_some_and(|help| help.contains("`sql_port`")),
+            "{found:?}"
+        );
         let stray = dir.path().join("why.md.j2");
         fs::write(&stray, "").expect("written");
         assert_eq!(validate(&stray.display().to_string()).diagnostics[0].code, Code::MissingFile);

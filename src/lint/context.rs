@@ -9,7 +9,7 @@ use labrun_compose::haproxy::Haproxy;
 use labrun_compose::member::Member;
 use labrun_compose::project::{Dockerfile, Service, is_open};
 use labrun_compose::runs::base_name;
-use labrun_compose::{Defect, Kind, Submission, spilo};
+use labrun_compose::{Kind, Submission, spilo};
 use labrun_lab::diagnostic::{Code, File};
 use labrun_lab::yaml::{Entry, Node};
 
@@ -156,9 +156,9 @@ impl<'a> Context<'a> {
 
     /// The errors of the parsers that have this code.
     pub fn defects(&self, code: Code) -> Vec<Problem> {
-        let unread = self.unread.iter().filter_map(|one| Defect::catch(|| one.finding().map_or(Ok(()), Err)).err());
+        let unread = self.unread.iter().filter_map(|one| one.finding());
         let all = unread.chain(self.broken.iter().cloned());
-        all.filter(|defect| defect.diagnostic().code == code).map(|defect| Problem::from(&defect)).collect()
+        all.filter(|defect| defect.code == code).map(Problem::from).collect()
     }
 
     pub fn once(&self, check: fn(&Self) -> Option<Problem>) -> Vec<Problem> {

@@ -3,16 +3,15 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use labrun_compose::Submission;
 use labrun_compose::member::Member;
 use labrun_compose::project::FilePosition;
-use labrun_compose::{Defect, Submission};
 use labrun_lab::diagnostic::{Diagnostic, File};
-use labrun_lab::locale;
 use labrun_lab::locale::Lang;
 use serde::{Serialize, Serializer};
 
-use crate::message::{Message, text};
 use crate::rule::{Effect, Rule};
+use labrun_lab::{Text, text};
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -43,19 +42,19 @@ fn severity(effect: Effect, certainty: Certainty) -> Severity {
 /// What the function of a rule returns. It has neither a code nor a severity.
 #[derive(Debug, Clone)]
 pub(crate) struct Problem {
-    message: Message,
-    help: Option<Message>,
+    message: Text,
+    help: Option<Text>,
     file: Option<Arc<File>>,
-    labels: Vec<(Range<usize>, Message)>,
+    labels: Vec<(Range<usize>, Text)>,
     certainty: Certainty,
 }
 
 impl Problem {
-    pub fn new(message: Message) -> Self {
+    pub fn new(message: Text) -> Self {
         Self { message, help: None, file: None, labels: Vec::new(), certainty: Certainty::Certain }
     }
 
-    pub fn advice(self, help: Message) -> Self {
+    pub fn advice(self, help: Text) -> Self {
         Self { help: Some(help), ..self }
     }
 
@@ -69,7 +68,7 @@ impl Problem {
     }
 
     /// Adds a location with a label. The first one is the main one.
-    pub fn at(mut self, file: &Arc<File>, span: Range<usize>, label: Message) -> Self {
+    pub fn at(mut self, file: &Arc<File>, span: Range<usize>, label: Text) -> Self {
         self.file = Some(Arc::clone(file));
         self.labels.push((span, label));
         self
@@ -90,16 +89,9 @@ impl Problem {
     }
 }
 
-impl From<&Defect> for Problem {
-    fn from(defect: &Defect) -> Self {
-        let Diagnostic { help, file, labels, .. } = defect.diagnostic();
-        let label = |place: usize| Message::of(|| defect.diagnostic().labels[place].1.clone());
-        Self {
-            help: help.is_some().then(|| Message::of(|| defect.diagnostic().help.clone().unwrap_or_default())),
-            file: file.clone(),
-            labels: labels.iter().enumerate().map(|(place, (span, _))| (span.clone(), label(place))).collect(),
-            ..Self::new(Message::of(|| defect.diagnostic().message.clone()))
-        }
+impl From<Diagnostic> for Problem {
+    fn from(Diagnostic { message, help, file, labels, .. }: Diagnostic) -> Self {
+        Self { help, file, labels, ..Self::new(message) }
     }
 }
 
@@ -128,25 +120,17 @@ impl Finding {
 
     /// What is wrong.
     pub fn message(&self, lang: Lang) -> &str {
-        self.problem.message.0.get(lang)
+        self.problem.message.get(lang)
     }
 
     pub(crate) fn location(&self) -> Option<(&File, &Range<usize>)> {
         Some((self.problem.file.as_ref()?, &self.problem.labels.first()?.0))
     }
 
-    /// The finding in one language, to be shown.
-    pub fn diagnostic(&self, lang: Lang) -> Diagnostic {
-        let Problem { message, help, file, labels, .. } = &self.problem;
-        let said = |message: &Message| message.0.get(lang).to_owned();
-        Diagnostic {
-            code: self.rule.code,
-            warning: !self.is_error(),
-            message: said(message),
-            help: help.as_ref().map(said),
-            file: file.clone(),
-            labels: labels.iter().map(|(span, label)| (span.clone(), said(label))).collect(),
-        }
+    /// The finding, to be shown.
+    pub fn diagnostic(&self) -> Diagnostic {
+        let Problem { message, help, file, labels, .. } = self.problem.clone();
+        Diagnostic { code: self.rule.code, warning: !self.is_error(), message, help, file, labels }
     }
 }
 
@@ -158,6 +142,10 @@ impl Serialize for Finding {
             diagnostic: Diagnostic,
             rule: &'static str,
         }
-        Fields { diagnostic: self.diagnostic(locale::lang()), rule: self.rule.name }.serialize(serializer)
+        Fields { diagnostic: self.diagnostic(), rule: self.rule.name }.serialize(serializer)
     }
+}
+
+pub(crate) fn write_instead(right: &str) -> Text {
+    text!("напишите `{right}`", "write `{right}`")
 }

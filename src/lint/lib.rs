@@ -9,7 +9,6 @@ mod expected;
 mod facts;
 mod finding;
 mod hba;
-mod message;
 mod notes;
 mod ports;
 pub mod reference;
@@ -27,8 +26,8 @@ use std::path::Path;
 
 use labrun_compose::Submission;
 use labrun_compose::files::{self, Read, Unread};
-use labrun_lab::locale::{self, Lang, Text};
-use labrun_lab::{Code, Diagnostic, localized};
+use labrun_lab::locale::{Lang, Text};
+use labrun_lab::{Code, Diagnostic, text};
 
 pub use component::{Component, components};
 use context::Context;
@@ -63,8 +62,8 @@ pub fn lint_project(dir: &Path, compose_files: &[String], holders: PortHolders<'
     let read = files::read_selected(dir, compose_files)?;
     if let Some(path) = compose_files.iter().find(|path| read.files.iter().all(|file| file.name != **path)) {
         let unread = read.unread.iter().find(|one| one.path == *path).and_then(Unread::finding);
-        let message = localized!("в {} нет файла compose {path}", "{} has no compose file {path}", dir.display());
-        let help = localized!(
+        let message = text!("в {} нет файла compose {path}", "{} has no compose file {path}", dir.display());
+        let help = text!(
             "файл должен лежать в папке проекта, а его имя — заканчиваться на .yml или .yaml",
             "the file must be in the project's folder, and its name must end with .yml or .yaml"
         );
@@ -84,7 +83,7 @@ pub fn lint_for_lab(dir: &Path, expected: &Expected) -> Result<(Lint, Submission
 /// The findings about a project that is already parsed, in the current language.
 pub fn diagnostics(submission: &Submission) -> Vec<Diagnostic> {
     let found = apply_rules(&Context::new(submission, None, &|_| HashMap::new()));
-    found.findings.iter().map(|finding| finding.diagnostic(locale::lang())).collect()
+    found.findings.iter().map(|finding| finding.diagnostic()).collect()
 }
 
 fn parse(read: &Read, dir: &Path, has_patroni: bool) -> Result<Submission, Diagnostic> {
@@ -98,15 +97,15 @@ fn parse(read: &Read, dir: &Path, has_patroni: bool) -> Result<Submission, Diagn
         return Ok(submission);
     }
     if !has_patroni {
-        let message = localized!("в {} нет файла compose", "{} contains no compose file", dir.display());
+        let message = text!("в {} нет файла compose", "{} contains no compose file", dir.display());
         return Err(Diagnostic::error(Code::ServiceMissing, message));
     }
-    let message = localized!(
+    let message = text!(
         "в {} нет ни файла compose, ни файла настроек Patroni",
         "{} contains neither a compose file nor a configuration file of Patroni",
         dir.display()
     );
-    Err(Diagnostic::error(Code::PartMissing, message).advice(localized!(
+    Err(Diagnostic::error(Code::PartMissing, message).advice(text!(
         "укажите папку, в которой лежат docker-compose.yml, Dockerfile, postgres0.yml и haproxy.cfg",
         "use the folder that contains docker-compose.yml, the Dockerfile, postgres0.yml and haproxy.cfg"
     )))

@@ -10,14 +10,14 @@ use labrun_lab::diagnostic::listed;
 use labrun_lab::locale::Text;
 
 use crate::context::Context;
-use crate::message::{Message, text};
 use crate::stores;
+use labrun_lab::text;
 
 pub(crate) fn of(context: &Context) -> Vec<Text> {
-    [unknown_settings(context), unused(context), elsewhere(context)].into_iter().flatten().map(|note| note.0).collect()
+    [unknown_settings(context), unused(context), elsewhere(context)].into_iter().flatten().collect()
 }
 
-fn unknown_settings(context: &Context) -> Vec<Message> {
+fn unknown_settings(context: &Context) -> Vec<Text> {
     if !context.is_understood {
         let note = text!(
             "часть настроек не проверена: сначала нужен верный файл compose",
@@ -32,7 +32,7 @@ fn unknown_settings(context: &Context) -> Vec<Message> {
         }
     }
     let note = |((is_partly, reason), names): ((bool, Unknown), Vec<&str>)| {
-        let names = Message::of(|| listed(names.iter().copied()));
+        let names = listed(names.iter().copied());
         match is_partly {
             true => text!(
                 "некоторые настройки {names} не проверены: {reason}",
@@ -65,13 +65,13 @@ fn reason(context: &Context, service: &Service) -> Option<(bool, Unknown)> {
     Some((false, reason?))
 }
 
-fn unused(context: &Context) -> Vec<Message> {
+fn unused(context: &Context) -> Vec<Text> {
     let unread = context.unread.iter().filter(|one| !one.is_reported && one.finding().is_none()).cloned();
     let proxies = context.proxies.iter().filter(|(_, service)| service.is_none() && context.compose.is_some());
     let files = context.unused.iter().chain(proxies.map(|(haproxy, _)| &haproxy.file)).map(|file| file.name.as_str());
     let names: BTreeSet<_> = files.chain(context.guessed_files()).collect();
     let files = unread.chain(names.into_iter().map(|name| Unread::unused(name.to_owned())));
-    let mut notes: Vec<_> = files.map(|file| Message::of(|| file.to_string())).collect();
+    let mut notes: Vec<_> = files.map(|file| Text::each(|_| file.to_string())).collect();
     for service in &context.project.inactive {
         notes.push(text!(
             "сервис `{}` не проверен: он запускается только с профилем {}",
@@ -88,7 +88,7 @@ fn unused(context: &Context) -> Vec<Message> {
         ));
     }
     if context.compose.is_some() && !context.other_compose_files.is_empty() {
-        let names = Message::of(|| listed(context.other_compose_files.iter().map(|file| file.name.as_str())));
+        let names = listed(context.other_compose_files.iter().map(|file| file.name.as_str()));
         notes.push(text!(
             "другие файлы compose не проверены: {names}; их можно выбрать через `-f`",
             "other compose files were not checked: {names}; `-f` selects them"
@@ -97,7 +97,7 @@ fn unused(context: &Context) -> Vec<Message> {
     notes
 }
 
-fn elsewhere(context: &Context) -> Vec<Message> {
+fn elsewhere(context: &Context) -> Vec<Text> {
     let (around, mut notes) = (context.surroundings, Vec::new());
     if let Some((_, Store::Other(name))) = context.store() {
         notes.push(text!(

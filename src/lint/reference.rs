@@ -1,22 +1,22 @@
 //! The descriptions of the rules, for `labrun explain` and the manual.
 
-use labrun_lab::{locale, localized};
+use labrun_lab::{Text, locale, text};
 
 use crate::rule::{Effect, Example, Rule};
 use crate::{RULES, facts};
 
 /// A rule in Markdown, in the current language.
-pub fn page(rule: &Rule) -> String {
+pub fn page(rule: &Rule) -> Text {
     let Example { file, wrong, right, .. } = rule.example;
     let marked = |sign: char, text: &str| -> String {
         text.split_terminator('\n')
             .map(|line| format!("{sign} {}", line.replace('\r', "<CR>")).trim_end().to_owned() + "\n")
             .collect()
     };
-    let facts = localized!("Код {}, влияние: {}.", "Code {}, effect: {}.", rule.code, effect(rule.effect));
-    let caption = localized!("Неверно (`-`) и верно (`+`) в `{file}`:", "Wrong (`-`) and right (`+`) in `{file}`:");
+    let facts = text!("Код {}, влияние: {}.", "Code {}, effect: {}.", rule.code, effect(rule.effect));
+    let caption = text!("Неверно (`-`) и верно (`+`) в `{file}`:", "Wrong (`-`) and right (`+`) in `{file}`:");
     let (name, explanation) = (rule.name, rule.explanation(locale::lang()));
-    format!(
+    text!(
         "# {name}\n\n{facts} {explanation}\n\n{caption}\n\n```diff\n{}{}```\n",
         marked('-', wrong),
         marked('+', right)
@@ -36,12 +36,12 @@ pub fn manual() -> String {
     text
 }
 
-fn effect(effect: Effect) -> String {
+fn effect(effect: Effect) -> Text {
     match effect {
-        Effect::Build => localized!("сборка", "build"),
-        Effect::Start => localized!("запуск", "start"),
-        Effect::Replication => localized!("репликация", "replication"),
-        Effect::Routing => localized!("маршрутизация", "routing"),
-        Effect::Advice => localized!("совет", "advice"),
+        Effect::Build => text!("сборка", "build"),
+        Effect::Start => text!("запуск", "start"),
+        Effect::Replication => text!("репликация", "replication"),
+        Effect::Routing => text!("маршрутизация", "routing"),
+        Effect::Advice => text!("совет", "advice"),
     }
 }

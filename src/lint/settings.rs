@@ -7,7 +7,7 @@ use labrun_lab::yaml::{Data, Node};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, text};
+use labrun_lab::{Text, text};
 
 pub(crate) const DATA_DIR: [&str; 2] = ["postgresql", "data_dir"];
 
@@ -96,7 +96,7 @@ pub(crate) fn wrong_connect_address(context: &Context, member: &Member, section:
         || context.is_unknown_host(Some(service), &host)
         || (host.contains(':') && !host.starts_with('['))
     {
-        let other = Message::of(|| {
+        let other = Text::each(|_| {
             other
                 .map(|found| text!(" (это адрес `{}`)", " (it is the address of `{}`)", found.name).to_string())
                 .unwrap_or_default()

@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::facts;
 use crate::facts::ZookeeperImage;
 use crate::finding::Problem;
-use crate::message::{Message, text};
+use labrun_lab::{Text, text};
 
 /// Why the compose file does not show all settings of a server.
 pub(crate) fn unknown(server: &Service) -> Option<Unknown> {
@@ -81,7 +81,7 @@ pub(crate) fn etcd_without_v2(context: &Context, member: &Member) -> Option<(u32
 }
 
 /// How a node gets the API v3.
-pub(crate) fn use_v3(member: &Member) -> Message {
+pub(crate) fn use_v3(member: &Member) -> Text {
     match member.tree.get("etcd") {
         Some(_) => text!("переименуйте раздел `etcd` в `etcd3`", "rename the section `etcd` to `etcd3`"),
         None => text!(
@@ -92,7 +92,7 @@ pub(crate) fn use_v3(member: &Member) -> Message {
 }
 
 /// Why a server does not start: the location, the reason, and the help text.
-pub(crate) type Failure = (FilePosition, Message, Message);
+pub(crate) type Failure = (FilePosition, Text, Text);
 
 pub(crate) fn cannot_work(context: &Context, server: &Service, (at, reason, help): Failure) -> Problem {
     Problem::new(text!("`{}` не сможет работать: {reason}", "`{}` cannot work: {reason}", server.name))

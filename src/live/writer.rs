@@ -9,7 +9,6 @@ use std::time::Duration;
 use labrun_deploy::Backend;
 use labrun_lab::model::{Span, Text, WorkloadStart};
 use labrun_record::history::Line;
-use labrun_record::texts::displayed;
 use labrun_verify::faults::Faults;
 use labrun_verify::scope::Scope;
 use labrun_verify::steps::sessions::KeptSessions;
@@ -105,7 +104,7 @@ impl Writer {
         match workloads.start(&start, &env).await {
             Ok(_) => Ok(Writer { workloads, history, _interrupted: interrupted }),
             Err(Trouble::NotThere(why)) => Err(why),
-            Err(Trouble::NoValue(why) | Trouble::Infra(why)) => Err(displayed(why)),
+            Err(Trouble::NoValue(why) | Trouble::Infra(why)) => Err(Text::of(why)),
         }
     }
 

@@ -1,29 +1,37 @@
-//! The language of everything that labrun prints.
+//! Messages in both languages, and the language in which they are printed.
 //!
-//! The command line chooses it once, with [`set`]. Messages and errors contain their text in both languages, side by
-//! side, with [`localized!`]. Tests and programs that use labrun as a library get English.
-//!
-//! Texts that are stored in a run are a [`Text`], because their readers can have different languages. [`in_each`]
-//! creates one from a localized message.
+//! A message that is stored or passed on is a [`Text`], made by [`text!`]. It gets its language only when it is
+//! displayed: the user's, which the command line chooses once with [`set`], or that of a page, with [`within`]. Tests get
+//! English.
 
 mod text;
 
 use std::cell::Cell;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::OnceLock;
 
-pub use text::{Lang, Text};
+pub use text::{Lang, Text, in_english, list_in_english};
 
-static RUSSIAN: AtomicBool = AtomicBool::new(false);
-/// The number of values of [`English`].
-static ENGLISH: AtomicUsize = AtomicUsize::new(0);
+static OF_USER: OnceLock<Lang> = OnceLock::new();
 
 thread_local! {
     /// The language while [`within`] creates a text.
     static TEMPORARY: Cell<Option<Lang>> = const { Cell::new(None) };
 }
 
-/// A message in the user's language: `localized!("узел {} остановлен", "node {} is stopped", name)`. Both texts have the
-/// same arguments; they can also contain the names of variables.
+/// A [`Text`]: `text!("узел {} остановлен", "node {} is stopped", name)`. Both formats have the same arguments, and can
+/// contain the names of variables. One format is enough if it has no words: `text!("{node}: {error}")`. The arguments are
+/// evaluated for each language, so texts and errors among them appear in that language.
+#[macro_export]
+macro_rules! text {
+    ($ru:literal, $en:literal $(, $value:expr)* $(,)?) => {
+        $crate::Text::each(|_| $crate::localized!($ru, $en $(, $value)*))
+    };
+    ($format:literal $(, $value:expr)* $(,)?) => {
+        $crate::Text::each(|_| format!($format $(, $value)*))
+    };
+}
+
+/// What [`text!`] displays. It is for code that prints at once, such as a command or an error's `Display`.
 #[macro_export]
 macro_rules! localized {
     ($ru:literal, $en:literal $(, $value:expr)* $(,)?) => {
@@ -34,35 +42,15 @@ macro_rules! localized {
     };
 }
 
-/// The language of messages: the user's, except within [`english`], [`in_each`] and [`within`].
+/// The language in which texts are displayed: the user's, except in [`within`].
 pub fn lang() -> Lang {
-    let is_russian = RUSSIAN.load(Ordering::Relaxed) && ENGLISH.load(Ordering::Relaxed) == 0;
-    TEMPORARY.get().unwrap_or(if is_russian { Lang::Ru } else { Lang::En })
-}
-
-/// Selects English for the whole process until the returned value is dropped. Texts that are stored in only one language
-/// are in English.
-#[must_use]
-pub fn english() -> English {
-    ENGLISH.fetch_add(1, Ordering::Relaxed);
-    English(())
-}
-
-/// The selection of [`english`].
-#[derive(Debug)]
-pub struct English(());
-
-impl Drop for English {
-    fn drop(&mut self) {
-        ENGLISH.fetch_sub(1, Ordering::Relaxed);
-    }
+    TEMPORARY.get().or(OF_USER.get().copied()).unwrap_or(Lang::En)
 }
 
 /// A number with its noun: `5 ошибок` or `5 errors`. Russian has a form for 1, for 2 and for 5; English for 1 and for 2.
-pub fn counted(count: usize, ru: [&str; 3], en: [&str; 2]) -> String {
-    let lang = lang();
-    let form = plural_form(count as u64, lang);
-    format!("{count} {}", if lang == Lang::Ru { ru[form] } else { en[form] })
+pub fn counted(count: usize, ru: [&str; 3], en: [&str; 2]) -> Text {
+    let form = |lang| plural_form(count as u64, lang);
+    Text::new(format!("{count} {}", ru[form(Lang::Ru)]), format!("{count} {}", en[form(Lang::En)]))
 }
 
 /// The plural form of a noun after a number, according to CLDR: English has the forms 0 (one) and 1 (other), Russian 0
@@ -76,15 +64,14 @@ pub fn plural_form(n: u64, lang: Lang) -> usize {
     }
 }
 
-/// Chooses the language for the whole process.
+/// Chooses the user's language, once for the process.
 pub fn set(lang: Lang) {
-    RUSSIAN.store(lang == Lang::Ru, Ordering::Relaxed);
+    OF_USER.get_or_init(|| lang);
 }
 
-/// The text that `message` creates in each language.
-pub fn in_each(message: impl Fn() -> String) -> Text {
-    let [ru, en] = [Lang::Ru, Lang::En].map(|lang| within(lang, &message));
-    if ru == en { Text::Same(en) } else { Text::Each { ru, en } }
+/// A value as it is displayed in English: for the fields of a run that have one language, and that checks can read.
+pub fn english(value: impl std::fmt::Display) -> String {
+    within(Lang::En, || value.to_string())
 }
 
 /// The text, or another result, that `message` creates in this language.
@@ -124,7 +111,7 @@ mod tests {
 
     #[test]
     fn the_noun_depends_on_the_number() {
-        let errors = |count| in_each(|| counted(count, ["ошибка", "ошибки", "ошибок"], ["error", "errors"]));
+        let errors = |count| counted(count, ["ошибка", "ошибки", "ошибок"], ["error", "errors"]);
         for (count, ru, en) in [
             (0, "0 ошибок", "0 errors"),
             (1, "1 ошибка", "1 error"),
@@ -140,10 +127,10 @@ mod tests {
     #[test]
     fn a_stored_text_has_both_languages() {
         let node = "pg";
-        let stopped = || localized!("узел {node} остановлен {}", "node {node} is stopped {}", 1);
-        assert_eq!(stopped(), "node pg is stopped 1");
-        let text = in_each(stopped);
-        assert_eq!((text.get(Lang::Ru), text.get(Lang::En)), ("узел pg остановлен 1", "node pg is stopped 1"));
-        assert_eq!(in_each(|| "same".to_owned()), Text::Same("same".to_owned()));
+        let stopped = text!("узел {node} остановлен {}", "node {node} is stopped {}", 1);
+        assert_eq!(stopped.to_string(), "node pg is stopped 1");
+        let outer = within(Lang::En, || text!("2: {stopped}"));
+        assert_eq!(outer, Text::new("2: узел pg остановлен 1", "2: node pg is stopped 1"));
+        assert_eq!(text!("{node}"), Text::Same("pg".to_owned()));
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn write(loaded: &Loaded, mutant: &Mutant, dir: &Path) -> Result<(), 
             Err(_) => match loaded.library.file(&one.file) {
                 Ok(Some(found)) => found.text.clone(),
                 Ok(None) => return Err(localized!("в лабораторной нет файла {}", "the lab has no file {}", one.file)),
-                Err(finding) => return Err(finding.message),
+                Err(finding) => return Err(finding.message.to_string()),
             },
         };
         keep(&path, &edited(&text, one)?)?;

@@ -182,14 +182,15 @@ pub fn schema() -> &'static Value {
 
 /// Reads the mutants of a lab, sorted by name.
 pub fn of(library: &Library) -> Result<Vec<Mutant>, MutantError> {
-    let wrong = |finding: Diagnostic| MutantError::Unreadable { file: FOLDER.to_owned(), why: finding.message };
+    let wrong =
+        |finding: Diagnostic| MutantError::Unreadable { file: FOLDER.to_owned(), why: finding.message.to_string() };
     library.own_names(FOLDER, ".yaml").map_err(wrong)?.into_iter().map(|name| read(library, &name)).collect()
 }
 
 fn read(library: &Library, name: &str) -> Result<Mutant, MutantError> {
     let file = format!("{FOLDER}/{name}.yaml");
     let wrong = |why: String| MutantError::Unreadable { file: file.clone(), why };
-    let found = library.file(&file).map_err(|finding| wrong(finding.message))?;
+    let found = library.file(&file).map_err(|finding| wrong(finding.message.to_string()))?;
     let found = found.ok_or_else(|| wrong(localized!("такого файла нет", "the file does not exist")))?;
     let mutant: Mutant = serde_saphyr::from_str(&found.text).map_err(|error| wrong(error.to_string()))?;
     if mutant.mutant != FORMAT {

@@ -6,6 +6,8 @@ use serde::Serialize;
 
 use super::{ByHand, Diagnosis, Mutant, apply};
 use labrun_deploy::{Backend, BackendKind, Deployment, NodeLocation, Options, Progress, Request, deploy, destroy};
+use labrun_lab::Text;
+use labrun_lab::locale::english;
 use labrun_lab::model::Lang;
 use labrun_lab::{Loaded, load};
 use labrun_record::{Run, Verdict};
@@ -104,13 +106,13 @@ impl Workshop<'_> {
         let deployed = match deploy(request, &Silent, self.cancel.cancelled()).await {
             Ok(deployed) => deployed,
             Err(error) if self.cancel.is_cancelled() => return Fate::NotTried { why: error.to_string() },
-            Err(error) => return mutant.stopped("deploy", None, &error.to_string()),
+            Err(error) => return mutant.stopped("deploy", None, &english(error)),
         };
         let backend = deployed.deployment.backend();
         let blocked = deployed.unready.as_ref().map(labrun_verify::Blocked::from);
         match &deployed.unready {
             Some(unready) if matches!(mutant.diagnosis, Diagnosis::Deploy { .. }) => {
-                return mutant.stopped("deploy", None, &unready.error.to_string());
+                return mutant.stopped("deploy", None, &english(&unready.error));
             }
             Some(_) => {}
             None => {
@@ -147,7 +149,7 @@ async fn prepare(mutant: &Mutant, backend: &dyn Backend) -> Result<(), String> {
     for (number, before) in mutant.before.iter().enumerate() {
         let view = deployment.observer().look().await;
         let node = match before.on.as_str() {
-            role if services.defines(role) => services.find(role).await.transpose()?,
+            role if services.defines(role) => services.find(role).await.transpose().map_err(english)?,
             node if deployment.is_node_instead_of_role(node) => Some(node.to_owned()),
             "leader" => view.leader.clone(),
             "sync_standby" => view.sync_standbys.first().cloned(),
@@ -166,7 +168,7 @@ async fn prepare(mutant: &Mutant, backend: &dyn Backend) -> Result<(), String> {
             at: jiff::Timestamp::now().to_string(),
         };
         journal.write(&entry).map_err(|error| error.to_string())?;
-        act::inject(&spec, &[], &world).await.map_err(|failed| failed.words())?;
+        act::inject(&spec, &[], &world).await.map_err(|failed| english(failed.words()))?;
     }
     Ok(())
 }
@@ -186,14 +188,16 @@ fn by_hand(change: &ByHand, deployment: &Deployment) -> Result<(), String> {
 }
 
 impl Mutant {
+    /// A mutant names a part of the English message that must detect it.
     fn stopped_by_reading(&self, findings: &[labrun_lab::Diagnostic]) -> Fate {
         let summary = |finding: &labrun_lab::Diagnostic| {
             let place = finding.place().map(|place| format!(" ({place})")).unwrap_or_default();
-            Killed { by: "validate".to_owned(), says: format!("{}: {}{place}", finding.code, finding.message) }
+            Killed { by: "validate".to_owned(), says: format!("{}: {}{place}", finding.code, finding.message.en()) }
         };
         if let Diagnosis::Validate { code, says } = &self.diagnosis {
             let fits = |finding: &&labrun_lab::Diagnostic| {
-                let all = format!("{} {}", finding.message, finding.help.as_deref().unwrap_or_default());
+                let all =
+                    format!("{} {}", finding.message.en(), finding.help.as_ref().map(Text::en).unwrap_or_default());
                 finding.code.to_string() == *code && says.as_ref().is_none_or(|says| all.contains(says))
             };
             if let Some(finding) = findings.iter().find(fits) {

@@ -12,6 +12,7 @@ use rustls::ClientConfig;
 use serde::{Deserialize, Serialize};
 
 use crate::tls;
+use labrun_lab::Text;
 
 /// The certificates for a server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,7 +76,7 @@ fn table() -> MutexGuard<'static, Table> {
 }
 
 /// Records how the server at `address` is reached from now on. The files are read only the first time.
-pub fn register(address: SocketAddr, server: &Server) -> Result<(), String> {
+pub fn register(address: SocketAddr, server: &Server) -> Result<(), Text> {
     let kept = table().configs.iter().find(|(tls, _)| *tls == server.tls).map(|(_, config)| Arc::clone(config));
     let config = match kept {
         Some(config) => config,

@@ -5,7 +5,7 @@ use std::io;
 
 use rustls::{AlertDescription, CertificateError};
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The error of TLS among the causes of `error`.
 pub(crate) fn tls_error<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error> {
@@ -20,12 +20,12 @@ pub(crate) fn tls_error<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rust
 }
 
 /// What is wrong, if the cause of `error` is the certificate of the server `host` or that of labrun.
-pub(crate) fn explain(error: &(dyn Error + 'static), host: &str) -> Option<String> {
+pub(crate) fn explain(error: &(dyn Error + 'static), host: &str) -> Option<Text> {
     use AlertDescription as Alert;
     Some(match tls_error(error)? {
         rustls::Error::InvalidCertificate(problem) => of_server(problem, host),
         rustls::Error::AlertReceived(Alert::CertificateRequired) => {
-            localized!("сервер требует сертификат клиента", "the server requires a client certificate")
+            text!("сервер требует сертификат клиента", "the server requires a client certificate")
         }
         rustls::Error::AlertReceived(
             Alert::BadCertificate
@@ -35,7 +35,7 @@ pub(crate) fn explain(error: &(dyn Error + 'static), host: &str) -> Option<Strin
             | Alert::CertificateRevoked
             | Alert::UnsupportedCertificate
             | Alert::AccessDenied,
-        ) => localized!(
+        ) => text!(
             "сервер не принимает сертификат клиента, или его нет",
             "the server does not accept the client certificate, or there is none"
         ),
@@ -44,59 +44,58 @@ pub(crate) fn explain(error: &(dyn Error + 'static), host: &str) -> Option<Strin
 }
 
 /// The error in words, whether or not TLS is its cause.
-pub(crate) fn describe(error: &(dyn Error + 'static), host: &str) -> String {
+pub(crate) fn describe(error: &(dyn Error + 'static), host: &str) -> Text {
     use AlertDescription as Alert;
     use rustls::Error::{AlertReceived, InvalidMessage, PeerIncompatible};
     explain(error, host).unwrap_or_else(|| match tls_error(error) {
         // These are errors of I/O, and the first one has a link to the manual of rustls.
         None if ["close_notify", "tls handshake eof"].iter().any(|words| error.to_string().contains(words)) => {
-            localized!("сервер закрыл соединение", "the server closed the connection")
+            text!("сервер закрыл соединение", "the server closed the connection")
         }
-        None => error.to_string(),
-        Some(InvalidMessage(_)) => localized!("сервер отвечает не по TLS", "the server does not answer in TLS"),
+        None => Text::of(error),
+        Some(InvalidMessage(_)) => text!("сервер отвечает не по TLS", "the server does not answer in TLS"),
         Some(AlertReceived(Alert::UnrecognisedName)) => {
-            localized!("сервер не обслуживает имя {host}", "the server does not serve the name {host}")
+            text!("сервер не обслуживает имя {host}", "the server does not serve the name {host}")
         }
-        Some(PeerIncompatible(_) | AlertReceived(Alert::ProtocolVersion | Alert::InsufficientSecurity)) => localized!(
+        Some(PeerIncompatible(_) | AlertReceived(Alert::ProtocolVersion | Alert::InsufficientSecurity)) => text!(
             "у сервера и labrun нет общей версии TLS (1.2 или 1.3) или общего шифра",
             "the server and labrun have no version of TLS (1.2 or 1.3) or no cipher in common"
         ),
-        Some(AlertReceived(alert)) => localized!(
+        Some(AlertReceived(alert)) => text!(
             "сервер отклонил соединение (TLS alert {}); причину ищите в его журнале",
             "the server rejected the connection (TLS alert {}); see its log for the reason",
             u8::from(*alert)
         ),
-        Some(_) => localized!("ответ сервера нарушает протокол TLS", "the server's answer is not valid TLS"),
+        Some(_) => text!("ответ сервера нарушает протокол TLS", "the server's answer is not valid TLS"),
     })
 }
 
-fn of_server(problem: &CertificateError, host: &str) -> String {
+fn of_server(problem: &CertificateError, host: &str) -> Text {
     use CertificateError as Problem;
     match problem {
-        Problem::NotValidForName | Problem::NotValidForNameContext { .. } => localized!(
-            "сертификат сервера выдан не для имени {host}",
-            "the server's certificate is not for the name {host}"
-        ),
-        Problem::Expired | Problem::ExpiredContext { .. } => {
-            localized!("срок сертификата сервера истёк", "the server's certificate has expired")
+        Problem::NotValidForName | Problem::NotValidForNameContext { .. } => {
+            text!("сертификат сервера выдан не для имени {host}", "the server's certificate is not for the name {host}")
         }
-        Problem::UnknownIssuer | Problem::BadSignature => localized!(
+        Problem::Expired | Problem::ExpiredContext { .. } => {
+            text!("срок сертификата сервера истёк", "the server's certificate has expired")
+        }
+        Problem::UnknownIssuer | Problem::BadSignature => text!(
             "сертификат сервера не подписан доверенным центром сертификации (CA)",
             "the server's certificate is not signed by a trusted CA"
         ),
         // rustls has no variant for this error of webpki.
-        Problem::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => localized!(
+        Problem::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => text!(
             "сертификат сервера сам является центром сертификации (CA), и его нет среди доверенных; укажите как CA его самого или выпустите его с CA:FALSE",
             "the server's certificate is a CA itself, and is not among the trusted ones; use it as the CA, or issue it with CA:FALSE"
         ),
         Problem::NotValidYet | Problem::NotValidYetContext { .. } => {
-            localized!("срок сертификата сервера ещё не начался", "the server's certificate is not valid yet")
+            text!("срок сертификата сервера ещё не начался", "the server's certificate is not valid yet")
         }
-        Problem::InvalidPurpose | Problem::InvalidPurposeContext { .. } => localized!(
+        Problem::InvalidPurpose | Problem::InvalidPurposeContext { .. } => text!(
             "в extendedKeyUsage сертификата сервера нет serverAuth",
             "the server's certificate lacks serverAuth in its extendedKeyUsage"
         ),
-        _ => localized!(
+        _ => text!(
             "формат, алгоритм или расширение в цепочке сертификатов сервера не приняты; её покажет `openssl s_client -showcerts`",
             "the format, an algorithm or an extension of the server's certificates is not accepted; `openssl s_client \
              -showcerts` shows them"

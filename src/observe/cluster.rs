@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{DcsView, ProxyView};
 use labrun_lab::clusters::STANDBY_LEADER;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The answers of one PostgreSQL node.
 #[derive(Debug, Clone, Default)]
@@ -20,7 +20,7 @@ pub struct NodeAnswer {
     /// Whether `GET /primary` answered 200.
     pub primary: bool,
     /// Why there is no answer.
-    pub trouble: Option<String>,
+    pub trouble: Option<Text>,
     /// Whether that is a rejected login or certificate.
     pub is_rejected: bool,
 }
@@ -41,14 +41,16 @@ pub struct ClusterView {
     /// All PostgreSQL nodes.
     pub members: Vec<MemberView>,
     /// Contradictions between the sources, as text.
-    pub disagreements: Vec<String>,
+    #[serde(serialize_with = "labrun_lab::locale::list_in_english")]
+    pub disagreements: Vec<Text>,
     /// HAProxy's view; `None` if there is no proxy or it does not answer.
     pub proxy: Option<ProxyView>,
     /// Why some information is missing, as text.
-    pub troubles: Vec<String>,
+    #[serde(serialize_with = "labrun_lab::locale::list_in_english")]
+    pub troubles: Vec<Text>,
     /// Those of the troubles that concern HAProxy.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub proxy_troubles: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty", serialize_with = "labrun_lab::locale::list_in_english")]
+    pub proxy_troubles: Vec<Text>,
     /// Whether the DCS answered.
     #[serde(default)]
     pub dcs_seen: bool,
@@ -57,7 +59,7 @@ pub struct ClusterView {
     pub is_plain: bool,
     /// A rejected login or certificate, because of which nothing follows from this view.
     #[serde(skip)]
-    pub access_trouble: Option<String>,
+    pub access_trouble: Option<Text>,
 }
 
 /// One PostgreSQL node as observed from outside.
@@ -90,9 +92,9 @@ pub struct MemberView {
 impl ClusterView {
     /// Combines all answers.
     pub fn assemble(
-        dcs: Result<DcsView, String>,
+        dcs: Result<DcsView, Text>,
         answers: Vec<NodeAnswer>,
-        proxy: Option<Result<ProxyView, String>>,
+        proxy: Option<Result<ProxyView, Text>>,
     ) -> Self {
         let mut view = ClusterView { dcs_seen: dcs.is_ok(), ..ClusterView::default() };
         let dcs = dcs.unwrap_or_else(|why| {
@@ -124,7 +126,7 @@ impl ClusterView {
         view
     }
 
-    pub(crate) fn add_proxy(&mut self, proxy: Option<Result<ProxyView, String>>) {
+    pub(crate) fn add_proxy(&mut self, proxy: Option<Result<ProxyView, Text>>) {
         match proxy {
             Some(Ok(proxy)) => self.proxy = Some(proxy),
             Some(Err(why)) => {
@@ -189,13 +191,13 @@ fn member_view(
 }
 
 /// Finds contradictions between two sources that never occur in a healthy cluster.
-fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<String> {
+fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<Text> {
     let mut found = Vec::new();
     for node in answers.iter().filter(|h| h.rest.is_some()) {
         let holds_lease = view.leader.as_ref() == Some(&node.node);
         if node.primary && !holds_lease {
-            let holder = view.leader.clone().unwrap_or_else(|| localized!("никто", "nobody"));
-            found.push(localized!(
+            let holder = view.leader.as_deref().map_or_else(|| text!("никто", "nobody"), Text::from);
+            found.push(text!(
                 "{}: GET /primary возвращает 200, но аренду держит {holder}",
                 "{}: GET /primary returns 200, but {holder} holds the lease",
                 node.node
@@ -203,7 +205,7 @@ fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<String> {
         }
         let follows = view.member(&node.node).is_some_and(|member| member.role == STANDBY_LEADER);
         if holds_lease && !node.primary && !follows {
-            found.push(localized!(
+            found.push(text!(
                 "{} держит аренду, но его GET /primary не возвращает 200",
                 "{} holds the lease, but its GET /primary does not return 200",
                 node.node
@@ -213,11 +215,11 @@ fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<String> {
     for standby in &view.sync_standbys {
         match view.member(standby).and_then(|member| member.sync_state.as_deref()) {
             Some("sync" | "quorum") => {}
-            Some(other) => found.push(localized!(
+            Some(other) => found.push(text!(
                 "в /sync указан {standby}, а в pg_stat_replication — {other}",
                 "/sync contains {standby}, but pg_stat_replication says {other}"
             )),
-            None => found.push(localized!(
+            None => found.push(text!(
                 "в /sync указан {standby}, а в pg_stat_replication его нет",
                 "/sync contains {standby}, but pg_stat_replication does not"
             )),
@@ -226,7 +228,7 @@ fn disagreements(view: &ClusterView, answers: &[NodeAnswer]) -> Vec<String> {
     // Without `synchronous_mode`, `synchronous_standby_names` is the operator's, and there is no /sync.
     for member in view.members.iter().filter(|_| view.synchronous) {
         if member.sync_state.as_deref() == Some("sync") && !view.sync_standbys.contains(&member.node) {
-            found.push(localized!(
+            found.push(text!(
                 "по pg_stat_replication {} синхронный, но в /sync его нет",
                 "pg_stat_replication says {} is sync, but /sync does not contain it",
                 member.node
@@ -336,7 +338,7 @@ pub(crate) mod tests {
         let view = ClusterView::assemble(Ok(dcs), answers, Some(Ok(proxy)));
         assert_eq!(view.leader.as_deref(), Some("pg-master"));
         assert_eq!(view.sync_standbys, ["pg-slave"]);
-        assert_eq!(view.disagreements, Vec::<String>::new());
+        assert_eq!(view.disagreements, [""; 0]);
         let standby = view.member("pg-slave").unwrap();
         assert_eq!(
             (standby.role.as_str(), standby.state.as_str(), standby.lag),
@@ -364,7 +366,7 @@ pub(crate) mod tests {
         assert_eq!(shown("pg-master"), Some(("standby_leader", "streaming")));
         assert_eq!(shown("pg-slave"), Some(("replica", "streaming")));
         assert_eq!((view.replicas.as_slice(), view.synchronous), (&["pg-slave".to_owned()][..], false));
-        assert_eq!(view.disagreements, Vec::<String>::new());
+        assert_eq!(view.disagreements, [""; 0]);
     }
 
     #[test]
@@ -373,7 +375,7 @@ pub(crate) mod tests {
         answers[1].primary = true;
         let view = ClusterView::assemble(Ok(dcs), answers, Some(Ok(proxy)));
         assert_eq!(view.disagreements.len(), 1);
-        assert!(view.disagreements[0].contains("pg-slave"), "{:?}", view.disagreements);
+        assert!(view.disagreements[0].en().contains("pg-slave"), "{:?}", view.disagreements);
     }
 
     #[test]
@@ -381,7 +383,7 @@ pub(crate) mod tests {
         let (dcs, mut answers, proxy) = healthy();
         answers[0].rest.as_mut().unwrap()["replication"][0]["sync_state"] = json!("async");
         let view = ClusterView::assemble(Ok(dcs), answers, Some(Ok(proxy)));
-        assert!(view.disagreements[0].contains("says async"), "{:?}", view.disagreements);
+        assert!(view.disagreements[0].en().contains("says async"), "{:?}", view.disagreements);
     }
 
     #[test]

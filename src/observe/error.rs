@@ -1,6 +1,6 @@
 //! Errors of requests to a node.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// A node did not answer, or its answer was not valid.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -9,15 +9,15 @@ pub enum ObserveError {
     #[error("{}", localized!("{what}: нет связи: {why}", "{what} cannot be reached: {why}"))]
     Unreachable {
         /// The request, with its address.
-        what: String,
+        what: Text,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// There was no answer in time.
     #[error("{}", localized!("{what}: нет ответа за {ms} мс", "{what} did not answer within {ms} ms"))]
     TimedOut {
         /// The request, with its address.
-        what: String,
+        what: Text,
         /// The deadline.
         ms: u128,
     },
@@ -25,25 +25,25 @@ pub enum ObserveError {
     #[error("{}", localized!("{what}: вход отклонён: {why}", "{what}: the login is rejected: {why}"))]
     Login {
         /// The request, with its address.
-        what: String,
+        what: Text,
         /// The server's answer.
-        why: String,
+        why: Text,
     },
     /// The server's certificate is not accepted, or the server does not accept labrun's.
     #[error("{what}: {why}")]
     Certificate {
         /// The request, with its address.
-        what: String,
+        what: Text,
         /// Which certificate, and why.
-        why: String,
+        why: Text,
     },
     /// The answer is not valid.
     #[error("{}", localized!("{what}: неверный ответ: {why}", "{what} returned an invalid answer: {why}"))]
     Garbage {
         /// The request, with its address.
-        what: String,
+        what: Text,
         /// What is wrong with the answer.
-        why: String,
+        why: Text,
     },
 }
 

@@ -10,7 +10,7 @@ use hyper::Method;
 use serde::{Deserialize, Serialize};
 
 use super::{ObserveError, http};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// A backend server as HAProxy sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -177,22 +177,22 @@ impl Page {
 pub async fn statistics(address: SocketAddr, page: &Page, limit: Duration) -> Result<ProxyView, ObserveError> {
     // An attached HAProxy has no address while it is stopped.
     if address.port() == 0 {
-        let why = localized!("он не запущен", "it is not running");
-        return Err(ObserveError::Unreachable { what: "HAProxy".to_owned(), why });
+        let why = text!("он не запущен", "it is not running");
+        return Err(ObserveError::Unreachable { what: "HAProxy".into(), why });
     }
     let path = page.csv();
     let login = page.login.as_ref().map(|(user, password)| (user.as_str(), password.as_str()));
     let answer = http::ask(Method::GET, address, &path, login, limit).await?;
     let url = http::url(address, &path);
-    let what = || localized!("статистика HAProxy на {url}", "HAProxy's statistics at {url}");
+    let what = || text!("статистика HAProxy на {url}", "HAProxy's statistics at {url}");
     if answer.status != 200 {
-        return Err(ObserveError::Garbage { what: what(), why: localized!("код {}", "status {}", answer.status) });
+        return Err(ObserveError::Garbage { what: what(), why: text!("код {}", "status {}", answer.status) });
     }
     parse(&answer.body).map(|view| page.meant(view)).map_err(|why| ObserveError::Garbage { what: what(), why })
 }
 
 /// Parses the CSV export of the statistics page.
-pub fn parse(csv: &str) -> Result<ProxyView, String> {
+pub fn parse(csv: &str) -> Result<ProxyView, Text> {
     let mut lines = csv.lines();
     let header = lines.next().unwrap_or("").trim_start_matches('#').trim();
     let columns: Vec<&str> = header.split(',').collect();
@@ -200,7 +200,7 @@ pub fn parse(csv: &str) -> Result<ProxyView, String> {
         columns
             .iter()
             .position(|c| *c == name)
-            .ok_or_else(|| localized!("в {header:?} нет столбца `{name}`", "there is no column `{name}` in {header:?}"))
+            .ok_or_else(|| text!("в {header:?} нет столбца `{name}`", "there is no column `{name}` in {header:?}"))
     };
     let (section, name, status) = (column("pxname")?, column("svname")?, column("status")?);
     let (check, code, sessions) = (column("check_status")?, column("check_code")?, column("scur")?);
@@ -289,6 +289,6 @@ mod tests {
 
     #[test]
     fn a_page_without_the_columns_is_an_error() {
-        assert!(parse("<html>").unwrap_err().contains("pxname"));
+        assert!(parse("<html>").unwrap_err().en().contains("pxname"));
     }
 }

@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 
 use super::access::{self, Known};
 use super::{ObserveError, certificate, tls};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 pub use labrun_http::basic_credentials;
 
@@ -112,7 +112,7 @@ pub async fn send(
         // HAProxy sends a page of HTML, and the agents a few words.
         let words = Some(answer.body.trim()).filter(|words| words.len() < 200 && !words.contains(['<', '\n']));
         let why = format!("HTTP {} {}", answer.status, words.unwrap_or_default()).trim_end().to_owned();
-        return Err(ObserveError::Login { what: format!("{} {}", call.method, call.url()), why });
+        return Err(ObserveError::Login { what: text!("{} {}", call.method, call.url()), why: Text::Same(why) });
     }
     Ok(answer)
 }
@@ -120,7 +120,7 @@ pub async fn send(
 /// The response behind an [`ObserveError::Login`] of [`send`], for a caller that expects it.
 pub fn rejection(error: &ObserveError) -> Option<Answer> {
     let ObserveError::Login { why, .. } = error else { return None };
-    let (status, body) = why.strip_prefix("HTTP ")?.split_at_checked(3)?;
+    let (status, body) = why.en().strip_prefix("HTTP ")?.split_at_checked(3)?;
     Some(Answer { status: status.parse().ok()?, body: body.trim_start().to_owned(), ..Answer::default() })
 }
 
@@ -184,7 +184,7 @@ impl Call {
             Exchange { call: self, what: format!("{} {}", self.method, self.url()), was_connected: false.into() };
         let answer = tokio::time::timeout(limit, exchange.run()).await;
         let Exchange { what, was_connected, .. } = exchange;
-        let answer = answer.unwrap_or(Err(ObserveError::TimedOut { what, ms: limit.as_millis() }));
+        let answer = answer.unwrap_or(Err(ObserveError::TimedOut { what: Text::Same(what), ms: limit.as_millis() }));
         answer.map_err(|error| Failure { error, was_connected: was_connected.into_inner() })
     }
 
@@ -247,7 +247,7 @@ impl Exchange<'_> {
         let explain = |error: Error| match certificate::explain(cause(&error), host) {
             Some(why) => {
                 let what = format!("{} https://{}{}", self.call.method, authority(address), self.call.shown_path);
-                ObserveError::Certificate { what, why }
+                ObserveError::Certificate { what: Text::Same(what), why }
             }
             None => self.explain(error, host),
         };
@@ -280,8 +280,8 @@ impl Exchange<'_> {
         TcpStream::connect(self.call.address).await.map_err(|error| self.unreachable(error))
     }
 
-    fn unreachable(&self, why: impl ToString) -> ObserveError {
-        ObserveError::Unreachable { what: self.what.clone(), why: why.to_string() }
+    fn unreachable(&self, why: impl std::fmt::Display) -> ObserveError {
+        ObserveError::Unreachable { what: self.what.as_str().into(), why: Text::of(&why) }
     }
 
     async fn converse(
@@ -294,16 +294,16 @@ impl Exchange<'_> {
     }
 
     fn explain(&self, error: Error, host: &str) -> ObserveError {
-        let garbage = |why| ObserveError::Garbage { what: self.what.clone(), why };
+        let garbage = |why| ObserveError::Garbage { what: self.what.as_str().into(), why };
         match error {
             Error::Tls(_) | Error::NotSent(_) | Error::NoResponse(_) => {
                 self.unreachable(certificate::describe(cause(&error), host))
             }
-            Error::InvalidRequest(_) => garbage(error.to_string()),
+            Error::InvalidRequest(_) => garbage(Text::of(&error)),
             Error::IncompleteBody(_) => {
-                garbage(localized!("тело ответа оборвано или повреждено", "its body is incomplete or damaged"))
+                garbage(text!("тело ответа оборвано или повреждено", "its body is incomplete or damaged"))
             }
-            Error::TooLarge { limit } => garbage(localized!(
+            Error::TooLarge { limit } => garbage(text!(
                 "ответ больше предела в {} МиБ",
                 "the response is larger than the limit of {} MiB",
                 limit >> 20

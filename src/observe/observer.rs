@@ -9,7 +9,7 @@ use super::cluster::NodeAnswer;
 use super::haproxy::Page;
 use super::plain::{self, PlainNode};
 use super::{ClusterView, Dcs, ObserveError, ProxyView, haproxy, http};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::Credentials;
 
 /// The time limit for each request.
@@ -63,7 +63,7 @@ impl Observer {
 
     /// Observes the current state of the cluster.
     pub async fn look(&self) -> ClusterView {
-        let of_proxy = |error: ObserveError| localized!("прокси: {error}", "the proxy: {error}");
+        let of_proxy = |error: ObserveError| text!("прокси: {error}", "the proxy: {error}");
         if let Some((nodes, credentials)) = &self.plain {
             let (mut view, proxy) = tokio::join!(plain::look(nodes, credentials), self.proxy());
             view.add_proxy(proxy.map(|proxy| proxy.map_err(of_proxy)));
@@ -79,11 +79,10 @@ impl Observer {
             answers.into_iter().map(|(_, answer)| answer).collect()
         };
         let (dcs, answers, proxy): (_, Vec<NodeAnswer>, _) = tokio::join!(self.dcs.view(), nodes, self.proxy());
-        let words = |error: ObserveError| error.to_string();
         let errors = [dcs.as_ref().err(), proxy.as_ref().and_then(|proxy| proxy.as_ref().err())];
-        let rejected = errors.into_iter().flatten().find(|error| error.is_about_access()).map(ToString::to_string);
+        let rejected = errors.into_iter().flatten().find(|error| error.is_about_access()).map(Text::of);
         let access_trouble = rejected.or_else(|| answers.iter().find(|node| node.is_rejected)?.trouble.clone());
-        let view = ClusterView::assemble(dcs.map_err(words), answers, proxy.map(|proxy| proxy.map_err(of_proxy)));
+        let view = ClusterView::assemble(dcs.map_err(Text::of), answers, proxy.map(|proxy| proxy.map_err(of_proxy)));
         ClusterView { access_trouble, ..view }
     }
 }
@@ -96,7 +95,7 @@ async fn ask(PostgresNode { name: node, member, rest }: PostgresNode) -> NodeAns
     match status {
         Ok(answer) => found.rest = answer.json(),
         Err(error) => {
-            found.trouble = Some(format!("{}: {error}", found.node));
+            found.trouble = Some(text!("{}: {error}", found.node));
             found.is_rejected = error.is_about_access();
         }
     }

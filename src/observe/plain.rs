@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::observer::QUESTION_LIMIT;
 use super::{ClusterView, MemberView, Sql, SqlError};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::Credentials;
 
 /// The role of each of several servers that accept writes.
@@ -70,7 +70,7 @@ impl Status {
             answer => answer?,
         };
         let text = output.rows.first().and_then(|row| row.first()?.as_deref()).unwrap_or_default();
-        serde_json::from_str(text).map_err(|error| SqlError::Broken { address, why: error.to_string() })
+        serde_json::from_str(text).map_err(|error| SqlError::Broken { address, why: Text::of(&error) })
     }
 
     /// The `sync_state` of a node that streams from this server. A step can give a standby any `application_name`, and nodes
@@ -120,17 +120,15 @@ pub fn view(answers: &[Answer<'_>]) -> ClusterView {
         }
         match answer {
             Err(SqlError::Broken { .. }) if node.starts_empty => {}
-            Err(error) => view.troubles.push(format!("{}: {error}", node.name)),
+            Err(error) => view.troubles.push(text!("{}: {error}", node.name)),
             Ok(_) => {}
         }
         view.members.push(member);
     }
     if primaries.len() > 1 {
         let names = view.primaries().join(", ");
-        view.disagreements.push(localized!(
-            "записи принимают несколько серверов: {names}",
-            "several primaries accept writes: {names}"
-        ));
+        view.disagreements
+            .push(text!("записи принимают несколько серверов: {names}", "several primaries accept writes: {names}"));
     }
     view
 }
@@ -195,7 +193,7 @@ mod tests {
     }
 
     fn why(view: &ClusterView) -> String {
-        not_ready(view, None).map(|found| found.why).unwrap_or_default()
+        not_ready(view, None).map(|found| found.why).unwrap_or_default().to_string()
     }
 
     #[test]

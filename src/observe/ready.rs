@@ -3,13 +3,13 @@
 use super::haproxy::{Page, Selects};
 use super::{ClusterView, MemberView, ServerView};
 use labrun_lab::clusters::STANDBY_LEADER;
-use labrun_lab::{HealthPath, localized};
+use labrun_lab::{HealthPath, Text, text};
 
 /// Why a cluster is not ready.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotReady {
     /// The missing condition, as text.
-    pub why: String,
+    pub why: Text,
     /// The probable causes, most likely first.
     pub suspects: Vec<SuspectedCause>,
 }
@@ -37,12 +37,12 @@ pub fn not_ready(view: &ClusterView, proxy: Option<&Page>) -> Option<NotReady> {
     }
     let Some(leader) = &view.leader else {
         return because(
-            localized!("ни один узел ещё не получил ключ лидера", "no node holds the leader key yet"),
+            text!("ни один узел ещё не получил ключ лидера", "no node holds the leader key yet"),
             nodes(&view.members, |_| true),
         );
     };
     members_not_ready(view, leader)
-        .or_else(|| view.disagreements.first().and_then(|words| because(words.clone(), named_in(words, view))))
+        .or_else(|| view.disagreements.first().and_then(|words| because(words.clone(), named_in(words.en(), view))))
         .or_else(|| proxy_not_ready(view, leader, proxy?))
 }
 
@@ -54,12 +54,12 @@ fn plain_not_ready(view: &ClusterView) -> Option<NotReady> {
     let members: Vec<_> = view.members.iter().filter(|member| member.role != "down").cloned().collect();
     let all = nodes(&members, |_| true);
     let Some(leader) = &view.leader else {
-        return because(localized!("ни один сервер не принимает записи", "no server is a primary"), all)
+        return because(text!("ни один сервер не принимает записи", "no server is a primary"), all)
             .filter(|_| !members.is_empty());
     };
     let lacks_standby = view.synchronous && members.len() > 1 && view.sync_standbys.is_empty();
     members_not_ready(&ClusterView { members, synchronous: false, ..view.clone() }, leader).or_else(|| {
-        let why = localized!(
+        let why = text!(
             "ни одна реплика не подходит под synchronous_standby_names узла {leader}",
             "no standby matches synchronous_standby_names of {leader}"
         );
@@ -67,7 +67,7 @@ fn plain_not_ready(view: &ClusterView) -> Option<NotReady> {
     })
 }
 
-fn because(why: String, suspects: Vec<SuspectedCause>) -> Option<NotReady> {
+fn because(why: Text, suspects: Vec<SuspectedCause>) -> Option<NotReady> {
     Some(NotReady { why, suspects })
 }
 
@@ -91,13 +91,13 @@ fn members_not_ready(view: &ClusterView, leader: &str) -> Option<NotReady> {
     if let Some(member) = view.members.iter().find(|member| astray(member)) {
         let why = if member.state == wanted(member) {
             let (own, leaders) = (number(member.timeline), number(view.timeline));
-            localized!(
+            text!(
                 "{} на линии времени {own}, а лидер — на {leaders}",
                 "{} is on timeline {own}, the leader on {leaders}",
                 member.node
             )
         } else {
-            localized!(
+            text!(
                 "{} ({}): {}, ещё не {}",
                 "{} ({}) is {}, not yet {}",
                 member.node,
@@ -112,7 +112,7 @@ fn members_not_ready(view: &ClusterView, leader: &str) -> Option<NotReady> {
         // The leader selects it from the other nodes.
         let mut all = nodes(&view.members, |member| member.node == leader);
         all.extend(nodes(&view.members, |member| member.node != leader));
-        return because(localized!("в ключе /sync ещё нет реплики", "/sync contains no standby yet"), all);
+        return because(text!("в ключе /sync ещё нет реплики", "/sync contains no standby yet"), all);
     }
     None
 }
@@ -127,7 +127,7 @@ fn named_in(words: &str, view: &ClusterView) -> Vec<SuspectedCause> {
 fn proxy_not_ready(view: &ClusterView, leader: &str, page: &Page) -> Option<NotReady> {
     let Some(proxy) = &view.proxy else {
         return because(
-            localized!("статистика HAProxy пока недоступна", "the proxy's statistics are not available yet"),
+            text!("статистика HAProxy пока недоступна", "the proxy's statistics are not available yet"),
             vec![SuspectedCause::Proxy],
         );
     };
@@ -135,7 +135,7 @@ fn proxy_not_ready(view: &ClusterView, leader: &str, page: &Page) -> Option<NotR
     let mut all = std::iter::once((None, &proxy.servers, &proxy.up)).chain(others);
     all.find_map(|(port, servers, up)| {
         if let Some(server) = servers.iter().find(|server| !server.is_settled()) {
-            let why = localized!(
+            let why = text!(
                 "HAProxy ещё проверяет {}: {} {}",
                 "the proxy is still checking {}: {} {}",
                 server.name,
@@ -160,7 +160,7 @@ fn leads_elsewhere(leader: &str, servers: &[ServerView], up: &[String]) -> Optio
     let up = list(up);
     // The most likely cause is the proxy's configuration, then the nodes whose health check returns the wrong status.
     let wrong: Vec<_> = servers.iter().filter(|server| server.is_up() != (server.name == leader)).collect();
-    let why = localized!(
+    let why = text!(
         "HAProxy считает работающим {up}, а лидер — {leader}{}",
         "the proxy reports {up} as up, but the leader is {leader}{}",
         checks(&wrong)
@@ -185,7 +185,7 @@ fn leads_to_others(
         return None;
     }
     let entry_point = port.map(|port| format!("proxy:{port}")).unwrap_or_else(|| "proxy".to_owned());
-    let why = localized!(
+    let why = text!(
         "точка входа {entry_point}: HAProxy считает работающим {}, а проверку `{path}` должны проходить: {}{}",
         "entry point {entry_point}: HAProxy reports {} as up, but these should pass the check of `{path}`: {}{}",
         list(up),
@@ -200,13 +200,13 @@ fn role_in_checks(member: &MemberView) -> &str {
     if member.sync_state.as_deref() == Some("quorum") { "quorum_standby" } else { &member.role }
 }
 
-fn list(up: &[String]) -> String {
-    if up.is_empty() { localized!("ни одного сервера", "no server") } else { up.join(", ") }
+fn list(up: &[String]) -> Text {
+    if up.is_empty() { text!("ни одного сервера", "no server") } else { Text::Same(up.join(", ")) }
 }
 
-fn checks(wrong: &[&ServerView]) -> String {
+fn checks(wrong: &[&ServerView]) -> Text {
     let checks = wrong.iter().map(|server| {
-        localized!("; его проверка {} вернула {}", "; its check of {} returned {}", server.name, server.check())
+        text!("; его проверка {} вернула {}", "; its check of {} returned {}", server.name, server.check())
     });
     checks.collect()
 }
@@ -258,7 +258,7 @@ mod tests {
         ];
         for (change, words, suspects) in cases {
             let found = after(change).expect(words);
-            assert!(found.why.contains(words), "{found:?}");
+            assert!(found.why.en().contains(words), "{found:?}");
             assert_eq!(found.suspects, suspects, "{words}");
         }
     }
@@ -269,7 +269,7 @@ mod tests {
         assert_eq!(not_ready(&view, None), None);
         view.members[0].state = "running".to_owned();
         assert_eq!(
-            not_ready(&view, None).map(|found| found.why).as_deref(),
+            not_ready(&view, None).map(|found| found.why).as_ref().map(labrun_lab::Text::en),
             Some("pg-master (standby_leader) is running, not yet streaming")
         );
     }
@@ -295,7 +295,7 @@ mod tests {
         });
         let both = both.unwrap();
         let words = "the proxy reports pg-master, pg-slave as up, but the leader is pg-master; its check of pg-slave returned L7OK 200";
-        assert_eq!(both.why, words);
+        assert_eq!(both.why.en(), words);
         assert_eq!(both.suspects, [SuspectedCause::Proxy, node("pg-slave")]);
     }
 
@@ -309,6 +309,7 @@ mod tests {
         let none = none.unwrap();
         assert!(
             none.why
+                .en()
                 .starts_with("the proxy reports no server as up, but the leader is pg-master; its check of pg-master")
         );
         assert_eq!(none.suspects, [SuspectedCause::Proxy, node("pg-master")]);
@@ -317,7 +318,7 @@ mod tests {
     #[test]
     fn a_server_that_was_never_checked_is_not_ready() {
         let unchecked = after(|view| view.proxy.as_mut().unwrap().servers[0].check_status = "INI".into());
-        assert!(unchecked.unwrap().why.contains("still checking pg-master"));
+        assert!(unchecked.unwrap().why.en().contains("still checking pg-master"));
     }
 
     /// Why the cluster is not ready if its main entry point selects nodes with `path`, and these are up.
@@ -330,7 +331,7 @@ mod tests {
             server.status = if up.contains(&server.name.as_str()) { "UP" } else { "DOWN" }.to_owned();
         }
         let page = Page { selects: Selects::Path(path.to_owned()), ..Page::default() };
-        not_ready(&view, Some(&page)).map(|found| found.why)
+        not_ready(&view, Some(&page)).map(|found| found.why).map(|why| why.to_string())
     }
 
     #[test]
@@ -356,6 +357,6 @@ mod tests {
             not_ready(&view, Some(&page)).map(|found| found.why)
         };
         assert_eq!((why(Selects::Leader), why(Selects::Unknown)), (None, None));
-        assert!(why(Selects::Path("/replica".to_owned())).unwrap().starts_with("entry point proxy:read: "));
+        assert!(why(Selects::Path("/replica".to_owned())).unwrap().en().starts_with("entry point proxy:read: "));
     }
 }

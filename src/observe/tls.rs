@@ -15,11 +15,11 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ConfigBuilder};
 
 use crate::access::{self, Tls};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 pub use labrun_http::Stream;
 
-static CONFIG: LazyLock<Result<Arc<ClientConfig>, String>> = LazyLock::new(|| config_for(&Tls::default()));
+static CONFIG: LazyLock<Result<Arc<ClientConfig>, Text>> = LazyLock::new(|| config_for(&Tls::default()));
 
 /// Whether each REST API and etcd server was last reached with TLS. A node can change this while it runs.
 static WITH_TLS: Mutex<BTreeMap<SocketAddr, bool>> = Mutex::new(BTreeMap::new());
@@ -41,15 +41,17 @@ pub fn remember(address: SocketAddr, is_encrypted: bool) {
 }
 
 /// The configuration for clients that open their connections themselves.
-pub fn config() -> Result<Arc<ClientConfig>, String> {
+pub fn config() -> Result<Arc<ClientConfig>, Text> {
     CONFIG.clone()
 }
 
 /// The configuration for clients that accept only the certificates in this PEM text, and those that they have signed.
-pub fn trusting(pem: &str) -> Result<Arc<ClientConfig>, String> {
+pub fn trusting(pem: &str) -> Result<Arc<ClientConfig>, Text> {
     let trusted = Trust::of(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().collect());
-    let missing = || localized!("в нём нет сертификата в формате PEM", "it has no certificate in PEM format");
-    Ok(Arc::new(verifying(Some(trusted.ok_or_else(missing)?), Name::AlsoCommon)?.with_no_client_auth()))
+    let missing = || text!("в нём нет сертификата в формате PEM", "it has no certificate in PEM format");
+    Ok(Arc::new(
+        verifying(Some(trusted.ok_or_else(missing)?), Name::AlsoCommon).map_err(Text::Same)?.with_no_client_auth(),
+    ))
 }
 
 /// The configuration for clients that verify only the name and the dates of a certificate.
@@ -75,15 +77,16 @@ fn builder(verifier: Arc<dyn ServerCertVerifier>) -> Result<ConfigBuilder<Client
 }
 
 /// The configuration with these certificates. It reads their files.
-pub(crate) fn config_for(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
+pub(crate) fn config_for(tls: &Tls) -> Result<Arc<ClientConfig>, Text> {
     let explain = |error: labrun_tls::Error| match error {
         labrun_tls::Error::Unreadable { path, source } => {
-            localized!("не удаётся прочитать {}: {source}", "cannot read {}: {source}", path.display())
+            text!("не удаётся прочитать {}: {source}", "cannot read {}: {source}", path.display())
         }
-        other => other.to_string(),
+        other => Text::of(&other),
     };
     let name = if tls.ignores_name { Name::Any } else { Name::AlsoCommon };
-    let builder = verifying(tls.verify.then(|| Trust::new(tls.ca.as_deref())).transpose().map_err(explain)?, name)?;
+    let builder = verifying(tls.verify.then(|| Trust::new(tls.ca.as_deref())).transpose().map_err(explain)?, name)
+        .map_err(Text::Same)?;
     Ok(Arc::new(match &tls.cert {
         Some(cert) => {
             builder.with_client_cert_resolver(pem::identity(cert, tls.key.as_deref(), None).map_err(explain)?)

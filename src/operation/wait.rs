@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use labrun_locale::localized;
+use labrun_locale::{Text, localized, text};
 use tokio::time::Instant;
 
 /// The result of checking a condition.
@@ -14,7 +14,7 @@ pub enum Answer<T, E> {
     /// It holds.
     Done(T),
     /// It does not hold yet; the text says what is missing.
-    NotYet(String),
+    NotYet(Text),
     /// It can never hold.
     Never(E),
 }
@@ -28,7 +28,7 @@ pub enum Unmet<E> {
         /// How long the wait took.
         after: Duration,
         /// What was missing at the last check.
-        last: String,
+        last: Text,
     },
     /// The condition can never hold.
     #[error("{0}")]
@@ -49,13 +49,13 @@ where
     let start = Instant::now();
     let end = start + limit;
     let mut tick = Duration::from_millis(10);
-    let mut last = localized!("ответа ещё нет", "no answer yet");
+    let mut last = text!("ответа ещё нет", "no answer yet");
     loop {
         match tokio::time::timeout_at(end, condition()).await {
             Ok(Answer::Done(value)) => return Ok(value),
             Ok(Answer::Never(error)) => return Err(Unmet::Never(error)),
             Ok(Answer::NotYet(status)) => {
-                report(&status, start.elapsed());
+                report(&status.to_string(), start.elapsed());
                 last = status;
             }
             Err(_) => return Err(Unmet::TimedOut { after: start.elapsed(), last }),

@@ -1,18 +1,15 @@
 //! The texts of a run in both languages, mostly the reasons why something did not pass.
 
+use std::fmt::Display;
+
 use crate::Verdict;
-use labrun_lab::locale::in_each;
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::text;
 
 /// The start of an English reason for an inconclusive result.
 pub const NOTHING_PROVED: &str = "this proves nothing: ";
 /// The start of a Russian one.
 pub const NOTHING_PROVED_RU: &str = "ничего не доказано: ";
-
-/// A text in both languages.
-pub fn both(ru: impl Into<String>, en: impl Into<String>) -> Text {
-    Text::Each { ru: ru.into(), en: en.into() }
-}
 
 /// Seconds with one decimal, rounded.
 pub fn seconds(ms: u64) -> String {
@@ -51,17 +48,17 @@ pub fn with_local_times(text: &str, lang: Lang) -> String {
 /// Joins two texts.
 pub fn and(first: Text, between: &str, second: &Text) -> Text {
     let join = |lang| format!("{}{between}{}", first.get(lang), second.get(lang));
-    each(join)
+    Text::each(join)
 }
 
 /// A text followed by a sentence that explains it.
 pub fn explained(first: Text, sentence: &Text) -> Text {
-    each(|lang| format!("{}. {}", first.get(lang), capitalized(sentence.get(lang))))
+    Text::each(|lang| format!("{}. {}", first.get(lang), capitalized(sentence.get(lang))))
 }
 
 /// A sentence, followed by the details.
 pub fn introduced(sentence: &Text, details: &Text) -> Text {
-    each(|lang| {
+    Text::each(|lang| {
         format!("{}; {}", capitalized(sentence.get(lang).trim_end_matches(['.', ' ', '\n'])), details.get(lang))
     })
 }
@@ -71,15 +68,9 @@ fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// Creates a text for each language, or a single text if both are the same.
-pub fn each(text: impl Fn(Lang) -> String) -> Text {
-    let (ru, en) = (text(Lang::Ru), text(Lang::En));
-    if ru == en { Text::Same(en) } else { Text::Each { ru, en } }
-}
-
 /// The reason without its prefix, for display while a step is waiting.
 pub fn brief(reason: &Text) -> Text {
-    each(|lang| {
+    Text::each(|lang| {
         let text = reason.get(lang);
         let prefix = if lang == Lang::Ru { NOTHING_PROVED_RU } else { NOTHING_PROVED };
         text.strip_prefix(prefix).unwrap_or(text).to_owned()
@@ -89,7 +80,7 @@ pub fn brief(reason: &Text) -> Text {
 /// When a condition for the whole time became false.
 pub fn broke_after(ms: u64, allowed: &str) -> Text {
     let seconds = seconds(ms);
-    both(
+    Text::new(
         with_local_times(&format!("(через {seconds} s от начала; должно выполняться {allowed})"), Lang::Ru),
         format!("(after {seconds} s; it must be true for {allowed})"),
     )
@@ -97,7 +88,7 @@ pub fn broke_after(ms: u64, allowed: &str) -> Text {
 
 /// A condition that was true at the end, but not long enough without interruption.
 pub fn unstable(allowed: &str) -> Text {
-    both(
+    Text::new(
         format!("условие выполнялось, но не {} без перерыва", with_local_times(allowed, Lang::Ru)),
         format!("it was true, but not for {allowed} without interruption"),
     )
@@ -105,7 +96,7 @@ pub fn unstable(allowed: &str) -> Text {
 
 /// Too few observations for a statement about a period.
 pub fn too_few_observations(count: usize, allowed: &str) -> Text {
-    both(
+    Text::new(
         format!(
             "{NOTHING_PROVED_RU}за {} сделано слишком мало наблюдений: {count}",
             with_local_times(allowed, Lang::Ru)
@@ -115,34 +106,24 @@ pub fn too_few_observations(count: usize, allowed: &str) -> Text {
 }
 
 /// An expression that cannot be evaluated.
-pub fn no_value(error: &str) -> Text {
-    both(format!("{NOTHING_PROVED_RU}{error}"), format!("{NOTHING_PROVED}{error}"))
+pub fn no_value(error: impl Display) -> Text {
+    text!("{NOTHING_PROVED_RU}{error}", "{NOTHING_PROVED}{error}")
 }
 
 /// A requirement that could not be tested.
 pub fn unproved(words: Text) -> Text {
-    and(both(NOTHING_PROVED_RU, NOTHING_PROVED), "", &words)
-}
-
-/// A value as it is displayed in each language, such as an error.
-pub fn displayed(value: impl std::fmt::Display) -> Text {
-    in_each(|| value.to_string())
+    and(Text::new(NOTHING_PROVED_RU, NOTHING_PROVED), "", &words)
 }
 
 /// An infrastructure error.
-pub fn infra(words: &str) -> Text {
-    both(format!("сбой инфраструктуры: {words}"), format!("infrastructure error: {words}"))
-}
-
-/// An infrastructure error with a reason in both languages.
-pub fn infra_text(why: &Text) -> Text {
-    both(infra(why.get(Lang::Ru)).get(Lang::Ru), infra(why.get(Lang::En)).get(Lang::En))
+pub fn infra(why: impl Display) -> Text {
+    text!("сбой инфраструктуры: {why}", "infrastructure error: {why}")
 }
 
 /// How long a step waited, and its limit.
 pub fn waited(ms: u64, derivation: &str) -> Text {
     let seconds = seconds(ms);
-    both(
+    Text::new(
         with_local_times(&format!("(за {seconds} s; предел: {derivation})"), Lang::Ru),
         format!("(after {seconds} s; limit: {derivation})"),
     )
@@ -154,15 +135,15 @@ pub fn unread(section: &str, key: &str) -> Text {
         "" => ("на верхнем уровне".to_owned(), "at the top level".to_owned()),
         section => (format!("в `{section}`"), format!("under `{section}`")),
     };
-    both(
-        format!("Patroni не читает `{key}` {ru}, поэтому эта настройка не действует"),
-        format!("Patroni does not read `{key}` {en}, so it has no effect"),
+    text!(
+        "Patroni не читает `{key}` {ru}, поэтому эта настройка не действует",
+        "Patroni does not read `{key}` {en}, so it has no effect"
     )
 }
 
 /// The cluster did not change any more, so a step stopped waiting after `ms`.
 pub fn settled(ms: u64) -> Text {
-    each(|lang| match lang {
+    Text::each(|lang| match lang {
         Lang::Ru => format!("(состояние кластера больше не менялось, ожидание закончено через {})", time(ms, lang)),
         Lang::En => format!("(the cluster did not change any more, so the wait ended after {})", time(ms, lang)),
     })
@@ -170,25 +151,25 @@ pub fn settled(ms: u64) -> Text {
 
 /// Not run, because the verification was interrupted.
 pub fn interrupted() -> Text {
-    both("проверка прервана", "the verification was interrupted")
+    text!("проверка прервана", "the verification was interrupted")
 }
 
 /// Not run yet when the run was stored.
 pub fn not_reached() -> Text {
-    both("прогон до этого не дошёл", "the run did not get that far")
+    text!("прогон до этого не дошёл", "the run did not get that far")
 }
 
 /// Started, but not finished when the run was stored.
 pub fn unfinished() -> Text {
-    both(
-        format!("{NOTHING_PROVED_RU}проверка начата и не доведена до конца"),
-        format!("{NOTHING_PROVED}the check was started but not finished"),
+    text!(
+        "{NOTHING_PROVED_RU}проверка начата и не доведена до конца",
+        "{NOTHING_PROVED}the check was started but not finished"
     )
 }
 
 /// A check that a stepping session restarted, with its earlier result.
 pub fn restarted(check: &str, verdict: Verdict, reason: Option<&Text>) -> Text {
-    each(|lang| {
+    Text::each(|lang| {
         let why = reason.map(|reason| format!(" ({})", reason.get(lang))).unwrap_or_default();
         match lang {
             Lang::Ru => format!(
@@ -204,15 +185,15 @@ pub fn restarted(check: &str, verdict: Verdict, reason: Option<&Text>) -> Text {
 
 /// A check without any expectation.
 pub fn vacuous() -> Text {
-    both(
+    text!(
         "ничего не доказано: в проверке нет ни одного условия expect",
-        "this proves nothing: the check has no `expect` condition",
+        "this proves nothing: the check has no `expect` condition"
     )
 }
 
 /// Skipped because something else did not pass.
 pub fn skipped_for(what_ru: &str, what_en: &str, id: &str, verdict: Verdict) -> Text {
-    both(
+    Text::new(
         format!("пропущено из-за {what_ru} `{id}`: {}", verdict_ru(verdict)),
         format!("skipped because of {what_en} `{id}`: {}", verdict.word()),
     )

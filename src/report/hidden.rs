@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use labrun_record::{CheckResult, Run, Verdict};
 
 /// The run without the details of hidden checks. Their titles, verdicts, points and hints remain.
@@ -45,7 +45,7 @@ fn reason(check: &CheckResult) -> Option<Text> {
     let failed = check.steps.iter().find(|step| step.verdict != Verdict::Pass);
     let hint = failed.and_then(|step| step.hint.clone());
     let title = || failed.map(|step| step.title.clone()).filter(|title| *title != Text::default());
-    Some(hint.or_else(title).unwrap_or_else(|| both("проверка не пройдена", "the check did not pass")))
+    Some(hint.or_else(title).unwrap_or_else(|| text!("проверка не пройдена", "the check did not pass")))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The report: a pure function of a [`Run`], in Russian or English, as Markdown with pictures and as a single HTML page.
+//! The report: a pure function of a `Run`, in Russian or English, as Markdown with pictures and as a single HTML page.
 //!
 //! Every sentence about the run names its facts and links to them in the evidence; a sentence whose facts are
 //! missing is left out ([`functions`]). Files in a run's folder:

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::ReportError;
 use super::words::Words;
 use labrun_lab::Diagnostic;
+use labrun_lab::Text;
 use labrun_lab::library;
 use labrun_lab::library::Library;
 use labrun_lab::model::Lang;
@@ -36,8 +37,10 @@ impl Templates {
 
     /// The templates for a lab: its own, and the built-in ones for the rest.
     pub fn of(library: &Library) -> Result<Self, ReportError> {
-        let unreadable =
-            |finding: Diagnostic| ReportError::Unreadable { message: finding.message, advice: finding.help };
+        let unreadable = |finding: Diagnostic| ReportError::Unreadable {
+            message: finding.message.to_string(),
+            advice: finding.help.as_ref().map(Text::to_string),
+        };
         let mut templates = Templates::builtin();
         for dir in TEMPLATE_DIRS {
             for ending in ENDINGS {

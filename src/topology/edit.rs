@@ -3,20 +3,21 @@
 use serde_json::{Map, Value};
 
 use crate::lab::kinds::yaml;
-use crate::lab::localized;
 use crate::lab::settings::merge;
+use crate::lab::text;
+use labrun_lab::Text;
 
 /// The text with the settings in `set`; `null` removes a key. `None` if it already has these settings.
-pub fn apply(text: &str, set: &Map<String, Value>) -> Result<Option<String>, String> {
+pub fn apply(text: &str, set: &Map<String, Value>) -> Result<Option<String>, Text> {
     // The parser's message would quote lines of the file, which contains passwords.
-    let invalid = |_| localized!("файл не является словарём YAML", "the file is not a YAML mapping");
+    let invalid = |_| text!("файл не является словарём YAML", "the file is not a YAML mapping");
     let old: Map<String, Value> = serde_saphyr::from_str(text).map_err(invalid)?;
     let mut new = old.clone();
     merge(&mut new, set);
     if new == old {
         return Ok(None);
     }
-    yaml(&new).map(|text| Some(text + "\n")).map_err(|error| error.to_string())
+    yaml(&new).map(|text| Some(text + "\n")).map_err(Text::of)
 }
 
 #[cfg(test)]
@@ -39,6 +40,6 @@ mod tests {
     fn passwords_are_not_shown() {
         let text = crate::lab::model::EditStep::masked_yaml(&set("{etcd3: {username: anna, password: hunter2}}"));
         assert!(text.contains("anna") && !text.contains("hunter2"), "{text}");
-        assert!(!apply("password: [hunter2", &Map::new()).unwrap_err().contains("hunter2"));
+        assert!(!apply("password: [hunter2", &Map::new()).unwrap_err().en().contains("hunter2"));
     }
 }

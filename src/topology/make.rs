@@ -10,7 +10,7 @@ use crate::lab::kinds::{AGENT_PATH, LocalFolders, Purpose, Site, TemplateError, 
 use crate::lab::model::{HaproxyNode, LabFile, Node, Topology};
 use crate::lab::order::waves;
 use crate::lab::{self, Code, Loaded, settings};
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// What a plan depends on besides the lab.
 #[derive(Debug, Clone)]
@@ -66,7 +66,7 @@ pub enum PlanError {
         /// The template.
         template: String,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// The nodes' dependencies form a cycle.
     #[error("{}", localized!("зависимости узлов образуют цикл: {circle}", 
@@ -94,7 +94,7 @@ pub enum PlanError {
         "check a project with `labrun check DIR --lab {lab}`; to run the lab itself, add `program`, `image` or `build`")))]
     OnlyPorts {
         /// The services.
-        nodes: String,
+        nodes: Text,
         /// The lab as the user has named it.
         lab: String,
     },

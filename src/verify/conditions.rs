@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use crate::steps::truncated;
 use labrun_lab::expr::{self, ExprError, Purpose, Truth};
-use labrun_lab::locale::{self, in_each};
-use labrun_lab::localized;
+use labrun_lab::locale::Lang;
+use labrun_lab::locale::{self};
 use labrun_lab::model::{Condition, StepCondition, Text};
+use labrun_lab::text;
 
 /// The key under which a step lists a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,27 +60,25 @@ pub fn value(expression: &str, context: &Value) -> Result<Value, ExprError> {
 
 /// The value `name` could not be captured.
 pub fn not_captured(name: &str, expression: &str, context: &Value) -> UnmetCondition {
-    let error = || value(expression, context).err();
-    let reason = in_each(|| {
-        let cause = error().as_ref().map(cause).unwrap_or_default();
-        localized!("не удалось получить значение `{name}`: {cause}", "the value `{name}` is not known: {cause}")
-    });
-    let evidence = Some(in_each(|| error().as_ref().map(with_remedy).unwrap_or_default()));
+    let error = value(expression, context).err();
+    let cause = error.as_ref().map(cause).unwrap_or_default();
+    let reason = text!("не удалось получить значение `{name}`: {cause}", "the value `{name}` is not known: {cause}");
+    let evidence = Some(error.as_ref().map(with_remedy).unwrap_or_default());
     UnmetCondition { is_unknown: true, waiting: reason.clone(), reason, evidence }
 }
 
 /// An error for the author of the expression.
-pub fn with_remedy(error: &ExprError) -> String {
-    let remedy = error.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
-    format!("`{}`: {}{remedy}", expr::brief(&error.source_text), error.message)
+pub fn with_remedy(error: &ExprError) -> Text {
+    let remedy = error.help.as_ref().map(|help| text!("; {help}")).unwrap_or_default();
+    text!("`{}`: {}{remedy}", expr::brief(&error.source_text), error.message)
 }
 
 /// An error for the reader of a result. It can name a value, but does not quote a chain of filters.
-fn cause(error: &ExprError) -> String {
-    let quotes_filters = error.message.starts_with('`') && error.message.contains('|');
+fn cause(error: &ExprError) -> Text {
+    let quotes_filters = error.message.en().starts_with('`') && error.message.en().contains('|');
     match &error.help {
-        _ if quotes_filters => localized!("нет нужных данных", "the data is missing"),
-        Some(remedy) if error.has_wrong_types => format!("{}; {remedy}", error.message),
+        _ if quotes_filters => text!("нет нужных данных", "the data is missing"),
+        Some(remedy) if error.has_wrong_types => text!("{}; {remedy}", error.message),
         _ => error.message.clone(),
     }
 }
@@ -87,8 +86,8 @@ fn cause(error: &ExprError) -> String {
 impl<'a> Assertion<'a> {
     /// A condition in a step of this kind.
     pub fn of(clause: Clause, condition: &'a StepCondition, kind: &str) -> Self {
-        let description = condition.description(kind).filter(|found| found.text(locale::lang()).is_some());
-        let text = description.map(|found| in_each(|| found.text(locale::lang()).unwrap_or_default().to_owned()));
+        let description = condition.description(kind).filter(|found| found.text(Lang::En).is_some());
+        let text = description.map(|found| Text::each(|lang| found.text(lang).unwrap_or_default().to_owned()));
         let now = description.and_then(|found| found.now.as_deref());
         Assertion { clause, expression: condition.as_str(), text, now }
     }
@@ -104,40 +103,42 @@ impl<'a> Assertion<'a> {
         expr::holds(&truncated::judged(self.expression, &context["result"])?, context, purpose)
     }
 
-    fn statement(&self, context: &Value) -> Option<String> {
-        expr::message(self.text.as_ref()?.get(locale::lang()), context).ok()
+    fn statement(&self, context: &Value) -> Option<Text> {
+        let text = self.text.as_ref()?;
+        let rendered = |lang| locale::within(lang, || expr::message(text.get(lang), context).ok());
+        Some(Text::new(rendered(Lang::Ru)?, rendered(Lang::En)?))
     }
 
     /// The observed value as the end of a message. A boolean would only repeat that the statement is false.
-    fn observed(&self, label: &str, context: &Value) -> String {
+    fn observed(&self, label: &Text, context: &Value) -> Text {
         let shown = self.now.or_else(|| expr::subject(self.expression)).filter(|shown| *shown != "none");
         let found = shown.and_then(|shown| value(shown, context).ok());
         let found = found.filter(|value| !value.is_boolean() && value != "t" && value != "f");
         // The text of `until` already says that something is missing.
         let found = found.filter(|value| self.clause != Clause::Until || !value.is_null());
-        found.map(|value| format!("; {label}: {}", expr::plain_text(&value))).unwrap_or_default()
+        found.map(|value| text!("; {label}: {}", expr::plain_text(&value))).unwrap_or_default()
     }
 
     /// `values` explain a condition without a text.
-    fn waiting(&self, values: &str, context: &Value) -> String {
-        let now = localized!("сейчас", "now");
+    fn waiting(&self, values: &dyn std::fmt::Display, context: &Value) -> Text {
+        let now = text!("сейчас", "now");
         let state = match self.statement(context) {
-            Some(text) if self.clause == Clause::Until => return text + &self.observed(&now, context),
-            Some(text) => text + &self.observed(&now, context),
-            None => format!("`{}`; {now}: {values}", expr::brief(self.expression)),
+            Some(text) if self.clause == Clause::Until => return text!("{text}{}", self.observed(&now, context)),
+            Some(text) => text!("{text}{}", self.observed(&now, context)),
+            None => text!("`{}`; {now}: {values}", expr::brief(self.expression)),
         };
-        localized!("ожидается: {state}", "waiting until {state}")
+        text!("ожидается: {state}", "waiting until {state}")
     }
 
-    fn with_values(&self, expression: &str, values: &Truth) -> String {
+    fn with_values(&self, expression: &str, values: &Truth) -> Text {
         match self.clause {
             Clause::Require => {
-                localized!("нужно `{expression}`, но {values}", "`{expression}` is required, but {values}")
+                text!("нужно `{expression}`, но {values}", "`{expression}` is required, but {values}")
             }
             Clause::Expect | Clause::Until => {
-                localized!("ожидалось `{expression}`, но {values}", "expected `{expression}`, but {values}")
+                text!("ожидалось `{expression}`, но {values}", "expected `{expression}`, but {values}")
             }
-            Clause::Never => localized!(
+            Clause::Never => text!(
                 "`{expression}` не должно выполняться никогда, но {values}",
                 "`{expression}` must never be true, but {values}"
             ),
@@ -145,34 +146,30 @@ impl<'a> Assertion<'a> {
     }
 
     fn violated(&self, truth: &Truth, context: &Value) -> UnmetCondition {
-        let reason = in_each(|| {
-            let Some(text) = self.statement(context) else {
-                return self.with_values(&expr::brief(self.expression), truth);
-            };
-            let start = match self.clause {
-                Clause::Require => localized!("не выполнено условие «{text}»", "the check requires that {text}"),
-                Clause::Expect => localized!("ожидалось: {text}", "expected: {text}"),
-                Clause::Never => localized!("этого не должно происходить: {text}", "this must never happen: {text}"),
-                Clause::Until => text,
-            };
-            start + &self.observed(&localized!("получено", "observed"), context)
+        let stated = self.statement(context).map(|text| match self.clause {
+            Clause::Require => text!("не выполнено условие «{text}»", "the check requires that {text}"),
+            Clause::Expect => text!("ожидалось: {text}", "expected: {text}"),
+            Clause::Never => text!("этого не должно происходить: {text}", "this must never happen: {text}"),
+            Clause::Until => text,
         });
-        let evidence = Some(in_each(|| self.with_values(self.expression, truth))).filter(|full| *full != reason);
-        let waiting = in_each(|| self.waiting(&truth.to_string(), context));
+        let reason = match stated {
+            Some(start) => text!("{start}{}", self.observed(&text!("получено", "observed"), context)),
+            None => self.with_values(&expr::brief(self.expression), truth),
+        };
+        let evidence = Some(self.with_values(self.expression, truth)).filter(|full| *full != reason);
+        let waiting = self.waiting(truth, context);
         UnmetCondition { is_unknown: false, reason, waiting, evidence }
     }
 
     fn unknown(&self, context: &Value) -> UnmetCondition {
-        // An error has its message in the language in which it was created.
-        let error = |words: fn(&ExprError) -> String| self.truth(context).err().as_ref().map(words).unwrap_or_default();
-        let reason = in_each(|| match self.statement(context) {
-            Some(text) => {
-                localized!("неизвестно, верно ли, что {text}: {}", "it is not known whether {text}: {}", error(cause))
-            }
-            None => error(with_remedy),
-        });
-        let evidence = Some(in_each(|| error(with_remedy))).filter(|full| *full != reason);
-        UnmetCondition { is_unknown: true, reason, waiting: in_each(|| self.waiting(&error(cause), context)), evidence }
+        let error = self.truth(context).err();
+        let (cause, full) = error.map(|error| (cause(&error), with_remedy(&error))).unwrap_or_default();
+        let reason = match self.statement(context) {
+            Some(text) => text!("неизвестно, верно ли, что {text}: {cause}", "it is not known whether {text}: {cause}"),
+            None => full.clone(),
+        };
+        let evidence = Some(full).filter(|full| *full != reason);
+        UnmetCondition { is_unknown: true, reason, waiting: self.waiting(&cause, context), evidence }
     }
 }
 

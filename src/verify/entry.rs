@@ -1,6 +1,6 @@
 //! The entry point: verifies a lab on a deployment.
 
-use labrun_lab::{locale, localized};
+use labrun_lab::localized;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -81,7 +81,7 @@ pub enum VerifyError {
         /// The deployment.
         deployment: String,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// The lab runs a program on a node, which the deployment does not support.
     #[error("{}", localized!("лаборатория запускает программу на узле, а в {deployment} это недоступно: {why}", 
@@ -91,7 +91,7 @@ pub enum VerifyError {
         /// The deployment.
         deployment: String,
         /// Why not.
-        why: String,
+        why: Text,
     },
     /// The deployment is incomplete or cannot be reached.
     #[error(transparent)]
@@ -107,7 +107,7 @@ pub enum VerifyError {
         "записанные файлы лежат в {}; если диск полон, освободите место и повторите проверку", "the stored files are in {}; if its disk is full, free some space and verify again", dir.display())))]
     NotKept {
         /// What could not be stored, and why.
-        why: String,
+        why: Text,
         /// The run's folder.
         dir: PathBuf,
     },
@@ -159,8 +159,6 @@ pub(crate) async fn verify_with(
         Some(_) => capabilities::check(loaded, backend).await?,
         None => check(loaded, backend).await?,
     }
-    // The texts of a run that exist in only one language are in English.
-    let _english = locale::english();
     let now = Timestamp::now();
     let runs = options.runs.clone().unwrap_or_else(|| deployment.dir.join("runs"));
     let has_secrets =

@@ -1,7 +1,7 @@
 //! Verification: runs the steps of checks on a deployment, injects faults, runs workloads, evaluates their histories,
 //! and decides verdicts.
 //!
-//! The runner publishes everything as [`event::Event`]s. The terminal, the run store and the report consume them
+//! The runner publishes everything as `Event`s. The terminal, the run store and the report consume them
 //! independently.
 
 pub mod cancel;

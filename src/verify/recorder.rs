@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use super::{Cancel, Canceller, cancellation};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_record::run::RoleChange;
 use labrun_record::secrets::Secrets;
 use labrun_record::{Event, Fact, Source, Stamped, Transcript, texts};
@@ -50,7 +51,7 @@ struct State {
     consumers: Vec<Box<dyn Consumer>>,
     facts: Vec<Fact>,
     roles: Vec<RoleChange>,
-    trouble: Option<String>,
+    trouble: Option<Text>,
     broken_by: Option<Text>,
     secrets: Secrets,
 }
@@ -155,12 +156,12 @@ impl Recorder {
     }
 
     /// Reports that a part of the run could not be stored; the run cannot continue.
-    pub fn fail(&self, why: &str) {
-        self.lock().trouble.get_or_insert_with(|| why.to_owned());
+    pub fn fail(&self, why: &Text) {
+        self.lock().trouble.get_or_insert_with(|| why.clone());
     }
 
     /// Why an event could not be stored, if that happened.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn trouble(&self) -> Option<Text> {
         self.lock().trouble.clone()
     }
 
@@ -178,8 +179,7 @@ impl Recorder {
     /// The infrastructure error that ended the run, if any.
     pub fn broken(&self) -> Option<Text> {
         let state = self.lock();
-        let by_machine = state.broken_by.as_ref().map(texts::infra_text);
-        by_machine.or_else(|| state.trouble.as_deref().map(texts::infra))
+        state.broken_by.as_ref().or(state.trouble.as_ref()).map(texts::infra)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -196,8 +196,14 @@ impl State {
         for consumer in &mut self.consumers {
             if let Err(error) = consumer.receive(&stamped) {
                 let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-                let cause = if is_full { "the disk is full: " } else { "" };
-                self.trouble.get_or_insert_with(|| format!("{cause}an event could not be stored: {error}"));
+                let cause =
+                    if is_full { text!("диск заполнен: ", "the disk is full: ") } else { Text::default() };
+                self.trouble.get_or_insert_with(|| {
+                    text!(
+                        "{cause}не удалось сохранить событие: {error}",
+                        "{cause}an event could not be stored: {error}"
+                    )
+                });
             }
         }
     }
@@ -254,6 +260,6 @@ mod tests {
         let recorder = Recorder::new(vec![Box::new(FullDisk), Box::new(received.clone())]);
         recorder.publish(finished());
         assert_eq!(received.0.lock().unwrap().len(), 1);
-        assert!(recorder.trouble().unwrap().contains("could not be stored"));
+        assert!(recorder.trouble().unwrap().en().contains("could not be stored"));
     }
 }

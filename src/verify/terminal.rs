@@ -200,7 +200,7 @@ mod tests {
             waited_ms,
             deadline_ms: 60_000,
         };
-        let reason = Some(texts::displayed("expected `lost == []`, but lost = [7]"));
+        let reason = Some(Text::of("expected `lost == []`, but lost = [7]"));
         for (at_ms, event) in [
             (0, Event::PartStarted { part: "failover".into(), title: title("Failover") }),
             (0, Event::CheckStarted { part: "failover".into(), check: "failover".into(), title: title("Leader lost") }),

@@ -1,19 +1,17 @@
-//! Checks that findings about labs are in the user's language.
+//! Checks that findings about labs have both languages.
 
+use labrun::lab::Diagnostic;
 use labrun::lab::model::Lang;
-use labrun::lab::{Diagnostic, locale};
 
-/// Fails if `find` returns an English text, although the user's language is Russian.
+/// Fails if a finding has a text without Russian words.
 #[track_caller]
 pub fn assert_in_russian(find: impl Fn() -> Vec<Diagnostic>) {
-    let texts = locale::within(Lang::Ru, || {
-        let of = |finding: Diagnostic| {
-            let labels = finding.labels.into_iter().map(|(_, label)| label).filter(|label| !label.is_empty());
-            [finding.message].into_iter().chain(finding.help).chain(labels).collect::<Vec<_>>()
-        };
-        find().into_iter().flat_map(of).collect::<Vec<_>>().join("\0")
-    });
-    let is_english = |text: &&str| !text.contains(|c: char| ('а'..='я').contains(&c));
-    let english: Vec<&str> = texts.split('\0').filter(|text| !text.is_empty()).filter(is_english).collect();
+    let of = |finding: Diagnostic| {
+        [finding.message].into_iter().chain(finding.help).chain(finding.labels.into_iter().map(|(_, label)| label))
+    };
+    let texts = find().into_iter().flat_map(of).filter(|text| !text.is_empty());
+    let english = Vec::from_iter(texts.filter(|text| !text.get(Lang::Ru).contains(|c| ('а'..='я').contains(&c))));
     assert!(english.is_empty(), "{english:#?}");
+    let mixed = find().into_iter().flat_map(of).filter(|text| text.get(Lang::Ru).contains("did you mean"));
+    assert_eq!(Vec::from_iter(mixed), [""; 0]);
 }

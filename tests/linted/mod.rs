@@ -10,7 +10,6 @@ mod variants;
 
 use labrun::lab::Diagnostic;
 use labrun::lab::diagnostic::Code;
-use labrun::lab::model::Lang;
 use labrun::lint::{Expected, lint_for_lab};
 use libtest_mimic::Trial;
 
@@ -36,7 +35,7 @@ pub fn trials() -> Vec<Trial> {
 /// The findings, except the one about the single server of the DCS, which the working projects have, too.
 fn findings(variant: &Variant) -> Vec<Diagnostic> {
     let found = match lint_for_lab(variant.write().path(), &Expected::default()) {
-        Ok((found, _)) => found.findings.iter().map(|finding| finding.diagnostic(Lang::En)).collect(),
+        Ok((found, _)) => found.findings.iter().map(|finding| finding.diagnostic()).collect(),
         Err(error) => vec![error],
     };
     found.into_iter().filter(|finding| finding.code != Code::OneZookeeper).collect()
@@ -53,7 +52,7 @@ fn the_linter_agrees() {
         let errors = || found.iter().filter(|finding| !finding.warning);
         let says_rejected = |finding: &Diagnostic| {
             [Code::InvalidCompose, Code::NotYaml].contains(&finding.code)
-                || finding.message.starts_with("HAProxy does not start")
+                || finding.message.en().starts_with("HAProxy does not start")
         };
         let outcome = |stage| stored.get(stage, &variant.name);
         let mistake = match (outcome(Stage::Program), outcome(Stage::Containers)) {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use labrun::lab::model::Lang;
+use labrun::lab::text;
 use labrun::record::Run;
 use serde_json::json;
 
@@ -189,7 +190,7 @@ fn stored_advice_is_shown_only_if_it_is_about_the_longest_phase() {
 
 #[test]
 fn another_phase_than_the_longest_is_shown_with_its_cause() {
-    let cause = labrun::record::texts::both("старый лидер", "the old leader");
+    let cause = text!("старый лидер", "the old leader");
     let run = with(|run| run.outages[0].causes = [("first_ack".to_owned(), cause.clone())].into());
     for lang in [Lang::En, Lang::Ru] {
         assert!(report(&run, lang).markdown.contains(&format!("): {}.", cause.get(lang))));

@@ -58,8 +58,9 @@ const LONGEST_FILE: usize = 500;
 fn every_folder_in_src_is_a_library_with_its_root_beside_its_manifest() {
     let entries = std::fs::read_dir(root().join("src")).unwrap().map(|entry| entry.unwrap().path());
     let entries = entries.filter(|path| !path.ends_with("main.rs") && !path.ends_with("lib.rs"));
-    let libraries =
-        entries.chain(["agent/core", "agent/etcd", "agent/formats", "agent/http", "agent/tls"].map(|folder| root().join(folder)));
+    let libraries = entries.chain(
+        ["agent/core", "agent/etcd", "agent/formats", "agent/http", "agent/tls"].map(|folder| root().join(folder)),
+    );
     let files = libraries.flat_map(|folder| [folder.join("Cargo.toml"), folder.join("lib.rs")]);
     let missing = files.filter(|file| !file.exists()).map(|file| format!("{} is missing", file.display()));
     assert_none(&missing.collect::<Vec<_>>());

@@ -109,7 +109,7 @@ fn empty_results_prove_nothing() {
     lab.gives(&[&format!("{rejected}, during: 2s")], "inconclusive", "the statement failed");
     let quiet = "logs: {on: db, matches: PANIC}, expect: [count == 0]";
     lab.gives(&[quiet], "pass", "");
-    std::fs::remove_file(labrun::deploy::state::find(&lab.0.output, None).unwrap().nodes[0].log()).unwrap();
+    std::fs::remove_file(labrun::deploy::state::find(&lab.0.output, None).unwrap().nodes[0].log().en()).unwrap();
     lab.gives(&[quiet], "inconclusive", "the log of db");
 }
 

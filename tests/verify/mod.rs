@@ -1,7 +1,7 @@
 //! Verifies labs on real servers with the `labrun` program: correct, misconfigured, interrupted and
 //! killed.
 //!
-//! `labrun` finds `labrun-agent` in its own folder, so build the whole workspace first.
+//! `labrun` finds `labrun-agent` in its own folder, so run them without `-p`, which builds both.
 
 mod actions;
 mod bad_agents;
@@ -26,6 +26,7 @@ mod prompts;
 mod requests;
 mod roles;
 mod run;
+mod russian;
 mod safety;
 mod series;
 mod services;

@@ -189,7 +189,9 @@ impl State {
     fn take(&mut self, words: &[Word]) -> bool {
         match (words[0].text.as_str(), words.get(1)) {
             ("mode", Some(mode)) => self.http = (mode.text == "http").then(|| words[0].span.start..mode.span.end),
-            ("timeout", Some(kind)) if kind.text == "check" => self.check_timeout = words.get(2).map(|it| it.text.clone()),
+            ("timeout", Some(kind)) if kind.text == "check" => {
+                self.check_timeout = words.get(2).map(|it| it.text.clone())
+            }
             ("default-server", _) => self.server.take(&words[1..]),
             _ => return self.check.take(words),
         }

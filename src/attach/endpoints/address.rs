@@ -2,7 +2,7 @@
 
 use std::net::{SocketAddr, ToSocketAddrs};
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// An address whose name is not resolved yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,9 +17,9 @@ pub struct Address {
 
 impl Address {
     /// Parses an address. The path of a URL is ignored, since Patroni's `api_url` has one.
-    pub fn parse(text: &str) -> Result<Address, String> {
+    pub fn parse(text: &str) -> Result<Address, Text> {
         if text.contains('@') {
-            return Err(localized!(
+            return Err(text!(
                 "в адресе не должно быть имени пользователя и пароля",
                 "an address must not contain a user or a password"
             ));
@@ -31,27 +31,27 @@ impl Address {
         };
         let (host, port) =
             host_and_port(rest).and_then(|(host, port)| Some((host, port.or(usual_port)?))).ok_or_else(|| {
-                localized!("`{text}` — не адрес вида ХОСТ:ПОРТ", "cannot resolve `{text}`: it is not HOST:PORT")
+                text!("`{text}` — не адрес вида ХОСТ:ПОРТ", "cannot resolve `{text}`: it is not HOST:PORT")
             })?;
         Ok(Address { host, port, is_encrypted })
     }
 
     /// Parses the address of a server that does not use HTTP.
-    pub fn without_scheme(text: &str) -> Result<Address, String> {
+    pub fn without_scheme(text: &str) -> Result<Address, Text> {
         Some(Address::parse(text)?).filter(|address| address.is_encrypted.is_none()).ok_or_else(|| {
-            localized!("вместо `{text}` здесь нужен просто ХОСТ:ПОРТ", "write only HOST:PORT instead of `{text}`")
+            text!("вместо `{text}` здесь нужен просто ХОСТ:ПОРТ", "write only HOST:PORT instead of `{text}`")
         })
     }
 
     /// The first address of the host, preferably IPv4.
-    pub fn resolve(&self) -> Result<SocketAddr, String> {
+    pub fn resolve(&self) -> Result<SocketAddr, Text> {
         let host = &self.host;
-        let found = (host.as_str(), self.port).to_socket_addrs().map_err(|error| {
-            localized!("не удалось найти хост `{host}`: {error}", "cannot resolve `{host}`: {error}")
-        })?;
+        let found = (host.as_str(), self.port)
+            .to_socket_addrs()
+            .map_err(|error| text!("не удалось найти хост `{host}`: {error}", "cannot resolve `{host}`: {error}"))?;
         found
             .min_by_key(|address| !address.is_ipv4())
-            .ok_or_else(|| localized!("у `{host}` нет адреса", "`{host}` has no address"))
+            .ok_or_else(|| text!("у `{host}` нет адреса", "`{host}` has no address"))
     }
 }
 
@@ -83,7 +83,7 @@ mod tests {
         for bad in ["db1", "db1:x", ":1", "ftp://db1:1", "db1:70000", "-oProxyCommand:1", "[::1]1"] {
             assert!(of(bad).is_err(), "{bad}");
         }
-        assert!(!of("http://me:hidden@db1:1").unwrap_err().contains("hidden"));
+        assert!(!of("http://me:hidden@db1:1").unwrap_err().en().contains("hidden"));
         assert!(Address::without_scheme("https://db1:5432").is_err());
     }
 }

@@ -8,7 +8,7 @@ use super::address::{host_and_port, is_host};
 use super::file::absolute;
 use super::logins::Logins;
 use labrun_deploy::Entry;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 const USUAL_PORT: u16 = 5432;
 const USED: [&str; 8] = ["host", "port", "dbname", "user", "sslmode", "sslrootcert", "sslcert", "sslkey"];
@@ -26,7 +26,7 @@ pub struct Parsed {
 }
 
 /// Parses an entry point.
-pub fn parse(text: &str) -> Result<Parsed, String> {
+pub fn parse(text: &str) -> Result<Parsed, Text> {
     let text = text.trim();
     let keys = match text.strip_prefix("postgresql://").or_else(|| text.strip_prefix("postgres://")) {
         Some(rest) => of_uri(rest),
@@ -34,34 +34,34 @@ pub fn parse(text: &str) -> Result<Parsed, String> {
         None => of_hosts(text),
     };
     let malformed = || {
-        localized!(
+        text!(
             "нужен ХОСТ:ПОРТ, либо строка или URI libpq с хостами TCP",
             "it must be HOST:PORT, or a libpq string or URI with TCP hosts"
         )
     };
     let keys = keys.ok_or_else(malformed)?;
     if keys.contains_key("password") {
-        return Err(localized!(
+        return Err(text!(
             "здесь не должно быть пароля: используйте PGPASSWORD, .pgpass или password_file",
             "it must not contain a password; use PGPASSWORD, .pgpass or password_file"
         ));
     }
     if let Some(key) = keys.keys().find(|key| !USED.contains(&key.as_str()) && !IGNORED.contains(&key.as_str())) {
-        return Err(localized!("параметр `{key}` не поддерживается", "the parameter `{key}` is not supported"));
+        return Err(text!("параметр `{key}` не поддерживается", "the parameter `{key}` is not supported"));
     }
     if keys.get("sslmode").is_some_and(|mode| !SSL_MODES.contains(&mode.as_str())) {
-        return Err(localized!("sslmode должен быть одним из: {}", "sslmode must be one of: {}", SSL_MODES.join(", ")));
+        return Err(text!("sslmode должен быть одним из: {}", "sslmode must be one of: {}", SSL_MODES.join(", ")));
     }
     Ok(Parsed { hosts: hosts(&keys).ok_or_else(malformed)?, keys })
 }
 
 impl Parsed {
     /// The entry point with the certificates of the cluster, unless it has its own.
-    pub fn entry(self, name: &str, logins: &Logins) -> Result<Entry, String> {
+    pub fn entry(self, name: &str, logins: &Logins) -> Result<Entry, Text> {
         let key = |name: &str| self.keys.get(name).map(String::as_str);
         let user = logins.username();
         if let Some(other) = key("user").filter(|other| *other != user) {
-            return Err(localized!(
+            return Err(text!(
                 "указан пользователь {other}, а labrun везде входит как {user}",
                 "it names the user {other}, but labrun logs in as {user} everywhere"
             ));
@@ -173,7 +173,7 @@ mod tests {
     fn a_password_is_refused_and_not_repeated() {
         for text in ["host=a password=hidden", "postgres://me:hidden/?@a/db", "postgres://a/db?password=hidden"] {
             let why = parse(text).unwrap_err();
-            assert!(why.contains("must not contain a password") && !why.contains("hidden"), "{why}");
+            assert!(why.en().contains("must not contain a password") && !why.en().contains("hidden"), "{why}");
         }
     }
 

@@ -8,7 +8,7 @@ use super::file::absolute;
 use super::patroni::{self, Patroni};
 use super::service::{self, Service};
 use super::{Endpoint, EndpointsFile, Login, User, pgpass};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_observe::access::{Server, Tls};
 use labrun_topology::Credentials;
 
@@ -55,15 +55,12 @@ pub struct Logins<'a> {
 }
 
 /// Finds the keys that contradict each other.
-pub fn check(file: &EndpointsFile) -> Result<(), String> {
-    let both = |place: &str, a: &str, b: &str| {
-        Err(localized!(
-            "в {place} указаны и {a}, и {b}, а нужно что-то одно",
-            "{place} has both {a} and {b}; use only one"
-        ))
+pub fn check(file: &EndpointsFile) -> Result<(), Text> {
+    let both = |place: &Text, a: &str, b: &str| {
+        Err(text!("в {place} указаны и {a}, и {b}, а нужно что-то одно", "{place} has both {a} and {b}; use only one"))
     };
     if file.user.is_some() && file.superuser.is_some() {
-        return both(&localized!("файле", "the file"), "user", "superuser");
+        return both(&text!("файле", "the file"), "user", "superuser");
     }
     let of_user = |user: &User| Login {
         password_env: user.password_env.clone(),
@@ -85,10 +82,10 @@ pub fn check(file: &EndpointsFile) -> Result<(), String> {
     }));
     for (place, login) in logins.into_iter().filter_map(|(place, login)| Some((place, login?))) {
         if login.password_env.is_some() && login.password_file.is_some() {
-            return both(place, "password_env", "password_file");
+            return both(&place.into(), "password_env", "password_file");
         }
         if login.key.is_some() && login.cert.is_none() {
-            return Err(localized!("в {place} указан key, но нет cert", "{place} has a key, but no cert"));
+            return Err(text!("в {place} указан key, но нет cert", "{place} has a key, but no cert"));
         }
     }
     Ok(())
@@ -96,14 +93,14 @@ pub fn check(file: &EndpointsFile) -> Result<(), String> {
 
 impl<'a> Logins<'a> {
     /// The sources for a file with absolute paths.
-    pub fn new(file: &'a EndpointsFile, variables: Variables<'a>) -> Result<Logins<'a>, String> {
+    pub fn new(file: &'a EndpointsFile, variables: Variables<'a>) -> Result<Logins<'a>, Text> {
         let patroni = patroni::read(file.patroni_file.as_deref(), variables)?;
         Ok(Logins { file, named: variables, variables, service: service::read(variables)?, patroni })
     }
 
     /// The same for `--attach`. A file with `superuser` and without `patroni_file`, or with only services, is complete:
     /// variables that are set for other programs must not change what it means.
-    pub fn for_lab(file: &'a EndpointsFile, variables: Variables<'a>) -> Result<Logins<'a>, String> {
+    pub fn for_lab(file: &'a EndpointsFile, variables: Variables<'a>) -> Result<Logins<'a>, Text> {
         let has_cluster = file.nodes.values().any(|node| !matches!(node, Endpoint::Service { .. }));
         if file.patroni_file.is_some() || (file.superuser.is_none() && has_cluster) {
             return Logins::new(file, variables);
@@ -123,7 +120,7 @@ impl<'a> Logins<'a> {
     }
 
     /// The users and passwords. `hosts` are looked up in `.pgpass`, and the first one with a password counts for all.
-    pub fn credentials(&self, hosts: &[(String, u16)]) -> Result<Credentials, String> {
+    pub fn credentials(&self, hosts: &[(String, u16)]) -> Result<Credentials, Text> {
         let (user, username) = (self.file.superuser.as_ref().or(self.file.user.as_ref()), self.username());
         let database = user.and_then(|user| user.database.clone()).or_else(|| self.variable("PGDATABASE"));
         let of_pgpass = || {
@@ -182,23 +179,23 @@ impl<'a> Logins<'a> {
     }
 
     /// How a REST API is reached.
-    pub fn rest(&self, address: &Address) -> Result<Server, String> {
+    pub fn rest(&self, address: &Address) -> Result<Server, Text> {
         self.http("rest", address, self.given(self.file.rest.as_ref())?.or(self.patroni.rest.clone()))
     }
 
     /// How an etcd server is reached.
-    pub fn etcd(&self, address: &Address) -> Result<Server, String> {
+    pub fn etcd(&self, address: &Address) -> Result<Server, Text> {
         let is_encrypted = address.is_encrypted.or(self.patroni.is_etcd_encrypted.then_some(true));
         let given = self.given(self.file.etcd.as_ref())?.or(self.patroni.etcd.clone());
         self.http("etcd", &Address { is_encrypted, ..address.clone() }, given)
     }
 
     /// How HAProxy's statistics are reached.
-    pub fn statistics(&self, address: &Address, login: Option<&Login>) -> Result<Server, String> {
+    pub fn statistics(&self, address: &Address, login: Option<&Login>) -> Result<Server, Text> {
         self.http("stats_login", address, self.given(login)?)
     }
 
-    fn http(&self, place: &str, address: &Address, given: Given) -> Result<Server, String> {
+    fn http(&self, place: &str, address: &Address, given: Given) -> Result<Server, Text> {
         let login = login(place, &given)?;
         // Without TLS, it does not matter whether the certificates can be read.
         let tls = self.tls(if address.is_encrypted == Some(false) { Given::default() } else { given });
@@ -226,19 +223,19 @@ impl<'a> Logins<'a> {
     }
 
     /// What the file says about a server.
-    fn given(&self, login: Option<&Login>) -> Result<Given, String> {
+    fn given(&self, login: Option<&Login>) -> Result<Given, Text> {
         let Login { username, password_env, password_file, ca, cert, key } = login.cloned().unwrap_or_default();
         let password = self.password(password_env.as_deref(), password_file.as_deref())?;
         Ok(Given { username, password, ca, client: cert.map(|cert| (cert, key)) }.or(self.common()))
     }
 
-    fn password(&self, variable: Option<&str>, file: Option<&Path>) -> Result<Option<String>, String> {
+    fn password(&self, variable: Option<&str>, file: Option<&Path>) -> Result<Option<String>, Text> {
         match (variable, file) {
             (Some(name), _) => (self.named)(name).map(Some).ok_or_else(|| {
-                localized!("не задана переменная окружения {name}", "the environment variable {name} is not set")
+                text!("не задана переменная окружения {name}", "the environment variable {name} is not set")
             }),
             (None, Some(file)) => {
-                let text = super::text(file).map_err(|error| format!("{}: {error}", file.display()))?;
+                let text = super::text(file).map_err(|error| text!("{}: {error}", file.display()))?;
                 Ok(Some(text.trim_end_matches(['\r', '\n']).to_owned()))
             }
             (None, None) => Ok(None),
@@ -263,15 +260,15 @@ fn unset(_name: &str) -> Option<String> {
     None
 }
 
-fn login(place: &str, given: &Given) -> Result<Option<(String, String)>, String> {
+fn login(place: &str, given: &Given) -> Result<Option<(String, String)>, Text> {
     match (given.username.clone(), given.password.clone()) {
         (Some(username), Some(password)) => Ok(Some((username, password))),
         (None, None) => Ok(None),
-        (Some(username), None) => Err(localized!(
+        (Some(username), None) => Err(text!(
             "{place}: нет пароля для пользователя {username}",
             "{place}: there is no password for the user {username}"
         )),
-        (None, Some(_)) => Err(localized!(
+        (None, Some(_)) => Err(text!(
             "{place}: есть пароль, но нет имени пользователя",
             "{place}: there is a password, but no user name"
         )),

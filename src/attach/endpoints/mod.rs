@@ -28,7 +28,7 @@ use labrun_deploy::deployment::reach;
 use labrun_lab::locale::counted;
 use labrun_lab::model::Topology;
 use labrun_lab::yaml::MAX_BYTES;
-use labrun_lab::{Code, Diagnostic, Kind, Validation, localized, schema};
+use labrun_lab::{Code, Diagnostic, Kind, Text, Validation, schema, text};
 use labrun_observe::access::Server;
 
 /// The schema of a file of endpoints. Committed as `schema/endpoints.schema.json`.
@@ -49,11 +49,11 @@ pub fn is_endpoints_file(text: &str) -> bool {
 
 /// Reads a file of endpoints. It resolves no names and reads no passwords.
 pub fn parse(path: &Path) -> Result<EndpointsFile, AttachError> {
-    let bad = |why: String| AttachError::BadEndpoints { path: path.to_owned(), why };
-    let text = text(path).map_err(|error| bad(error.to_string()))?;
+    let bad = |why: Text| AttachError::BadEndpoints { path: path.to_owned(), why };
+    let text = text(path).map_err(|error| bad(Text::of(&error)))?;
     let file: EndpointsFile = serde_saphyr::from_str(&text).map_err(|error| {
         // The following lines quote the file, in which somebody may have written a password.
-        bad(error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned())
+        bad(Text::Same(error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned()))
     })?;
     check(&file).map_err(bad)?;
     Ok(file)
@@ -66,31 +66,36 @@ pub fn validate(source: &str) -> Option<Validation> {
     let (summary, diagnostics) = match parse(path) {
         Ok(file) => {
             let nodes = counted(file.nodes.len(), ["узел", "узла", "узлов"], ["node", "nodes"]);
-            (Some(localized!("файл с адресами: {nodes}", "file of endpoints: {nodes}")), Vec::new())
+            (Some(text!("файл с адресами: {nodes}", "file of endpoints: {nodes}")), Vec::new())
         }
         Err(error) => {
             let help = miette::Diagnostic::help(&error).map(|help| help.to_string());
-            (None, vec![Diagnostic::error(Code::BadEndpoints, error.to_string()).maybe_advice(help)])
+            (None, vec![Diagnostic::error(Code::BadEndpoints, Text::of(&error)).maybe_advice(help.map(Text::Same))])
         }
     };
-    Some(Validation { source: source.to_owned(), kind: Kind::Endpoints, summary, diagnostics })
+    Some(Validation {
+        source: source.to_owned(),
+        kind: Kind::Endpoints,
+        summary: summary.as_ref().map(Text::to_string),
+        diagnostics,
+    })
 }
 
 /// Finds the mistakes that the file alone shows.
-fn check(file: &EndpointsFile) -> Result<(), String> {
+fn check(file: &EndpointsFile) -> Result<(), Text> {
     if file.labrun != FORMAT {
-        return Err(localized!(
+        return Err(text!(
             "указан формат `{}`, а этот labrun поддерживает `{FORMAT}`",
             "its format is `{}`, this labrun supports `{FORMAT}`",
             file.labrun
         ));
     }
     if file.scope.is_none() && file.nodes.values().any(|node| !matches!(node, Endpoint::Service { .. })) {
-        return Err(localized!("для кластера нужен `scope`", "a cluster needs `scope`"));
+        return Err(text!("для кластера нужен `scope`", "a cluster needs `scope`"));
     }
     logins::check(file)?;
     for (name, text) in &file.entries {
-        entry::parse(text).map_err(|why| format!("entries.{name}: {why}"))?;
+        entry::parse(text).map_err(|why| text!("entries.{name}: {why}"))?;
     }
     nodes::check(file)
 }
@@ -106,14 +111,14 @@ pub(crate) fn read(path: &Path, lab: &Topology) -> Result<Cluster, AttachError> 
 }
 
 /// Resolves the names, finds the logins, and registers how each server is reached.
-pub(crate) fn describe(file: &EndpointsFile, base: &Path, name: &str, lab: &Topology) -> Result<Cluster, String> {
+pub(crate) fn describe(file: &EndpointsFile, base: &Path, name: &str, lab: &Topology) -> Result<Cluster, Text> {
     check(file)?;
     let file = file.with_absolute_paths(base);
     let logins = Logins::new(&file, &variable)?;
     registered(&file, &logins, name, lab)
 }
 
-fn registered(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology) -> Result<Cluster, String> {
+fn registered(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology) -> Result<Cluster, Text> {
     let cluster = nodes::cluster(file, logins, name, lab)?;
     cluster.reach.register()?;
     Ok(cluster)
@@ -133,9 +138,9 @@ fn reach_one(
     file: &EndpointsFile,
     base: &Path,
     address: &str,
-    server: impl Fn(&Logins, &Address) -> Result<Server, String>,
+    server: impl Fn(&Logins, &Address) -> Result<Server, Text>,
 ) -> Result<SocketAddr, AttachError> {
-    let reached = || -> Result<SocketAddr, String> {
+    let reached = || -> Result<SocketAddr, Text> {
         let (file, address) = (file.with_absolute_paths(base), Address::parse(address)?);
         logins::check(&file)?;
         let resolved = address.resolve()?;
@@ -152,7 +157,7 @@ fn variable(name: &str) -> Option<String> {
 /// The text of a file, which is refused before it is read where it is larger than a lab may be.
 fn text(path: &Path) -> std::io::Result<String> {
     if std::fs::metadata(path)?.len() > MAX_BYTES {
-        return Err(std::io::Error::other(localized!(
+        return Err(std::io::Error::other(text!(
             "файл больше {} КиБ",
             "the file is larger than {} KiB",
             MAX_BYTES / 1024

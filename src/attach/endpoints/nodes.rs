@@ -12,18 +12,18 @@ use super::{Endpoint, EndpointsFile, entry};
 use crate::cluster::{Cluster, Member, empty_topology};
 use crate::services;
 use labrun_deploy::{NodeCommands, NodeControl, Reach};
-use labrun_lab::localized;
 use labrun_lab::model::{AgentKind, Topology};
+use labrun_lab::{Text, text};
 use labrun_observe::access::Server;
 use labrun_observe::haproxy::Page;
 use labrun_topology::Service;
 
 /// Finds the mistakes in the nodes without resolving their names.
-pub fn check(file: &EndpointsFile) -> Result<(), String> {
-    file.nodes.iter().try_for_each(|(name, node)| check_node(node).map_err(|why| format!("{name}: {why}")))?;
+pub fn check(file: &EndpointsFile) -> Result<(), Text> {
+    file.nodes.iter().try_for_each(|(name, node)| check_node(node).map_err(|why| text!("{name}: {why}")))?;
     let has = |is: fn(&Endpoint) -> bool| file.nodes.values().any(is);
     if has(|node| matches!(node, Endpoint::Etcd { .. })) && has(|node| matches!(node, Endpoint::Zookeeper { .. })) {
-        return Err(localized!(
+        return Err(text!(
             "у кластера одно хранилище: либо etcd, либо ZooKeeper",
             "a cluster has one store: either etcd or ZooKeeper"
         ));
@@ -31,14 +31,14 @@ pub fn check(file: &EndpointsFile) -> Result<(), String> {
     Ok(())
 }
 
-fn check_node(node: &Endpoint) -> Result<(), String> {
+fn check_node(node: &Endpoint) -> Result<(), Text> {
     let (without_scheme, of_http): (Vec<&String>, Option<&String>) = match node {
         Endpoint::Zookeeper { client, .. } => (vec![client], None),
         Endpoint::Etcd { client, .. } => (Vec::new(), Some(client)),
         Endpoint::Postgres { sql, rest, .. } => (vec![sql], Some(rest)),
         Endpoint::Haproxy { sql, stats, .. } => (vec![sql], stats.as_ref()),
         Endpoint::Service { ports, .. } if ports.is_empty() => {
-            return Err(localized!(
+            return Err(text!(
                 "нужен хотя бы один порт, чтобы видеть, работает ли сервис",
                 "it needs a port that shows whether it is running"
             ));
@@ -50,12 +50,12 @@ fn check_node(node: &Endpoint) -> Result<(), String> {
 }
 
 /// The cluster of a checked file with absolute paths.
-pub fn cluster(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology) -> Result<Cluster, String> {
+pub fn cluster(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology) -> Result<Cluster, Text> {
     let (mut commands, mut hosts, mut nodes) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
     let (mut reach, mut page, mut sql_hosts) = (Reach::default(), None, Vec::new());
     for (name, endpoint) in &file.nodes {
         let (member, own) =
-            node(name, endpoint, lab, logins, &mut reach.servers).map_err(|why| format!("{name}: {why}"))?;
+            node(name, endpoint, lab, logins, &mut reach.servers).map_err(|why| text!("{name}: {why}"))?;
         nodes.push(member);
         commands.insert(name.clone(), own);
         match endpoint {
@@ -75,7 +75,7 @@ pub fn cluster(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology
     }
     for (name, text) in &file.entries {
         let entry = entry::parse(text).and_then(|parsed| parsed.entry(name, logins));
-        let entry = entry.map_err(|why| format!("entries.{name}: {why}"))?;
+        let entry = entry.map_err(|why| text!("entries.{name}: {why}"))?;
         sql_hosts.extend(entry.hosts.iter().cloned());
         reach.entries.push(entry);
     }
@@ -108,7 +108,7 @@ fn node(
     lab: &Topology,
     logins: &Logins,
     servers: &mut Vec<(SocketAddr, Server)>,
-) -> Result<(Member, NodeCommands), String> {
+) -> Result<(Member, NodeCommands), Text> {
     let member = |service: Service, main: SocketAddr, side: Option<SocketAddr>| Member {
         name: name.to_owned(),
         service,
@@ -120,13 +120,13 @@ fn node(
         container: None,
         settings: None,
     };
-    let mut reached = |text: &str, server: &dyn Fn(&Address) -> Result<Server, String>| {
+    let mut reached = |text: &str, server: &dyn Fn(&Address) -> Result<Server, Text>| {
         let address = Address::parse(text)?;
         let resolved = address.resolve()?;
         servers.push((resolved, server(&address)?));
-        Ok::<_, String>(resolved)
+        Ok::<_, Text>(resolved)
     };
-    let of_sql = |address: &Address| Ok::<_, String>(logins.sql(&address.host));
+    let of_sql = |address: &Address| Ok::<_, Text>(logins.sql(&address.host));
     match endpoint {
         Endpoint::Zookeeper { client, commands } => {
             let main = resolved(client)?;
@@ -161,7 +161,7 @@ fn node(
     }
 }
 
-fn resolved(text: &str) -> Result<SocketAddr, String> {
+fn resolved(text: &str) -> Result<SocketAddr, Text> {
     Address::parse(text)?.resolve()
 }
 

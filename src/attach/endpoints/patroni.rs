@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::file::absolute;
 use super::logins::{Given, Variables};
 use labrun_formats::config;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 const SUPERUSER: &str = "postgresql/authentication/superuser";
 
@@ -25,28 +25,28 @@ pub struct Patroni {
 }
 
 /// Reads the file or the folder, if there is one, and the variables.
-pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, String> {
+pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, Text> {
     let Some(path) = path else { return Ok(of(&Value::Null, Path::new("."), variables)) };
     let shown = path.display();
     let text = match path.is_dir() {
         true => merged(path)?,
-        false => super::text(path).map_err(|error| format!("{shown}: {error}"))?,
+        false => super::text(path).map_err(|error| text!("{shown}: {error}"))?,
     };
     // Patroni accepts repeated keys.
     let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
     let settings: Value = serde_saphyr::from_str_with_options(&text, options).map_err(|error| {
         // The parser's message quotes the file, which contains passwords.
         let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
-        localized!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")
+        text!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")
     })?;
     Ok(of(&settings, path.parent().unwrap_or(Path::new(".")), variables))
 }
 
 /// The files of a folder as one text.
-fn merged(folder: &Path) -> Result<String, String> {
-    let invalid = |file: String| localized!("{file}: ошибка в YAML", "{file}: this is not valid YAML");
+fn merged(folder: &Path) -> Result<String, Text> {
+    let invalid = |file: String| text!("{file}: ошибка в YAML", "{file}: this is not valid YAML");
     config::print(folder, []).map_err(|error| match error {
-        config::Error::Unreadable { path, source } => format!("{}: {source}", path.display()),
+        config::Error::Unreadable { path, source } => text!("{}: {source}", path.display()),
         config::Error::Yaml { file, .. } => invalid(file),
         _ => invalid(folder.display().to_string()),
     })

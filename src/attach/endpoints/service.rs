@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::logins::Variables;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The parameters that labrun uses, with the variables that they override.
 const PARAMETERS: [(&str, &str); 8] = [
@@ -26,7 +26,7 @@ const SYSTEM_FOLDERS: [&str; 2] = ["/etc/postgresql-common", "/etc/sysconfig/pgs
 pub type Service = BTreeMap<&'static str, String>;
 
 /// The service that `PGSERVICE` names, from the first file that has it.
-pub fn read(variables: Variables) -> Result<Service, String> {
+pub fn read(variables: Variables) -> Result<Service, Text> {
     let variable = |name: &str| variables(name).filter(|value| !value.is_empty());
     let Some(name) = variable("PGSERVICE") else { return Ok(Service::new()) };
     let named = variable("PGSERVICEFILE").map(PathBuf::from);
@@ -38,16 +38,16 @@ pub fn read(variables: Variables) -> Result<Service, String> {
         let text = match super::text(file) {
             Ok(text) => text,
             Err(error) if error.kind() == ErrorKind::NotFound && named.as_ref() != Some(file) => continue,
-            Err(error) => return Err(format!("PGSERVICE: {shown}: {error}")),
+            Err(error) => return Err(text!("PGSERVICE: {shown}: {error}")),
         };
         let malformed =
-            |line| localized!("{shown}:{line}: нужно ПАРАМЕТР=ЗНАЧЕНИЕ", "{shown}:{line}: expected PARAMETER=VALUE");
+            |line| text!("{shown}:{line}: нужно ПАРАМЕТР=ЗНАЧЕНИЕ", "{shown}:{line}: expected PARAMETER=VALUE");
         if let Some(service) = section(&text, &name).map_err(malformed)? {
             return Ok(service);
         }
     }
     let files = files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", ");
-    Err(localized!("PGSERVICE: службы `{name}` нет в {files}", "PGSERVICE: there is no service `{name}` in {files}"))
+    Err(text!("PGSERVICE: службы `{name}` нет в {files}", "PGSERVICE: there is no service `{name}` in {files}"))
 }
 
 /// The section with this name, or the number of a malformed line in it. As in libpq, a parameter's first value counts.

@@ -155,8 +155,8 @@ fn a_service_wins_over_variables_and_is_not_quoted() {
         found.map(|it| format!("{} {} {}", it.superuser, it.superuser_password, it.database.as_deref().unwrap()))
     };
     assert_eq!([login("shop").unwrap(), login("common").unwrap()], ["app a=b mine", "mine  all"]);
-    assert!(login("broken").unwrap_err().ends_with(".pg_service.conf:8: expected PARAMETER=VALUE"));
-    assert!(login("sho").unwrap_err().contains("no service `sho`"));
+    assert!(login("broken").unwrap_err().en().ends_with(".pg_service.conf:8: expected PARAMETER=VALUE"));
+    assert!(login("sho").unwrap_err().en().contains("no service `sho`"));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_broken_patroni_file_is_not_quoted() {
     let (dir, file) = site("patroni_file: patroni.yml");
     std::fs::write(dir.path().join("patroni.yml"), "password: [hidden\n").unwrap();
     let why = Logins::new(&file, &|_| None).err().unwrap();
-    assert!(why.contains("not valid YAML") && !why.contains("hidden"), "{why}");
+    assert!(why.en().contains("not valid YAML") && !why.en().contains("hidden"), "{why}");
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn validation_needs_neither_hosts_nor_passwords() {
     };
     assert_eq!(found(FILE).unwrap().summary.as_deref(), Some("file of endpoints: 3 nodes"));
     let broken = found(&FILE.replace("password_file: secret", "password: hidden")).unwrap();
-    assert!(!broken.is_sound() && !broken.diagnostics[0].message.contains("hidden"));
+    assert!(!broken.is_sound() && !broken.diagnostics[0].message.en().contains("hidden"));
     assert!(found("labrun: lab/v1\n").is_none());
 }
 

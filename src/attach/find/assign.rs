@@ -6,9 +6,8 @@ use super::candidate::Candidate;
 use super::problem::node_advice;
 use super::wanted::{Fit, Place, Sign, Wanted};
 use super::{Counterparts, Doubt, MappingProblem, ports};
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 
 struct Assignment<'a> {
     wanted: &'a [Wanted],
@@ -83,7 +82,7 @@ impl<'a> Assignment<'a> {
             pool.extend(self.free().filter(is_unclaimed).take(nodes.len() - pool.len()).map(|it| (Fit::FAILED, it)));
         }
         if let Some(node) = nodes.get(pool.len()) {
-            let seen = in_each(|| Vec::from_iter(self.candidates.iter().map(Candidate::described)).join("; "));
+            let seen = Text::join(&Vec::from_iter(self.candidates.iter().map(Candidate::described)), "; ");
             return Err(MappingProblem::Missing { node: node.name.clone(), seen });
         }
         let primaries = nodes.iter().filter(|node| node.place == Place::Primary).count();
@@ -132,22 +131,18 @@ impl<'a> Assignment<'a> {
         };
         match self.free().find(is_other) {
             // It can take over a role, whatever the others are called.
-            Some(Candidate { service: other, .. }) if node.place == Place::Interchangeable => Some(in_each(|| {
-                localized!(
-                    "в проекте больше таких узлов, как `{name}`, чем в лабораторной, и проверки не видели `{other}`",
-                    "the project has more nodes like `{name}` than the lab, and the checks did not see `{other}`"
-                )
-            })),
+            Some(Candidate { service: other, .. }) if node.place == Place::Interchangeable => Some(text!(
+                "в проекте больше таких узлов, как `{name}`, чем в лабораторной, и проверки не видели `{other}`",
+                "the project has more nodes like `{name}` than the lab, and the checks did not see `{other}`"
+            )),
             _ if is_stated => None,
             Some(other) => Some(could_be(node, chosen, other)),
             None => (name != service && own?.sign == Sign::Ports).then(|| {
-                in_each(|| {
-                    localized!(
-                        "сервис `{service}` принят за узел `{name}` только по портам; {}",
-                        "the service `{service}` was taken for the node `{name}` only because of its ports; {}",
-                        node_advice(name)
-                    )
-                })
+                text!(
+                    "сервис `{service}` принят за узел `{name}` только по портам; {}",
+                    "the service `{service}` was taken for the node `{name}` only because of its ports; {}",
+                    node_advice(name)
+                )
             }),
         }
     }
@@ -155,11 +150,9 @@ impl<'a> Assignment<'a> {
 
 fn could_be(node: &Wanted, chosen: &Candidate, other: &Candidate) -> Text {
     let (node, chosen, other) = (&node.name, &chosen.service, &other.service);
-    in_each(|| {
-        localized!(
-            "за узел `{node}` принят сервис `{chosen}`, но им может быть и `{other}`; {}",
-            "the service `{chosen}` was taken for the node `{node}`, but that can also be `{other}`; {}",
-            node_advice(node)
-        )
-    })
+    text!(
+        "за узел `{node}` принят сервис `{chosen}`, но им может быть и `{other}`; {}",
+        "the service `{chosen}` was taken for the node `{node}`, but that can also be `{other}`; {}",
+        node_advice(node)
+    )
 }

@@ -14,8 +14,8 @@ use labrun_compose::Kind;
 use labrun_compose::project::{Project, Service};
 use labrun_deploy::{LISTENING_COMMAND, accepts_connections, listening_in};
 use labrun_engine::Engine;
-use labrun_lab::localized;
 use labrun_lab::model::Topology;
+use labrun_lab::{Text, text};
 
 const LIMIT: Duration = Duration::from_secs(10);
 /// The most ports that are tried in a container whose sockets cannot be listed.
@@ -69,15 +69,15 @@ impl Candidate {
     }
 
     /// Its name and its state, in the current language.
-    pub fn described(&self) -> String {
+    pub fn described(&self) -> Text {
         let (name, ports) = (&self.service, Vec::from_iter(self.ports().iter().map(u16::to_string)).join(", "));
         match self.state {
-            State::Failed | State::Finished => localized!("`{name}` не работает", "`{name}` is not running"),
-            State::Restarting => localized!("`{name}` перезапускается", "`{name}` is restarting"),
+            State::Failed | State::Finished => text!("`{name}` не работает", "`{name}` is not running"),
+            State::Restarting => text!("`{name}` перезапускается", "`{name}` is restarting"),
             _ if ports.is_empty() => {
-                localized!("у `{name}` не найдено открытых портов", "no open port of `{name}` was found")
+                text!("у `{name}` не найдено открытых портов", "no open port of `{name}` was found")
             }
-            _ => localized!("`{name}` слушает {ports}", "`{name}` listens on {ports}"),
+            _ => text!("`{name}` слушает {ports}", "`{name}` listens on {ports}"),
         }
     }
 }

@@ -7,9 +7,8 @@ use indexmap::IndexMap;
 use super::MappingProblem;
 use labrun_compose::project::{Label, Project, Service};
 use labrun_lab::diagnostic::listed;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Topology;
+use labrun_lab::{Text, text};
 
 /// The start of their names.
 pub const PREFIX: &str = "labrun.";
@@ -31,9 +30,9 @@ impl Labels {
     }
 }
 
-pub fn wrong(service: &str, label: &Label, why: impl Fn() -> String) -> MappingProblem {
+pub fn wrong(service: &str, label: &Label, why: Text) -> MappingProblem {
     let place = format!("{}:{}", label.at.file, label.at.line);
-    MappingProblem::Label { service: service.to_owned(), place, why: in_each(why) }
+    MappingProblem::Label { service: service.to_owned(), place, why }
 }
 
 /// Finds the mistakes in the labels that show without a start.
@@ -44,27 +43,27 @@ pub fn check_labels(project: &Project, lab: &Topology) -> Result<(), MappingProb
         for (key, label) in service.labels.iter().filter(|(key, _)| key.starts_with(PREFIX)) {
             let value = label.value.as_str();
             let other = if key == NODE { taken.insert(value, &service.name) } else { None };
-            let why = || match (key.strip_prefix(PORT), other) {
+            let why = match (key.strip_prefix(PORT), other) {
                 (Some(port), _) if !nodes.iter().flat_map(|node| lab.ports_of(node)).any(|it| it.name == port) => {
-                    Some(localized!("в лабораторной нет порта `{port}`", "the lab has no port `{port}`"))
+                    Some(text!("в лабораторной нет порта `{port}`", "the lab has no port `{port}`"))
                 }
                 (Some(_), _) => (value.parse::<NonZeroU16>().is_err())
-                    .then(|| localized!("`{value}` — не номер порта", "`{value}` is not the number of a port")),
-                _ if key != NODE => Some(localized!("метки `{key}` не существует", "there is no label `{key}`")),
-                _ if !nodes.contains(&value) => Some(localized!(
+                    .then(|| text!("`{value}` — не номер порта", "`{value}` is not the number of a port")),
+                _ if key != NODE => Some(text!("метки `{key}` не существует", "there is no label `{key}`")),
+                _ if !nodes.contains(&value) => Some(text!(
                     "метка `{NODE}` называет `{value}`, а назвать можно только {}",
                     "the label `{NODE}` names `{value}`, but it can only name {}",
                     listed(nodes.iter().copied())
                 )),
                 (_, other) => other.map(|other| {
-                    localized!(
+                    text!(
                         "метка `{NODE}: {value}` уже есть у сервиса `{other}`",
                         "the service `{other}` already has the label `{NODE}: {value}`"
                     )
                 }),
             };
-            if why().is_some() {
-                return Err(wrong(&service.name, label, || why().unwrap_or_default()));
+            if let Some(why) = why {
+                return Err(wrong(&service.name, label, why));
             }
         }
     }

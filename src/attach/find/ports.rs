@@ -10,8 +10,7 @@ use super::problem::port_advice;
 use super::wanted::Wanted;
 use super::{Counterpart, Doubt, MappingProblem};
 use labrun_lab::kinds::Port;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// A lab's own program runs without root, so it cannot have these ports, but an image usually does.
 const WELL_KNOWN: [(&str, u16); 2] = [("http", 80), ("https", 443)];
@@ -40,18 +39,16 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
     };
     let is_silent = candidate.listening.is_empty() && candidate.state == State::Running && !candidate.is_probed;
     if is_silent && !node.ports.is_empty() {
-        doubts.push(Doubt::NotListening(service.clone(), in_each(|| candidate.described())));
+        doubts.push(Doubt::NotListening(service.clone(), candidate.described()));
     }
     let mut doubt = |port: &Port, number: u16| {
-        doubts.push(Doubt::Choice(in_each(|| {
-            localized!(
-                "{}; проверки считали портом `{}` порт {number}; {}",
-                "{}; for the port `{}`, the checks used {number}; {}",
-                candidate.described(),
-                port.name,
-                port_advice(service, &port.name)
-            )
-        })));
+        doubts.push(Doubt::Choice(text!(
+            "{}; проверки считали портом `{}` порт {number}; {}",
+            "{}; for the port `{}`, the checks used {number}; {}",
+            candidate.described(),
+            port.name,
+            port_advice(service, &port.name)
+        )));
     };
     for port in node.ports.iter().filter(|port| !candidate.labels.ports.contains_key(&port.name)) {
         let as_in_lab = candidate.published.iter().find(|(host, _)| Some(*host) == port.publish);
@@ -85,7 +82,7 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
         ([port, ..], []) if candidate.is_probed => doubt(port, port.number),
         (_, []) => {}
         ([port, ..], _) => {
-            let seen = in_each(|| candidate.described());
+            let seen = candidate.described();
             return Err(MappingProblem::AmbiguousPort { service: service.clone(), port: port.name.clone(), seen });
         }
     }
@@ -101,18 +98,20 @@ fn labelled(node: &Wanted, candidate: &Candidate) -> Result<IndexMap<String, u16
     let (open, mut ports) = (candidate.ports(), IndexMap::new());
     for (name, label) in &candidate.labels.ports {
         if node.ports.iter().all(|port| port.name != *name) {
-            let why = || localized!("у узла `{}` нет порта `{name}`", "the node `{}` has no port `{name}`", node.name);
+            let why = text!("у узла `{}` нет порта `{name}`", "the node `{}` has no port `{name}`", node.name);
             return Err(wrong(&candidate.service, label, why));
         }
         let Some(number) = label.value.parse().ok().filter(|number| open.is_empty() || open.contains(number)) else {
-            return Err(wrong(&candidate.service, label, || {
-                localized!(
+            return Err(wrong(
+                &candidate.service,
+                label,
+                text!(
                     "метка называет порт {}, а {}",
                     "the label names the port {}, but {}",
                     label.value,
                     candidate.described()
-                )
-            }));
+                ),
+            ));
         };
         ports.insert(name.clone(), number);
     }

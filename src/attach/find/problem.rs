@@ -4,9 +4,9 @@ use miette::Diagnostic;
 
 use super::labels::{NODE, PORT};
 use labrun_lab::diagnostic::listed;
-use labrun_lab::locale::{in_each, lang};
-use labrun_lab::localized;
+use labrun_lab::locale::lang;
 use labrun_lab::model::Text;
+use labrun_lab::{localized, text};
 
 /// Why the lab's nodes are not known in a project.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Diagnostic)]
@@ -60,21 +60,21 @@ pub enum MappingProblem {
 
 /// An error with its remedy and its code, for results.
 pub fn with_remedy(error: &dyn Diagnostic) -> Text {
-    in_each(|| {
+    Text::each(|_| {
         let help = error.help().map(|help| format!("; {help}")).unwrap_or_default();
         format!("{error}{help}{}", error.code().map(|code| format!(" ({code})")).unwrap_or_default())
     })
 }
 
-pub fn node_advice(node: &str) -> String {
-    localized!(
+pub fn node_advice(node: &str) -> Text {
+    text!(
         "чтобы указать нужный сервис, добавьте ему в файле compose `labels: {{{NODE}: {node}}}`",
         "to name the right service, give it `labels: {{{NODE}: {node}}}` in the compose file"
     )
 }
 
-pub fn port_advice(service: &str, port: &str) -> String {
-    localized!(
+pub fn port_advice(service: &str, port: &str) -> Text {
+    text!(
         "чтобы указать порт, добавьте сервису `{service}` в файле compose `labels: {{{PORT}{port}: НОМЕР}}`",
         "to name the port, give `{service}` `labels: {{{PORT}{port}: NUMBER}}` in the compose file"
     )

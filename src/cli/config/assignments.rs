@@ -102,7 +102,7 @@ pub fn check(config: &Map<String, Value>, new: &Assignments) -> Result<(), CliEr
                 return Err(CliError::BadSetting {
                     setting: path.join("."),
                     why: localized!("Patroni не читает `{key}`", "Patroni does not read `{key}`"),
-                    advice: Some(advice(section.path, key)),
+                    advice: Some(advice(section.path, key).to_string()),
                 });
             }
             known = known.and_then(|known| known.get(key)?.as_object());

@@ -11,7 +11,7 @@ use super::assignments::Assignments;
 use crate::CliError;
 use labrun_deploy::{DeployedNode, Deployment, Progress};
 use labrun_lab::diagnostic::nearest;
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{Sql, SqlError, http};
 use labrun_operation::wait::{Answer, until};
@@ -138,7 +138,7 @@ pub async fn until_active(
             async {
                 let nodes = nodes.await;
                 let missing = nodes.iter().find_map(|node| match &node.state {
-                    State::NotYet(why) => Some(format!("{}: {why}", node.node)),
+                    State::NotYet(why) => Some(text!("{}: {why}", node.node)),
                     State::Active | State::Down => None,
                 });
                 missing.map_or(Answer::Done(nodes), Answer::NotYet)

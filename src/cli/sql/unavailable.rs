@@ -79,7 +79,7 @@ mod tests {
         assert_eq!(state(&view, true, Some(&page)), "the cluster has no leader at the moment");
         view.leader = Some("pg-slave".to_owned());
         assert_eq!(state(&view, true, Some(&page)), "pg-slave is the leader, but HAProxy has not detected this yet");
-        view.troubles = vec!["ZooKeeper does not answer".to_owned()];
+        view.troubles = vec!["ZooKeeper does not answer".into()];
         assert_eq!(state(&view, false, Some(&page)), "the cluster is not ready: ZooKeeper does not answer");
     }
 

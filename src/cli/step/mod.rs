@@ -15,7 +15,7 @@ use super::verify::{OtherChecks, cancel_on_request};
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::state;
 use labrun_lab::model::{Span, Text};
-use labrun_lab::{locale, localized};
+use labrun_lab::{locale, localized, text};
 use labrun_operation::stop;
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_verify::stepping::protocol::{self, Connection, Message, Outcome, Request};
@@ -176,7 +176,7 @@ impl Args {
                         (_, Ok(Some(status))) => {
                             Answer::Never(localized!("процесс завершился ({status})", "it ended with {status}"))
                         }
-                        _ => Answer::NotYet(localized!(
+                        _ => Answer::NotYet(text!(
                             "процесс ещё не принимает подключения",
                             "it does not accept connections yet"
                         )),
@@ -188,7 +188,7 @@ impl Args {
             let log = std::fs::read_to_string(selection.dir.join(LOG)).unwrap_or_default();
             let why = match unmet {
                 Unmet::Never(why) => why,
-                Unmet::TimedOut { last, .. } => last,
+                Unmet::TimedOut { last, .. } => last.to_string(),
             };
             CliError::SessionFailed(format!("{why}\n{}", log.trim_end()).trim_end().to_owned())
         })

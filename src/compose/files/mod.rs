@@ -13,8 +13,8 @@ use std::{fmt, fs};
 use super::folder::{Folder, TEMPLATES, is_env_file};
 use super::haproxy;
 use crate::lab::diagnostic::{Code, Diagnostic, File};
-use crate::lab::locale::{Text, in_each, lang};
-use crate::lab::localized;
+use crate::lab::locale::{Text, lang};
+use crate::lab::text;
 use crate::lab::yaml::MAX_BYTES;
 use search::Found;
 
@@ -46,27 +46,25 @@ pub struct Unread {
 
 impl Unread {
     fn broken(path: String, error: &io::Error) -> Self {
-        let why = || localized!("не удалось прочитать: {error}", "cannot be read: {error}");
-        Self { path, why: in_each(why), code: Some(Code::Unreadable), is_reported: false }
+        let why = text!("не удалось прочитать: {error}", "cannot be read: {error}");
+        Self { path, why, code: Some(Code::Unreadable), is_reported: false }
     }
 
-    pub(crate) fn skipped(path: String, why: impl Fn() -> String) -> Self {
-        Self { path, why: in_each(why), code: None, is_reported: false }
+    pub(crate) fn skipped(path: String, why: Text) -> Self {
+        Self { path, why, code: None, is_reported: false }
     }
 
     /// A file that was read, but cannot be used. A finding says why.
-    pub(crate) fn reported(path: String, why: impl Fn() -> String) -> Self {
+    pub(crate) fn reported(path: String, why: Text) -> Self {
         Self { is_reported: true, ..Self::skipped(path, why) }
     }
 
     /// A file that no service uses, although others of its kind are in use.
     pub fn unused(path: String) -> Self {
-        let why = || {
-            localized!(
-                "не проверен, потому что его не использует ни один сервис",
-                "was not checked, because no service uses it"
-            )
-        };
+        let why = text!(
+            "не проверен, потому что его не использует ни один сервис",
+            "was not checked, because no service uses it"
+        );
         Self::skipped(path, why)
     }
 
@@ -77,13 +75,13 @@ impl Unread {
 
     /// The finding, if this is an error.
     pub fn finding(&self) -> Option<Diagnostic> {
-        let finding = Diagnostic::error(self.code?, self.to_string());
+        let finding = Diagnostic::error(self.code?, Text::of(self));
         Some(match self.code {
-            Some(Code::TooLarge) => finding.advice(localized!(
+            Some(Code::TooLarge) => finding.advice(text!(
                 "файл настроек занимает несколько КиБ; проверьте, тот ли это файл",
                 "a configuration file has a few KiB; check that this is the right file"
             )),
-            _ => finding.advice(localized!(
+            _ => finding.advice(text!(
                 "проверьте права доступа и сохраните файл как текст в UTF-8",
                 "check its permissions, and save it as UTF-8 text"
             )),
@@ -105,13 +103,13 @@ pub fn read(dir: &Path) -> Result<Read, Diagnostic> {
 /// Reads the files of a folder for these compose files in it. The search starts beside the first one.
 pub fn read_selected(dir: &Path, compose_files: &[String]) -> Result<Read, Diagnostic> {
     let unreadable = |error| {
-        let message = localized!("не удалось прочитать {}: {error}", "{} cannot be read: {error}", dir.display());
+        let message = text!("не удалось прочитать {}: {error}", "{} cannot be read: {error}", dir.display());
         Diagnostic::error(Code::Unreadable, message)
     };
     let root = fs::canonicalize(dir).map_err(unreadable)?;
     if !root.is_dir() {
-        let message = localized!("{} — не папка", "{} is not a folder", dir.display());
-        return Err(Diagnostic::error(Code::Unreadable, message).advice(localized!(
+        let message = text!("{} — не папка", "{} is not a folder", dir.display());
+        return Err(Diagnostic::error(Code::Unreadable, message).advice(text!(
             "укажите папку, в которой лежит файл compose",
             "use the folder that contains the compose file"
         )));
@@ -126,17 +124,15 @@ pub fn read_selected(dir: &Path, compose_files: &[String]) -> Result<Read, Diagn
         match fs::canonicalize(&path) {
             Ok(real) if real.starts_with(&root) => {}
             Ok(_) => {
-                let why = || {
-                    localized!(
-                        "не прочитан: это ссылка на файл вне проекта",
-                        "was not read: it is a link to a file outside the project"
-                    )
-                };
+                let why = text!(
+                    "не прочитан: это ссылка на файл вне проекта",
+                    "was not read: it is a link to a file outside the project"
+                );
                 read.unread.push(Unread::skipped(name, why));
                 continue;
             }
             Err(error) => {
-                let why = || localized!("не удалось прочитать: {error}", "cannot be read: {error}");
+                let why = text!("не удалось прочитать: {error}", "cannot be read: {error}");
                 read.unread.push(Unread::skipped(name, why));
                 continue;
             }
@@ -149,13 +145,8 @@ pub fn read_selected(dir: &Path, compose_files: &[String]) -> Result<Read, Diagn
             }
             Ok(None) => {
                 let size = MAX_BYTES / 1024;
-                let why = || localized!("больше {size} КиБ", "is larger than {size} KiB");
-                read.unread.push(Unread {
-                    path: name,
-                    why: in_each(why),
-                    code: Some(Code::TooLarge),
-                    is_reported: false,
-                });
+                let why = text!("больше {size} КиБ", "is larger than {size} KiB");
+                read.unread.push(Unread { path: name, why, code: Some(Code::TooLarge), is_reported: false });
             }
             Err(error) => read.unread.push(Unread::broken(name, &error)),
         }
@@ -240,26 +231,22 @@ fn text(path: &Path, reader: Reader) -> std::io::Result<Option<String>> {
 
 /// Decodes a file as the program does that reads it. An error names the cause.
 fn decoded(bytes: Vec<u8>, reader: Reader) -> io::Result<String> {
-    let invalid = |why: &dyn Fn() -> String| io::Error::new(io::ErrorKind::InvalidData, WrongEncoding(in_each(why)));
+    let invalid = |why: Text| io::Error::new(io::ErrorKind::InvalidData, WrongEncoding(why));
     if bytes.starts_with(&[0xff, 0xfe]) || bytes.starts_with(&[0xfe, 0xff]) || bytes.contains(&0) {
-        return Err(invalid(&|| {
-            localized!(
-                "он в кодировке UTF-16 (Windows называет её «Юникод»); сохраните его в UTF-8",
-                "it is UTF-16 (Windows calls it \"Unicode\"); save it as UTF-8"
-            )
-        }));
+        return Err(invalid(text!(
+            "он в кодировке UTF-16 (Windows называет её «Юникод»); сохраните его в UTF-8",
+            "it is UTF-16 (Windows calls it \"Unicode\"); save it as UTF-8"
+        )));
     }
     let text = match String::from_utf8(bytes) {
         Ok(text) => text,
         Err(error) if reader == Reader::Yaml => {
             let line =
                 1 + error.as_bytes()[..error.utf8_error().valid_up_to()].iter().filter(|byte| **byte == b'\n').count();
-            return Err(invalid(&|| {
-                localized!(
-                    "строка {line} не в UTF-8, возможно, в Windows-1251; сохраните файл в UTF-8",
-                    "line {line} is not UTF-8, but perhaps Windows-1251; save the file as UTF-8"
-                )
-            }));
+            return Err(invalid(text!(
+                "строка {line} не в UTF-8, возможно, в Windows-1251; сохраните файл в UTF-8",
+                "line {line} is not UTF-8, but perhaps Windows-1251; save the file as UTF-8"
+            )));
         }
         // The others accept comments in any encoding.
         Err(error) => String::from_utf8_lossy(error.as_bytes()).into_owned(),
@@ -273,13 +260,11 @@ fn decoded(bytes: Vec<u8>, reader: Reader) -> io::Result<String> {
     match reader {
         // In YAML, CR ends a line.
         Reader::Yaml if text.contains('\r') => Ok(with_line_feeds(&text)),
-        Reader::Haproxy | Reader::Docker if has_old_ends => Err(invalid(&|| {
-            localized!(
-                "его строки заканчиваются только символом CR, поэтому он читается как одна строка; сохраните его с переводами \
+        Reader::Haproxy | Reader::Docker if has_old_ends => Err(invalid(text!(
+            "его строки заканчиваются только символом CR, поэтому он читается как одна строка; сохраните его с переводами \
              строк LF",
-                "its lines end with CR only, so it is read as a single line; save it with LF line breaks"
-            )
-        })),
+            "its lines end with CR only, so it is read as a single line; save it with LF line breaks"
+        ))),
         _ => Ok(text),
     }
 }

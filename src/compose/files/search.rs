@@ -9,7 +9,6 @@ use super::relevance::Relevance;
 use super::{Reader, Unread, is_configuration, is_script, name, text};
 use crate::folder::{Folder, home};
 use crate::lab::diagnostic::File;
-use crate::lab::localized;
 
 /// The maximum depth of folders.
 const MAX_DEPTH: usize = 3;
@@ -113,7 +112,7 @@ impl Search<'_> {
                 if depth < MAX_DEPTH
                     && let Err(error) = self.folder(&path, if leads_home { 0 } else { depth + 1 })
                 {
-                    let why = || localized!("не удалось прочитать: {error}", "cannot be read: {error}");
+                    let why = text!("не удалось прочитать: {error}", "cannot be read: {error}");
                     self.unread.push(Unread::skipped(name(self.root, &path), why));
                 }
             } else if is_configuration(&file_name) {
@@ -146,12 +145,10 @@ impl Search<'_> {
         let texts = scripts.iter().filter_map(|path| Some(File::new(name(self.root, path), small_text(path)?)));
         self.folder.texts.extend(texts.take(MAX_SCRIPTS).map(|file| (file.name.clone(), Arc::new(file))));
         if let Some(first) = self.paths.get(MAX_FILES) {
-            let why = || {
-                localized!(
-                    "и следующие за ним файлы не прочитаны: предел — {MAX_FILES} файлов",
-                    "and the files after it were not read: the limit is {MAX_FILES} files"
-                )
-            };
+            let why = text!(
+                "и следующие за ним файлы не прочитаны: предел — {MAX_FILES} файлов",
+                "and the files after it were not read: the limit is {MAX_FILES} files"
+            );
             self.unread.push(Unread::skipped(name(self.root, first), why));
         }
         self.paths.truncate(MAX_FILES);

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 use crate::trial::Trial;
 use crate::{DeployError, Deployment, LogPart, LogSink};
 use labrun_diagnosis::Process;
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
+use labrun_lab::text;
 use labrun_operation::progress::Progress;
 use program::{GiveUp, ProgramEnd};
 
@@ -43,7 +43,8 @@ pub enum NodeStatus {
     /// The supervisor is running, but the service keeps failing.
     Failing {
         /// How it last ended.
-        last_exit: String,
+        #[serde(serialize_with = "labrun_lab::locale::in_english")]
+        last_exit: Text,
         /// How often it was restarted.
         restarts: u32,
     },
@@ -160,13 +161,13 @@ pub trait Backend: Send + Sync {
     /// Resumes a frozen node.
     async fn thaw(&self, node: &str) -> Result<(), DeployError>;
     /// Why the deployment does not support this kind of fault, if it does not.
-    fn lacks(&self, kind: FaultKind) -> Option<String>;
+    fn lacks(&self, kind: FaultKind) -> Option<Text>;
     /// Whether the nodes can support different actions, see [`Backend::lacks_on`].
     fn differs_by_node(&self) -> bool {
         false
     }
     /// Why this node does not support the action, if it does not.
-    fn lacks_on(&self, _node: &str, _action: NodeAction) -> Option<String> {
+    fn lacks_on(&self, _node: &str, _action: NodeAction) -> Option<Text> {
         None
     }
     /// Returns the processes of a group.
@@ -200,16 +201,16 @@ pub trait Backend: Send + Sync {
         match self.exec_until(node, argv, Box::pin(tokio::time::sleep(limit))).await? {
             ProgramEnd::Exited(output) => Ok(output),
             ProgramEnd::Killed(_) | ProgramEnd::Lost => Err(DeployError::process(
-                localized!("выполнить {} на {node}", "run {} on {node}", argv.first().map_or("", String::as_str)),
-                localized!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis()),
+                text!("выполнить {} на {node}", "run {} on {node}", argv.first().map_or("", String::as_str)),
+                text!("программа не завершилась за {} мс", "it did not end within {} ms", limit.as_millis()),
             )),
         }
     }
     /// Starts `sh` on a node, for a [`shell::Shell`].
     async fn shell(&self, node: &str) -> Result<labrun_engine::Pipes, DeployError> {
         Err(DeployError::process(
-            localized!("запустить программу на {node}", "run a program on {node}"),
-            localized!("labrun знает только его порты", "labrun knows only its ports"),
+            text!("запустить программу на {node}", "run a program on {node}"),
+            text!("labrun знает только его порты", "labrun knows only its ports"),
         ))
     }
 
@@ -237,8 +238,8 @@ pub trait Backend: Send + Sync {
 /// The error for a configuration file that labrun cannot reach.
 pub(crate) fn no_file(node: &str, file: &str) -> DeployError {
     DeployError::process(
-        localized!("открыть {file} на {node}", "open {file} on {node}"),
-        localized!("файла нет, или он недоступен", "the file is missing or cannot be read"),
+        text!("открыть {file} на {node}", "open {file} on {node}"),
+        text!("файла нет, или он недоступен", "the file is missing or cannot be read"),
     )
 }
 

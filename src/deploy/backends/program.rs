@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::{Backend, ExecOutput};
 use crate::DeployError;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The variable that marks the processes of a program.
 pub(super) const MARK: &str = "LABRUN_PROGRAM";
@@ -72,13 +72,13 @@ pub(super) async fn run_until(
 impl ExecOutput {
     /// Why the program, or one that it calls like a shell, could not be started. Whatever starts it reports this only with
     /// an exit code and a message.
-    pub fn start_error(&self) -> Option<String> {
+    pub fn start_error(&self) -> Option<Text> {
         let is_of_shell = matches!(self.code.filter(|code| *code != 0)?, NOT_FOUND | NOT_EXECUTABLE);
         let is_of_agent = self.stderr.lines().next().is_some_and(|line| line.contains("supervise::"));
         let is_of_engine = is_of_shell && self.stdout.starts_with("OCI runtime exec failed");
         if !is_of_agent && !is_of_engine {
             // Without a message, the exit code is an answer, as that of `command -v`.
-            return self.stderr.trim_end().lines().last().filter(|_| is_of_shell).map(str::to_owned);
+            return self.stderr.trim_end().lines().last().filter(|_| is_of_shell).map(Text::from);
         }
         let words = self.stdout.split_whitespace().chain(self.stderr.split_whitespace().skip(1));
         let words = words.take_while(|word| *word != "help:").filter(|word| !["×", "x", "│", "|"].contains(word));
@@ -86,11 +86,11 @@ impl ExecOutput {
         let says = |words: &str| message.to_lowercase().contains(words);
         let is_about_program = is_of_engine || self.stderr.contains("supervise::program");
         Some(if is_about_program && (says("no such file") || says("file not found")) {
-            localized!("такой программы нет", "there is no such program")
+            text!("такой программы нет", "there is no such program")
         } else if is_about_program && says("permission denied") {
-            localized!("нет права на её выполнение", "there is no permission to execute it")
+            text!("нет права на её выполнение", "there is no permission to execute it")
         } else {
-            message
+            Text::Same(message)
         })
     }
 }

@@ -12,7 +12,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::{Backend, ExecOutput, NodeStatus};
 use labrun_engine::Pipes;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::output::MOST;
 
 /// The time for starting the shell.
@@ -52,17 +52,17 @@ impl Shell {
     }
 
     /// Starts it, unless it runs. The error says why it cannot run programs.
-    pub async fn open(&mut self) -> Result<(), String> {
+    pub async fn open(&mut self) -> Result<(), Text> {
         let (backend, node) = (&self.backend, &self.node);
         if self.pipes.is_some() {
             return Ok(());
         }
-        if !matches!(backend.status(node).await.map_err(|error| error.to_string())?, NodeStatus::Running { .. }) {
-            return Err(localized!("узел {node} не работает", "{node} is not running"));
+        if !matches!(backend.status(node).await.map_err(Text::of)?, NodeStatus::Running { .. }) {
+            return Err(text!("узел {node} не работает", "{node} is not running"));
         }
-        let mut pipes = backend.shell(node).await.map_err(|error| error.to_string())?;
+        let mut pipes = backend.shell(node).await.map_err(Text::of)?;
         let Reply::Exited { code: 0, .. } = exchange(&mut pipes, &["true".to_owned()], OPEN_LIMIT).await else {
-            return Err(localized!(
+            return Err(text!(
                 "на {node} не запускается `sh` или `timeout`",
                 "`sh` or `timeout` does not start on {node}"
             ));
@@ -77,7 +77,7 @@ impl Shell {
     }
 
     /// Runs a program. The error says why it could not be started.
-    pub async fn run(&mut self, argv: &[String], limit: Duration) -> Result<Reply, String> {
+    pub async fn run(&mut self, argv: &[String], limit: Duration) -> Result<Reply, Text> {
         self.open().await?;
         // If this future is dropped, so is the shell, whose answer would be taken for that of the next program.
         let Some(mut pipes) = self.pipes.take() else { return Ok(Reply::Lost) };
@@ -87,7 +87,7 @@ impl Shell {
         let ran = ExecOutput { code: Some(*code), stderr: output.clone(), ..ExecOutput::default() };
         let (program, node) = (argv.first().map_or("", String::as_str), &self.node);
         ran.start_error().map_or(Ok(reply), |why| {
-            Err(localized!(
+            Err(text!(
                 "команду `{program}` не удалось выполнить на {node}: {why}",
                 "the command `{program}` could not be run on {node}: {why}"
             ))

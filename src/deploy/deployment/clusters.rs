@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::{BackendKind, DeployError, DeployedNode, Deployment};
 use labrun_lab::clusters::{ALL, ROLES, split};
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, RoleGroup};
+use labrun_lab::{Text, text};
 use labrun_observe::observer::{PostgresNode, QUESTION_LIMIT};
 use labrun_observe::plain::PlainNode;
 use labrun_observe::{Dcs, Observer};
@@ -58,11 +58,11 @@ impl Deployment {
     }
 
     /// The advice to name a role instead of a node, if there are roles.
-    pub(super) fn roles_help(&self) -> Option<String> {
+    pub(super) fn roles_help(&self) -> Option<Text> {
         let own = self.role_groups().flat_map(|group| group.matches.keys()).map(String::as_str);
         let built_in = self.has_postgres().then_some("leader, sync_standby, replica, proxy, dcs");
         let roles = own.chain(built_in).collect::<Vec<_>>().join(", ");
-        (!roles.is_empty()).then(|| localized!("можно указать и роль: {roles}", "roles also work: {roles}"))
+        (!roles.is_empty()).then(|| text!("можно указать и роль: {roles}", "roles also work: {roles}"))
     }
 
     /// The roles with their clusters, such as `leader@second`; empty if there is only one cluster.
@@ -126,9 +126,9 @@ impl Deployment {
     }
 
     /// Why the fault is impossible, if it is aimed at agents that do not exist.
-    pub(crate) fn lacks_agent_for(&self, fault: FaultKind) -> Option<String> {
+    pub(crate) fn lacks_agent_for(&self, fault: FaultKind) -> Option<Text> {
         (fault == FaultKind::Freeze && self.is_plain())
-            .then(|| localized!("PostgreSQL работает без агента", "PostgreSQL has no agent"))
+            .then(|| text!("PostgreSQL работает без агента", "PostgreSQL has no agent"))
     }
 
     /// The nodes of a cluster without agents, for observing them.

@@ -30,8 +30,8 @@ use crate::backends::local::Local;
 use crate::{Backend, DeployError};
 use labrun_engine::Address;
 use labrun_lab::kinds::Layer;
-use labrun_lab::localized;
 use labrun_lab::model::{DcsKind, FaultKind};
+use labrun_lab::{Text, text};
 use labrun_observe::haproxy::Page;
 use labrun_topology::{Credentials, NodePlan, Plan, Service, Timing};
 
@@ -325,11 +325,11 @@ impl DeployedNode {
     }
 
     /// A description of where to read its log.
-    pub fn log(&self) -> String {
+    pub fn log(&self) -> Text {
         match &self.location {
-            NodeLocation::Dir(dir) => dir.join(LOG_FILE).display().to_string(),
-            NodeLocation::Container(name) => format!("docker logs {name}"),
-            NodeLocation::Elsewhere => localized!("на самом узле", "on the node itself"),
+            NodeLocation::Dir(dir) => Text::of(dir.join(LOG_FILE).display()),
+            NodeLocation::Container(name) => text!("docker logs {name}"),
+            NodeLocation::Elsewhere => text!("на самом узле", "on the node itself"),
         }
     }
 }
@@ -395,13 +395,12 @@ impl Deployment {
     }
 
     /// Why a fault makes no sense for this node, or for any node if none is given.
-    pub fn inapplicable(&self, fault: FaultKind, node: Option<&str>) -> Option<String> {
+    pub fn inapplicable(&self, fault: FaultKind, node: Option<&str>) -> Option<Text> {
         let is_possible = match node {
             Some(node) => self.services().all(|service| service.name != node),
             None => self.services().count() < self.nodes.len(),
         };
-        (fault.is_of_postgres() && !is_possible)
-            .then(|| localized!("нужен узел PostgreSQL", "a PostgreSQL node is needed"))
+        (fault.is_of_postgres() && !is_possible).then(|| text!("нужен узел PostgreSQL", "a PostgreSQL node is needed"))
     }
 
     /// The node with this member name. (The DCS contains member names.)

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 
 use crate::readiness::diagnosis::proxy::ProxyConfig;
 use crate::{Deployment, Placement};
+use labrun_lab::Text;
 use labrun_lab::entry_points::takes_writes;
 use labrun_observe::haproxy::{Page, Selects};
 use labrun_observe::observer::QUESTION_LIMIT;
@@ -44,12 +45,12 @@ impl Deployment {
 
     /// What each HAProxy reports about its servers, or why it does not answer, with the name of its node. The observer
     /// only asks the first one, on which it depends whether the cluster is ready.
-    pub async fn proxies(&self) -> Vec<(String, Result<ProxyView, String>)> {
+    pub async fn proxies(&self) -> Vec<(String, Result<ProxyView, Text>)> {
         let page = &self.statistics_page();
         let proxies = self.nodes.iter().filter(|node| matches!(node.service, Service::Haproxy { .. }));
         join_all(proxies.filter_map(|node| Some((&node.name, node.side?))).map(|(name, side)| async move {
             let view = haproxy::statistics(side, page, QUESTION_LIMIT).await;
-            (name.clone(), view.map_err(|error| error.to_string()))
+            (name.clone(), view.map_err(Text::of))
         }))
         .await
     }

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::{Deployment, Placement};
+use labrun_lab::Text;
 use labrun_observe::access::{self, Server, Tls};
 
 /// The addresses that this process registered from their description. A state file can be older and can lack the
@@ -43,7 +44,7 @@ pub struct Entry {
 }
 
 /// Registers a server for this process.
-pub fn register(address: SocketAddr, server: &Server) -> Result<(), String> {
+pub fn register(address: SocketAddr, server: &Server) -> Result<(), Text> {
     access::register(address, server)?;
     DESCRIBED.lock().unwrap_or_else(PoisonError::into_inner).insert(address);
     Ok(())
@@ -51,7 +52,7 @@ pub fn register(address: SocketAddr, server: &Server) -> Result<(), String> {
 
 impl Reach {
     /// Registers all servers for this process.
-    pub fn register(&self) -> Result<(), String> {
+    pub fn register(&self) -> Result<(), Text> {
         self.servers.iter().try_for_each(|(address, server)| register(*address, server))
     }
 }

@@ -8,7 +8,7 @@ use super::need::{RUN, SHARED_MEMORY};
 use super::{DiskError, Need, Shortage, Space};
 use crate::{Deployment, NodeControl, NodeLocation, Placement};
 use labrun_engine::{Address, Engine};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::Service;
 
 /// The folder of PostgreSQL's dynamic shared memory.
@@ -65,14 +65,14 @@ pub fn shared_memory(nodes: usize) -> Result<(), DiskError> {
     }
     let needed = Need { bytes: SHARED_MEMORY.bytes * nodes as u64, inodes: SHARED_MEMORY.inodes * nodes as u64 };
     enough(Path::new(SHM), needed, || {
-        localized!(
+        text!(
             "увеличьте её: mount -o remount,size=64m {SHM}; если это контейнер, запустите его с --shm-size 64m",
             "enlarge it: mount -o remount,size=64m {SHM}; if this is a container, start it with --shm-size 64m"
         )
     })
 }
 
-fn enough(folder: &Path, needed: Need, remedy: impl Fn() -> String) -> Result<(), DiskError> {
+fn enough(folder: &Path, needed: Need, remedy: impl Fn() -> Text) -> Result<(), DiskError> {
     let space = Space::at(folder);
     match space.and_then(|space| Some((space.lacks(needed)?, space.folder))) {
         Some((shortage @ Shortage::ReadOnly, folder)) => {
@@ -90,18 +90,18 @@ fn same_disk(one: &Path, other: &Path) -> bool {
 }
 
 /// The remedy if there is not enough space for the nodes' data.
-fn remedy(deployment: &Deployment) -> String {
+fn remedy(deployment: &Deployment) -> Text {
     match &deployment.placement {
         Placement::Local(placement) if placement.run_dir == deployment.dir => free_space(),
         Placement::Local(placement) => {
-            let user = placement.user.clone().unwrap_or_else(|| localized!("узлов", "the nodes' user"));
-            localized!(
+            let user = placement.user.as_deref().map_or_else(|| text!("узлов", "the nodes' user"), Text::from);
+            text!(
                 "освободите там место или укажите папку, доступную пользователю {user}: --output ПАПКА",
                 "free some space there, or use an output folder that {user} can access: --output DIR"
             )
         }
         Placement::Docker(_) | Placement::Attached(_) => {
-            localized!(
+            text!(
                 "освободите там место; что занимает место в движке, показывает `docker system df`",
                 "free some space there; `docker system df` shows what the container engine uses"
             )

@@ -1,6 +1,6 @@
 //! The errors of disks, each with the folder and a remedy.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -17,16 +17,16 @@ pub enum DiskError {
         /// What is missing.
         shortage: Shortage,
         /// What to do.
-        remedy: String,
+        remedy: Text,
     },
     /// The disk is full, which caused another error.
     #[error("{found}")]
     #[diagnostic(code(LR0332), help("{remedy}"))]
     Full {
         /// How it was detected, and how much space is free.
-        found: String,
+        found: Text,
         /// What to do.
-        remedy: String,
+        remedy: Text,
     },
 }
 
@@ -57,43 +57,41 @@ pub enum Shortage {
 }
 
 /// The remedy for the output folder.
-pub fn free_space() -> String {
-    localized!(
+pub fn free_space() -> Text {
+    text!(
         "освободите там место или укажите другую папку: --output ПАПКА",
         "free some space there, or use another folder: --output DIR"
     )
 }
 
 /// The remedy for a read-only file system.
-pub fn writable() -> String {
-    localized!("укажите папку, доступную для записи: --output ПАПКА", "use a writable folder: --output DIR")
+pub fn writable() -> Text {
+    text!("укажите папку, доступную для записи: --output ПАПКА", "use a writable folder: --output DIR")
 }
 
 impl DiskError {
     /// Converts an I/O error, if a full or read-only disk caused it.
     pub fn of_io(what: FileAct, path: &Path, source: &io::Error) -> Option<DiskError> {
         let (why, remedy) = match source.kind() {
-            ErrorKind::StorageFull => (localized!("диск полон", "the disk is full"), free_space()),
-            ErrorKind::QuotaExceeded => {
-                (localized!("дисковая квота исчерпана", "the disk quota is used up"), free_space())
-            }
+            ErrorKind::StorageFull => (text!("диск полон", "the disk is full"), free_space()),
+            ErrorKind::QuotaExceeded => (text!("дисковая квота исчерпана", "the disk quota is used up"), free_space()),
             ErrorKind::ReadOnlyFilesystem => {
-                (localized!("файловая система доступна только для чтения", "the file system is read-only"), writable())
+                (text!("файловая система доступна только для чтения", "the file system is read-only"), writable())
             }
             _ => return None,
         };
-        let found = localized!("не удалось {what} {}: {why}", "cannot {what} {}: {why}", path.display());
+        let found = text!("не удалось {what} {}: {why}", "cannot {what} {}: {why}", path.display());
         Some(DiskError::Full { found, remedy })
     }
 }
 
 impl Shortage {
     /// The message for this folder.
-    pub fn in_folder(&self, folder: &Path) -> String {
+    pub fn in_folder(&self, folder: &Path) -> Text {
         let folder = folder.display();
         match self {
             Shortage::Space { free, needed } => {
-                localized!(
+                text!(
                     "не хватает места на диске в {folder}: свободно {}, а лабораторной нужно {}",
                     "not enough disk space in {folder}: {} free, the lab needs {}",
                     mib(*free),
@@ -101,20 +99,20 @@ impl Shortage {
                 )
             }
             Shortage::Inodes { free, needed } => {
-                localized!(
+                text!(
                     "не хватает индексных дескрипторов (inode) в {folder}: свободно {free}, а лабораторной нужно \
                      {needed}",
                     "not enough inodes in {folder}: {free} free, the lab needs {needed}"
                 )
             }
             Shortage::Quota { needed } => {
-                localized!(
+                text!(
                     "дисковой квоты в {folder} не хватит: лабораторной нужно {}",
                     "the disk quota in {folder} does not allow the {} that the lab needs",
                     mib(*needed)
                 )
             }
-            Shortage::ReadOnly => localized!(
+            Shortage::ReadOnly => text!(
                 "{folder} находится в файловой системе, доступной только для чтения",
                 "{folder} is on a read-only file system"
             ),
@@ -123,6 +121,6 @@ impl Shortage {
 }
 
 /// Bytes in MiB, rounded down.
-pub(super) fn mib(bytes: u64) -> String {
-    localized!("{} МиБ", "{} MiB", bytes >> 20)
+pub(super) fn mib(bytes: u64) -> Text {
+    text!("{} МиБ", "{} MiB", bytes >> 20)
 }

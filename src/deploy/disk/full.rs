@@ -12,7 +12,7 @@ use super::error::mib;
 use super::{DiskError, Space};
 use crate::{Backend, BackendKind, Deployment, LogPart};
 use labrun_lab::model::Text;
-use labrun_lab::{locale, localized};
+use labrun_lab::text;
 
 /// The minimum free space for a PostgreSQL node: the size of the next WAL segment.
 const WAL_SEGMENT: u64 = 16 << 20;
@@ -178,12 +178,12 @@ impl<'a> Watch<'a> {
     pub fn error(&self, full: &Full) -> DiskError {
         let name = &self.deployment.name;
         let folder =
-            full.space.as_ref().map(|(folder, _)| localized!(" в {}", " in {}", folder.display())).unwrap_or_default();
-        let remedy = localized!(
+            full.space.as_ref().map(|(folder, _)| text!(" в {}", " in {}", folder.display())).unwrap_or_default();
+        let remedy = text!(
             "освободите место{folder} и повторите команду или удалите развёртывание: labrun destroy --name {name}",
             "free some space{folder}, then repeat the command; or remove the deployment: labrun destroy --name {name}"
         );
-        DiskError::Full { found: full.text().get(locale::lang()).to_owned(), remedy }
+        DiskError::Full { found: full.text(), remedy }
     }
 }
 

@@ -90,8 +90,11 @@ mod tests {
         };
         assert_eq!(lacks(10 << 20, 5), None);
         let words = "not enough disk space in /data: 10 MiB free, the lab needs 11 MiB";
-        assert_eq!(lacks(11 << 20, 5).as_deref(), Some(words));
-        assert_eq!(lacks(0, 6).as_deref(), Some("not enough inodes in /data: 5 free, the lab needs 6"));
+        assert_eq!(lacks(11 << 20, 5).as_ref().map(labrun_lab::Text::en), Some(words));
+        assert_eq!(
+            lacks(0, 6).as_ref().map(labrun_lab::Text::en),
+            Some("not enough inodes in /data: 5 free, the lab needs 6")
+        );
         let read_only = Space { is_read_only: true, ..space.clone() };
         assert_eq!(read_only.lacks(Need::default()), Some(Shortage::ReadOnly));
         let no_limit = Space { inodes: None, ..space };

@@ -7,8 +7,8 @@ use crate::disk;
 use crate::disk::Need;
 use labrun_engine::{Address, Engine, EngineError};
 use labrun_images::STAND_INS;
-use labrun_lab::localized;
 use labrun_lab::model::AgentKind;
+use labrun_lab::{localized, text};
 use labrun_topology::{Plan, Service};
 
 pub async fn examine(plan: &Plan) -> Vec<Finding> {
@@ -34,11 +34,8 @@ pub async fn examine(plan: &Plan) -> Vec<Finding> {
 
 async fn reach() -> Result<(Engine, Finding), EngineError> {
     let engine = Engine::connect(&Address::from_env()?).await?;
-    let version = engine
-        .docker()
-        .version()
-        .await
-        .map_err(engine.failed(localized!("сообщить свою версию", "report its version")))?;
+    let version =
+        engine.docker().version().await.map_err(engine.failed(text!("сообщить свою версию", "report its version")))?;
     let (version, api) = (version.version.unwrap_or_default(), version.api_version.unwrap_or_default());
     let found = Finding::ok("engine", format!("{version}, API {api} ({})", engine.address()));
     Ok((engine, found))
@@ -101,6 +98,8 @@ async fn of_image(engine: &Engine, image: &str) -> Finding {
 fn of_agent() -> Finding {
     match Search::from_env().agent_for_images() {
         Ok(path) => Finding::ok("labrun-agent", path.display().to_string()),
-        Err(missing) => Finding::of(Level::Error, "labrun-agent", missing.looked, missing.install),
+        Err(missing) => {
+            Finding::of(Level::Error, "labrun-agent", missing.looked.to_string(), missing.install.to_string())
+        }
     }
 }

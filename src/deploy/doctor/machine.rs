@@ -68,7 +68,7 @@ fn available_mib(meminfo: &str) -> Option<u64> {
 }
 
 fn of_disk(plan: &Plan, output: &Path) -> Finding {
-    of_space(output, Need::of(plan, |_| false) + disk::RUN, &disk::free_space())
+    of_space(output, Need::of(plan, |_| false) + disk::RUN, &disk::free_space().to_string())
 }
 
 /// Whether the disk of `folder` has enough space for the lab.
@@ -84,8 +84,8 @@ pub(super) fn of_space(folder: &Path, need: Need, remedy: &str) -> Finding {
     let there = &space.folder;
     match space.lacks(need) {
         Some(shortage) => {
-            let remedy = if shortage == Shortage::ReadOnly { disk::writable() } else { remedy.to_owned() };
-            Finding::of(Level::Error, "disk", shortage.in_folder(there), remedy)
+            let remedy = if shortage == Shortage::ReadOnly { disk::writable() } else { remedy.into() };
+            Finding::of(Level::Error, "disk", shortage.in_folder(there).to_string(), remedy.to_string())
         }
         None => {
             let (free, needed) = (space.free >> 20, need.bytes >> 20);

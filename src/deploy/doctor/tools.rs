@@ -53,7 +53,7 @@ fn tool(subject: &str, found: Result<impl AsRef<Path>, Missing>, ask: &str) -> F
 }
 
 fn not_there(subject: &str, missing: Missing) -> Finding {
-    Finding::of(Level::Error, subject, missing.looked, missing.install)
+    Finding::of(Level::Error, subject, missing.looked.to_string(), missing.install.to_string())
 }
 
 /// The first line of the program's version output. Some programs print it on stderr.

@@ -1,6 +1,6 @@
 //! Waits until the whole cluster is ready. If it does not become ready, the error shows the probable cause.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -34,23 +34,20 @@ pub async fn until_ready(deployment: &Deployment, limit: Duration, progress: &dy
     let (view, suspects) = last.map(|(view, found)| (view, found.suspects)).unwrap_or_default();
     let evidence = evidence(deployment, &view, &suspects).await;
     Err(DeployError::NotUp {
-        node: localized!("кластер", "the cluster"),
-        after_s: after.as_secs(),
-        last_status,
-        evidence,
+        node: text!("кластер", "the cluster"), after_s: after.as_secs(), last_status, evidence
     })
 }
 
 /// The status of each suspected node, with an excerpt of its log.
-pub async fn evidence(deployment: &Deployment, view: &ClusterView, suspects: &[SuspectedCause]) -> String {
+pub async fn evidence(deployment: &Deployment, view: &ClusterView, suspects: &[SuspectedCause]) -> Text {
     let backend = deployment.backend();
     let mut evidence = Vec::new();
     for node in nodes(deployment, suspects) {
         let process = backend.status(&node.name).await.ok();
         let log = log_excerpt(&*backend, &node.name).await;
-        evidence.push(format!("{}; {log}", doing(node, process.as_ref(), view)));
+        evidence.push(text!("{}; {log}", doing(node, process.as_ref(), view)));
     }
-    evidence.join("\n\n")
+    Text::join(&evidence, "\n\n")
 }
 
 /// The nodes that are possible causes, without duplicates.
@@ -70,24 +67,24 @@ fn nodes<'d>(deployment: &'d Deployment, suspects: &[SuspectedCause]) -> Vec<&'d
 }
 
 /// Describes the status of a node, from its process and from its own reports.
-fn doing(node: &DeployedNode, process: Option<&NodeStatus>, view: &ClusterView) -> String {
+fn doing(node: &DeployedNode, process: Option<&NodeStatus>, view: &ClusterView) -> Text {
     let process = match process {
-        Some(NodeStatus::Running { restarts: 0, .. }) => localized!("работает", "runs"),
+        Some(NodeStatus::Running { restarts: 0, .. }) => text!("работает", "runs"),
         Some(NodeStatus::Running { restarts, .. }) => {
-            localized!("работает, число перезапусков: {restarts}", "is running, was restarted {restarts} times")
+            text!("работает, число перезапусков: {restarts}", "is running, was restarted {restarts} times")
         }
-        Some(NodeStatus::Frozen) => localized!("заморожен", "is frozen"),
-        Some(NodeStatus::Stopped) => localized!("остановлен", "is stopped"),
+        Some(NodeStatus::Frozen) => text!("заморожен", "is frozen"),
+        Some(NodeStatus::Stopped) => text!("остановлен", "is stopped"),
         Some(NodeStatus::Failing { last_exit, .. }) => {
-            localized!("не может запуститься ({last_exit})", "keeps failing ({last_exit})")
+            text!("не может запуститься ({last_exit})", "keeps failing ({last_exit})")
         }
-        None => localized!("в неизвестном состоянии", "has an unknown status"),
+        None => text!("в неизвестном состоянии", "has an unknown status"),
     };
     let says = match (&node.service, view.member(&node.name), &view.proxy) {
         (Service::Postgres { .. }, Some(member), _) => {
             let timeline = member
                 .timeline
-                .map(|timeline| localized!(", линия времени {timeline}", ", timeline {timeline}"))
+                .map(|timeline| text!(", линия времени {timeline}", ", timeline {timeline}"))
                 .unwrap_or_default();
             format!("; {} ({}){timeline}", member.state, member.role)
         }
@@ -95,12 +92,12 @@ fn doing(node: &DeployedNode, process: Option<&NodeStatus>, view: &ClusterView) 
             let servers = proxy
                 .servers
                 .iter()
-                .map(|s| localized!("{} {}, проверка {}", "{} {}, check {}", s.name, s.status, s.check()));
-            format!("; {}", servers.collect::<Vec<_>>().join("; "))
+                .map(|s| text!("{} {}, проверка {}", "{} {}, check {}", s.name, s.status, s.check()));
+            format!("; {}", Text::join(&servers.collect::<Vec<_>>(), "; "))
         }
         _ => String::new(),
     };
-    format!("{} {process}{says}", node.name)
+    text!("{} {process}{says}", node.name)
 }
 
 /// The time limit from the start of the nodes until a new cluster is ready. It includes the expiry of a lease, the time

@@ -2,7 +2,7 @@
 //! that.
 
 use crate::{BackendKind, DeployError, Deployment, NodeStatus, Options, Phase};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The existence of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,20 +35,20 @@ pub async fn check_complete(deployment: &Deployment, faulty: &[String]) -> Resul
 }
 
 /// Why the deployment is incomplete.
-fn incomplete_reason(phase: Phase, nodes: &[(&str, NodeState)]) -> Option<String> {
+fn incomplete_reason(phase: Phase, nodes: &[(&str, NodeState)]) -> Option<Text> {
     let names = |state: NodeState| {
         let names = nodes.iter().filter(|node| node.1 == state).map(|node| node.0);
         names.collect::<Vec<_>>()
     };
     let (stopped, missing) = (names(NodeState::Stopped), names(NodeState::Missing));
     match phase {
-        Phase::Destroying => Some(localized!("он частично удалён", "it is partly removed")),
-        _ if missing.len() == nodes.len() => Some(localized!("нет ни одного его узла", "none of its nodes exists")),
-        _ if !missing.is_empty() => Some(localized!("нет узлов: {}", "missing nodes: {}", missing.join(", "))),
+        Phase::Destroying => Some(text!("он частично удалён", "it is partly removed")),
+        _ if missing.len() == nodes.len() => Some(text!("нет ни одного его узла", "none of its nodes exists")),
+        _ if !missing.is_empty() => Some(text!("нет узлов: {}", "missing nodes: {}", missing.join(", "))),
         _ if stopped.len() == nodes.len() => {
-            Some(localized!("не работает ни один его узел", "none of its nodes is running"))
+            Some(text!("не работает ни один его узел", "none of its nodes is running"))
         }
-        Phase::Deploying | Phase::Failed if !stopped.is_empty() => Some(localized!(
+        Phase::Deploying | Phase::Failed if !stopped.is_empty() => Some(text!(
             "он запущен не полностью; не работают: {}",
             "it was not started completely; these nodes are not running: {}",
             stopped.join(", ")
@@ -57,19 +57,19 @@ fn incomplete_reason(phase: Phase, nodes: &[(&str, NodeState)]) -> Option<String
     }
 }
 
-fn help(deployment: &Deployment) -> String {
+fn help(deployment: &Deployment) -> Text {
     match (deployment.phase, deployment.kind()) {
-        (Phase::Destroying, _) => localized!(
+        (Phase::Destroying, _) => text!(
             "закончите удаление: labrun destroy --name {}",
             "finish the removal: labrun destroy --name {}",
             deployment.name
         ),
-        (_, BackendKind::Attached) => localized!(
+        (_, BackendKind::Attached) => text!(
             "запустите весь кластер снова и подключитесь ещё раз",
             "start the whole cluster again, and attach again"
         ),
         (_, BackendKind::Local | BackendKind::Docker) => {
-            localized!("запустите его: {}", "start it: {}", command(deployment))
+            text!("запустите его: {}", "start it: {}", command(deployment))
         }
     }
 }
@@ -107,7 +107,7 @@ mod tests {
         assert_eq!(of(Phase::Destroying, [Present, Present]), "it is partly removed");
         for phase in [Phase::Deploying, Phase::Failed] {
             assert_eq!(of(phase, [Present, Present]), "", "the checks report why it is not ready");
-            assert!(of(phase, [Present, Stopped]).ends_with("these nodes are not running: db"));
+            assert!(of(phase, [Present, Stopped]).en().ends_with("these nodes are not running: db"));
         }
     }
 
@@ -120,6 +120,6 @@ mod tests {
         deployment.options.backend = BackendKind::Docker;
         let all =
             "start it: labrun deploy builtin:ha-postgres --name mine --backend docker --port-offset 100 --no-publish";
-        assert_eq!(help(&deployment), all);
+        assert_eq!(help(&deployment).en(), all);
     }
 }

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 
 use crate::{Backend, DeployedNode, LogPart};
 use labrun_lab::kinds::Probe;
-use labrun_lab::localized;
 use labrun_lab::model::DcsKind;
+use labrun_lab::{Text, text};
 use labrun_observe::dcs::server;
 use labrun_observe::http;
 use labrun_observe::sql::greet;
@@ -26,7 +26,7 @@ const FORWARDER_LIMIT: Duration = Duration::from_millis(200);
 const LOG_LINES: usize = 10_000;
 
 /// Why the node's service is not ready, or `None` if it answers.
-pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Option<String> {
+pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Option<Text> {
     let plan = backend.deployment().planned(&node.name);
     match plan.map_or_else(node.service.description().ready, |plan| plan.probe()) {
         Probe::Exec(command) => match backend.exec(&node.name, &command, COMMAND_LIMIT).await {
@@ -35,9 +35,9 @@ pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Optio
                 let last = output.stderr.lines().chain(output.stdout.lines()).next().unwrap_or_default();
                 let last = backend.deployment().plan.masked(last);
                 let program = command.first().map_or("", String::as_str);
-                Some(localized!("{program} завершается с ошибкой: {last}", "{program} fails: {last}"))
+                Some(text!("{program} завершается с ошибкой: {last}", "{program} fails: {last}"))
             }
-            Err(error) => Some(error.to_string()),
+            Err(error) => Some(Text::of(&error)),
         },
         // The line may be from an earlier start, so the port must answer, too.
         Probe::Log(pattern) => match log_lacks(backend, node, &pattern).await {
@@ -72,22 +72,22 @@ pub async fn accepts_connections(address: SocketAddr) -> bool {
 }
 
 /// Like [`unready_reason`], for the probes that only need the node's addresses.
-pub async fn of_ports(node: &DeployedNode, probe: Probe) -> Option<String> {
+pub async fn of_ports(node: &DeployedNode, probe: Probe) -> Option<Text> {
     let (title, main) = (node.service.title(), node.main);
-    let no_port = || Some(localized!("нет порта для запросов о состоянии", "it has no port for status requests"));
+    let no_port = || Some(text!("нет порта для запросов о состоянии", "it has no port for status requests"));
     match probe {
         Probe::Store => {
             match server::state(node.service.dcs().unwrap_or(DcsKind::Zookeeper), main, QUESTION_LIMIT).await {
                 Ok(state) if state.role.is_some() => None,
-                Ok(_) => Some(localized!(
+                Ok(_) => Some(text!(
                     "{title} на {main} ещё не обслуживает запросы",
                     "{title} at {main} does not serve requests yet"
                 )),
-                Err(error) => Some(error.to_string()),
+                Err(error) => Some(Text::of(&error)),
             }
         }
         Probe::Sql => greet(main, QUESTION_LIMIT).await.err().map(|error| {
-            localized!("{title} на {main} ещё не отвечает: {error}", "{title} at {main} does not answer yet: {error}")
+            text!("{title} на {main} ещё не отвечает: {error}", "{title} at {main} does not answer yet: {error}")
         }),
         Probe::Http { port, path, status } => match node.port(&port) {
             Some(address) => status_of(address, &path, status).await,
@@ -102,27 +102,26 @@ pub async fn of_ports(node: &DeployedNode, probe: Probe) -> Option<String> {
 }
 
 /// A forwarded port accepts every connection, and closes it if the node refuses it.
-async fn refusal(port: &str, address: SocketAddr) -> Option<String> {
+async fn refusal(port: &str, address: SocketAddr) -> Option<Text> {
     let is_open = match timeout(QUESTION_LIMIT, TcpStream::connect(address)).await {
         Ok(Ok(mut stream)) => !matches!(timeout(FORWARDER_LIMIT, stream.read(&mut [0])).await, Ok(Ok(0) | Err(_))),
         _ => false,
     };
-    (!is_open)
-        .then(|| localized!("порт `{port}` не принимает подключения", "its port `{port}` does not accept connections"))
+    (!is_open).then(|| text!("порт `{port}` не принимает подключения", "its port `{port}` does not accept connections"))
 }
 
-async fn log_lacks(backend: &dyn Backend, node: &DeployedNode, pattern: &str) -> Option<String> {
+async fn log_lacks(backend: &dyn Backend, node: &DeployedNode, pattern: &str) -> Option<Text> {
     let mut log = Vec::new();
     let mut take = |piece: &[u8]| {
         log.extend_from_slice(piece);
         ControlFlow::Continue(())
     };
     if let Err(error) = backend.logs(&node.name, LogPart::Last(LOG_LINES), &mut take).await {
-        return Some(error.to_string());
+        return Some(Text::of(&error));
     }
     let is_there =
         regex::Regex::new(pattern).is_ok_and(|it| String::from_utf8_lossy(&log).lines().any(|line| it.is_match(line)));
-    (!is_there).then(|| localized!("в журнале нет строки `{pattern}`", "no line of its log matches `{pattern}`"))
+    (!is_there).then(|| text!("в журнале нет строки `{pattern}`", "no line of its log matches `{pattern}`"))
 }
 
 /// Whether the node's agent reports it as leader. HAProxy's check gets the same answer.
@@ -133,19 +132,19 @@ pub async fn leads(node: &DeployedNode) -> bool {
     }
 }
 
-async fn status_of(address: SocketAddr, path: &str, status: u16) -> Option<String> {
+async fn status_of(address: SocketAddr, path: &str, status: u16) -> Option<Text> {
     match http::get(address, path, QUESTION_LIMIT).await {
         Ok(answer) if answer.status == status => None,
         Ok(answer) => {
-            let wanted = if status == 200 { String::new() } else { localized!(", а не {status}", ", not {status}") };
+            let wanted = if status == 200 { Text::default() } else { text!(", а не {status}", ", not {status}") };
             let state = answer.json().and_then(|body| Some(format!(" ({})", body.get("state")?.as_str()?)));
-            Some(localized!(
+            Some(text!(
                 "GET {path} возвращает {}{}{wanted}",
                 "GET {path} returns {}{}{wanted}",
                 answer.status,
-                state.unwrap_or_default()
+                state.clone().unwrap_or_default()
             ))
         }
-        Err(error) => Some(error.to_string()),
+        Err(error) => Some(Text::of(&error)),
     }
 }

@@ -1,9 +1,8 @@
 //! A deployment that started, but whose cluster did not become ready.
 
 use labrun_diagnosis::{Diagnosis, Origin};
-use labrun_lab::locale::{in_each, lang};
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 
 use super::cluster::evidence;
 use super::diagnosis::{Concern, Watch};
@@ -25,7 +24,7 @@ impl Unready {
     /// A mistake in the lab.
     pub async fn mistake(deployment: &Deployment, found: Diagnosis) -> Unready {
         let evidence = match found.error() {
-            Some(_) => found.text(lang()).trim_end().to_owned(),
+            Some(_) => Text::each(|lang| found.text(lang).trim_end().to_owned()),
             None => {
                 let observer = deployment.observer();
                 let view = observer.look().await;
@@ -34,7 +33,7 @@ impl Unready {
             }
         };
         let reason = found.brief();
-        let error = DeployError::Mistake { reason: reason.get(lang()).to_owned(), evidence };
+        let error = DeployError::Mistake { reason: reason.clone(), evidence };
         Unready { reason, is_mistake: true, error }
     }
 
@@ -51,12 +50,10 @@ impl Unready {
             }
             _ => {}
         }
-        let reason = in_each(|| {
-            localized!(
-                "{node} не готов за {after_s} с, и причина неизвестна: {last_status}",
-                "{node} is not ready after {after_s} s, and the cause is unknown: {last_status}"
-            )
-        });
+        let reason = text!(
+            "{node} не готов за {after_s} с, и причина неизвестна: {last_status}",
+            "{node} is not ready after {after_s} s, and the cause is unknown: {last_status}"
+        );
         Ok(Unready { reason, is_mistake: false, error })
     }
 }

@@ -19,8 +19,8 @@ use rcgen::{
 
 use crate::backends::local::node::{remove_tree, write_files};
 use crate::{DeployError, Deployment};
-use labrun_lab::localized;
 use labrun_lab::model::Certificate;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{ConfigFile, NodePlan, Plan, Service};
 
@@ -67,7 +67,7 @@ pub fn for_exported_services(plan: &Plan) -> Result<Vec<ConfigFile>, DeployError
 }
 
 fn not_issued(error: rcgen::Error) -> DeployError {
-    DeployError::process(localized!("создать сертификаты", "create the certificates"), error)
+    DeployError::process(text!("создать сертификаты", "create the certificates"), error)
 }
 
 /// The files of a node. Their paths are relative to the folder of its configuration file.

@@ -2,14 +2,14 @@
 
 use serde::Serialize;
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::{ConfigFile, ContainerPlan, NodePlan, Plan, Publish};
 
 /// Returns one line for each difference. The lines never contain passwords or file contents.
-pub fn differences(deployed: &Plan, asked: &Plan) -> Vec<String> {
+pub fn differences(deployed: &Plan, asked: &Plan) -> Vec<Text> {
     let (deployed, mut lines) = (&with_processes(deployed.clone(), asked), Vec::new());
     if deployed.lab != asked.lab {
-        lines.push(localized!(
+        lines.push(text!(
             "развёрнута лабораторная {}, а не {}",
             "the deployed lab is {}, not {}",
             deployed.lab,
@@ -19,31 +19,29 @@ pub fn differences(deployed: &Plan, asked: &Plan) -> Vec<String> {
     for node in &asked.nodes {
         match deployed.nodes.iter().find(|old| old.name == node.name) {
             Some(old) => of_node(old, node, &mut lines),
-            None => lines.push(localized!("{} — новый узел", "{} is new", node.name)),
+            None => lines.push(text!("{} — новый узел", "{} is new", node.name)),
         }
     }
     let gone = deployed.nodes.iter().filter(|old| asked.nodes.iter().all(|node| node.name != old.name));
-    lines.extend(
-        gone.map(|old| localized!("узла {} в лабораторной больше нет", "{} is no longer in the lab", old.name)),
-    );
+    lines.extend(gone.map(|old| text!("узла {} в лабораторной больше нет", "{} is no longer in the lab", old.name)));
     if !alike(&deployed.images, &asked.images) {
-        lines.push(localized!("отличаются собранные образы", "the built images differ"));
+        lines.push(text!("отличаются собранные образы", "the built images differ"));
     }
     if deployed.roles != asked.roles {
-        lines.push(localized!("отличаются роли сервисов", "the roles of services differ"));
+        lines.push(text!("отличаются роли сервисов", "the roles of services differ"));
     }
     if deployed.certificates != asked.certificates {
-        lines.push(localized!("отличаются сертификаты", "the certificates differ"));
+        lines.push(text!("отличаются сертификаты", "the certificates differ"));
     }
     if !alike(&deployed.credentials, &asked.credentials) {
-        lines.push(localized!("отличаются пользователи или пароли", "users or passwords differ"));
+        lines.push(text!("отличаются пользователи или пароли", "users or passwords differ"));
     }
     if (&deployed.scope, &deployed.namespace) != (&asked.scope, &asked.namespace) {
-        lines.push(localized!("отличается имя кластера (scope) или namespace", "the scope or the namespace differ"));
+        lines.push(text!("отличается имя кластера (scope) или namespace", "the scope or the namespace differ"));
     }
     let unseen = lines.is_empty() && !alike(deployed, asked);
     if unseen {
-        lines.push(localized!(
+        lines.push(text!(
             "отличается проект compose, порядок запуска или интервалы времени",
             "the compose project, the start order or the timing differ"
         ));
@@ -59,13 +57,13 @@ pub fn with_processes(mut deployed: Plan, asked: &Plan) -> Plan {
     deployed
 }
 
-fn of_node(old: &NodePlan, new: &NodePlan, lines: &mut Vec<String>) {
+fn of_node(old: &NodePlan, new: &NodePlan, lines: &mut Vec<Text>) {
     let name = &new.name;
     if old.service != new.service {
-        lines.push(localized!("{name}: узел запускает другой сервис", "{name}: it runs another service"));
+        lines.push(text!("{name}: узел запускает другой сервис", "{name}: it runs another service"));
     }
     if old.publish != new.publish {
-        lines.push(localized!(
+        lines.push(text!(
             "{name}: публикуется {}, а не {}",
             "{name}: publishes {}, not {}",
             ports(&new.publish),
@@ -73,13 +71,13 @@ fn of_node(old: &NodePlan, new: &NodePlan, lines: &mut Vec<String>) {
         ));
     }
     if (&old.process, &old.ready, &old.stop_signal) != (&new.process, &new.ready, &new.stop_signal) {
-        lines.push(localized!(
+        lines.push(text!(
             "{name}: отличаются команда, переменные окружения, тома или проверка готовности",
             "{name}: its command, environment, volumes or readiness check differ"
         ));
     }
     if old.disk_mib != new.disk_mib {
-        lines.push(localized!("{name}: отличается размер диска", "{name}: the size of its disk differs"));
+        lines.push(text!("{name}: отличается размер диска", "{name}: the size of its disk differs"));
     }
     if let (Some(old), Some(new)) = (&old.container, &new.container) {
         of_container(name, old, new, lines);
@@ -87,24 +85,21 @@ fn of_node(old: &NodePlan, new: &NodePlan, lines: &mut Vec<String>) {
     for file in &new.files {
         match old.files.iter().find(|there| there.path == file.path) {
             Some(there) if there == file => {}
-            Some(there) => lines.push(localized!(
-                "{name}: отличается {}{}",
-                "{name}: {} differs{}",
-                file.path,
-                first_line(there, file)
-            )),
-            None => lines.push(localized!("{name}: {} — новый файл", "{name}: {} is new", file.path)),
+            Some(there) => {
+                lines.push(text!("{name}: отличается {}{}", "{name}: {} differs{}", file.path, first_line(there, file)))
+            }
+            None => lines.push(text!("{name}: {} — новый файл", "{name}: {} is new", file.path)),
         }
     }
 }
 
-fn of_container(name: &str, old: &ContainerPlan, new: &ContainerPlan, lines: &mut Vec<String>) {
+fn of_container(name: &str, old: &ContainerPlan, new: &ContainerPlan, lines: &mut Vec<Text>) {
     if old.image != new.image {
-        lines.push(localized!("{name}: образ {}, а не {}", "{name}: its image is {}, not {}", new.image, old.image));
+        lines.push(text!("{name}: образ {}, а не {}", "{name}: its image is {}, not {}", new.image, old.image));
     }
     let rest = |plan: &ContainerPlan| ContainerPlan { image: String::new(), ..plan.clone() };
     if rest(old) != rest(new) {
-        lines.push(localized!(
+        lines.push(text!(
             "{name}: отличаются переменные окружения, тома или команда",
             "{name}: its environment, volumes or command differ"
         ));
@@ -112,14 +107,14 @@ fn of_container(name: &str, old: &ContainerPlan, new: &ContainerPlan, lines: &mu
 }
 
 /// ` from line N`: the first line that differs.
-fn first_line(old: &ConfigFile, new: &ConfigFile) -> String {
+fn first_line(old: &ConfigFile, new: &ConfigFile) -> Text {
     let same = old.content.lines().zip(new.content.lines()).take_while(|(old, new)| old == new).count();
-    localized!(" начиная со строки {}", " from line {}", same + 1)
+    text!(" начиная со строки {}", " from line {}", same + 1)
 }
 
-fn ports(publish: &[Publish]) -> String {
+fn ports(publish: &[Publish]) -> Text {
     let ports: Vec<_> = publish.iter().map(|port| port.host_port.to_string()).collect();
-    if ports.is_empty() { localized!("ни одного порта", "no port") } else { ports.join(", ") }
+    if ports.is_empty() { text!("ни одного порта", "no port") } else { Text::Same(ports.join(", ")) }
 }
 
 fn alike<T: Serialize>(one: &T, other: &T) -> bool {
@@ -188,7 +183,7 @@ mod tests {
     }
 
     /// The differences after `change` was applied to the requested plan.
-    fn after(change: impl FnOnce(&mut Plan)) -> Vec<String> {
+    fn after(change: impl FnOnce(&mut Plan)) -> Vec<Text> {
         let mut asked = plan();
         change(&mut asked);
         differences(&plan(), &asked)
@@ -196,7 +191,7 @@ mod tests {
 
     #[test]
     fn the_same_plan_has_no_difference() {
-        assert_eq!(after(|_| ()), Vec::<String>::new());
+        assert_eq!(after(|_| ()), [""; 0]);
     }
 
     #[test]

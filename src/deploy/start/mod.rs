@@ -5,7 +5,7 @@ mod differences;
 pub(crate) mod placement;
 pub(crate) mod waves;
 
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use std::future::Future;
 use std::path::Path;
 use std::time::Instant;
@@ -195,8 +195,8 @@ pub async fn all_run(deployment: &Deployment) -> Result<bool, DeployError> {
 fn interrupted(deployment: &Deployment, removed: bool) -> DeployError {
     let name = &deployment.name;
     let left = match removed {
-        true => localized!("запущенные узлы удалены", "the started nodes were removed"),
-        false => localized!(
+        true => text!("запущенные узлы удалены", "the started nodes were removed"),
+        false => text!(
             "запущенные узлы продолжают работать; продолжить: labrun deploy --name {name}; удалить их: labrun \
                  destroy --name {name}",
             "the started nodes keep running; to continue: labrun deploy --name {name}; to remove them: labrun \

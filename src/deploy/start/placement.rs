@@ -18,16 +18,16 @@ use crate::{
 };
 use labrun_engine::{Address, Engine};
 use labrun_lab::Loaded;
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, NetworkKind};
 use labrun_lab::settings::has_limited_disks;
+use labrun_lab::{Text, text};
 use labrun_topology as topology;
 use labrun_topology::{NodePlan, Plan, PlanError, PlanOptions, PlanPlace};
 
 /// Returns the existing deployment and the changes to apply, if it matches the request or can be changed to match it.
-pub async fn same(there: Deployment, request: &Request<'_>) -> Result<(Deployment, Vec<String>), DeployError> {
+pub async fn same(there: Deployment, request: &Request<'_>) -> Result<(Deployment, Vec<Text>), DeployError> {
     let lines = match there.phase {
-        Phase::Destroying => vec!["it is partly removed".to_owned()],
+        Phase::Destroying => vec![text!("его удаление не закончено", "it is partly removed")],
         _ => differing(&there, request)?,
     };
     if lines.is_empty() {
@@ -45,15 +45,17 @@ pub async fn same(there: Deployment, request: &Request<'_>) -> Result<(Deploymen
             return Ok((Deployment { created: there.created, ..changed }, lines));
         }
     }
-    let differences = lines.iter().map(|line| format!("  - {line}")).collect::<Vec<_>>().join("\n");
-    Err(DeployError::Differs { deployment: there.name, differences })
+    Err(DeployError::Differs {
+        deployment: there.name,
+        differences: Text::join(&Vec::from_iter(lines.iter().map(|line| text!("  - {line}"))), "\n"),
+    })
 }
 
 /// The differences between the existing deployment and the request, one per line.
-fn differing(there: &Deployment, request: &Request<'_>) -> Result<Vec<String>, DeployError> {
+fn differing(there: &Deployment, request: &Request<'_>) -> Result<Vec<Text>, DeployError> {
     let (asked, has) = (request.options.backend, there.kind());
     if asked != has {
-        return Ok(vec![localized!("среда — {}, а не {}", "its backend is {}, not {}", has.name(), asked.name())]);
+        return Ok(vec![text!("среда — {}, а не {}", "its backend is {}, not {}", has.name(), asked.name())]);
     }
     let plan = replanned(there, request)?;
     let mut lines = differences(&there.plan, &plan);
@@ -61,13 +63,13 @@ fn differing(there: &Deployment, request: &Request<'_>) -> Result<Vec<String>, D
         && request.options.user.is_some()
         && request.options.user != placement.user
     {
-        lines.push(localized!("узлы работают от имени другого пользователя", "it runs as another user"));
+        lines.push(text!("узлы работают от имени другого пользователя", "it runs as another user"));
     }
     if let Placement::Docker(placement) = &there.placement
         && request.options.publish_on != placement.publish_on
     {
         let on = |address: Option<IpAddr>| address.unwrap_or(Ipv4Addr::LOCALHOST.into());
-        lines.push(localized!(
+        lines.push(text!(
             "порты публикуются на {}, а не на {}",
             "ports are published on {}, not {}",
             on(request.options.publish_on),
@@ -80,7 +82,7 @@ fn differing(there: &Deployment, request: &Request<'_>) -> Result<Vec<String>, D
 impl Deployment {
     /// The differences between a lab and the deployed one that need a new deployment, one per line. Changed checks do
     /// not need one.
-    pub fn differs_from(&self, loaded: &Loaded) -> Result<Vec<String>, DeployError> {
+    pub fn differs_from(&self, loaded: &Loaded) -> Result<Vec<Text>, DeployError> {
         let plan = plan_where(self, loaded, &self.options)?;
         Ok(differences(&self.plan, &plan))
     }
@@ -124,9 +126,9 @@ fn local_place(nodes_dir: PathBuf, programs: &Programs) -> PlanPlace {
 /// Chooses the place of a new deployment. Nothing is created yet, because the state file must be written first.
 pub async fn choose(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployment, DeployError> {
     state::check_name(name)?;
-    let left = |left: String| DeployError::Left { deployment: name.to_owned(), left };
+    let left = |left: Text| DeployError::Left { deployment: name.to_owned(), left };
     if local::Remains::in_folder(dir).exist() {
-        return Err(left(localized!(
+        return Err(left(text!(
             "в {} есть узлы, но нет файла состояния",
             "{} contains nodes, but no state file",
             dir.display()
@@ -140,14 +142,11 @@ pub async fn choose(request: &Request<'_>, name: &str, dir: &Path) -> Result<Dep
 
 fn choose_here(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployment, DeployError> {
     if let Some(address) = request.options.publish_on {
-        let why = localized!(
+        let why = text!(
             "локальные узлы могут публиковать порты только на 127.0.0.1",
             "the local backend can only publish ports on 127.0.0.1"
         );
-        return Err(DeployError::process(
-            localized!("опубликовать порты на {address}", "publish ports on {address}"),
-            why,
-        ));
+        return Err(DeployError::process(text!("опубликовать порты на {address}", "publish ports on {address}"), why));
     }
     let user = local::user::choose(request.options.user.as_deref())?;
     let run_dir = run_dir::choose(dir, user.as_ref())?;
@@ -192,10 +191,8 @@ fn choose_here(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployme
 
 async fn choose_in_containers(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployment, DeployError> {
     if let Some(user) = &request.options.user {
-        let why = localized!(
-            "в контейнерах пользователя определяют образы",
-            "with containers, the images determine the user"
-        );
+        let why =
+            text!("в контейнерах пользователя определяют образы", "with containers, the images determine the user");
         return Err(DeployError::BadUser { user: user.clone(), why });
     }
     let engine = Engine::connect(&Address::from_env()?).await?;

@@ -1,6 +1,6 @@
 //! Starts nodes in waves: in parallel within a wave, with any backend.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
@@ -57,11 +57,11 @@ pub async fn until_answers(
             // before and after.
             let reason = match answer {
                 None if runs_on(&before, &now) => return Answer::Done(()),
-                None if matches!(node.service, Service::Generic { .. }) => localized!(
+                None if matches!(node.service, Service::Generic { .. }) => text!(
                     "его программа завершилась; она должна работать на переднем плане, а не как демон",
                     "its program has ended; it must stay in the foreground, and not run as a daemon"
                 ),
-                None => localized!(
+                None => text!(
                     "по его адресу отвечает другая программа, а его собственная не работает",
                     "another program answers at its address, but its own service is not running"
                 ),
@@ -70,10 +70,10 @@ pub async fn until_answers(
             match now {
                 Ok(NodeStatus::Running { restarts, .. }) if restarts >= MOST_RESTARTS => Answer::Never(reason),
                 Ok(NodeStatus::Failing { last_exit, restarts }) if restarts >= MOST_RESTARTS => {
-                    Answer::Never(format!("{last_exit}; {reason}"))
+                    Answer::Never(text!("{last_exit}; {reason}"))
                 }
                 Ok(_) => Answer::NotYet(reason),
-                Err(error) => Answer::NotYet(format!("{reason}; {error}")),
+                Err(error) => Answer::NotYet(text!("{reason}; {error}")),
             }
         },
     );
@@ -81,7 +81,7 @@ pub async fn until_answers(
         Ok(()) => Ok(()),
         Err(Unmet::TimedOut { after, last }) => Err(not_up(backend, node, after, last).await),
         Err(Unmet::Never(why)) => {
-            let last = localized!(
+            let last = text!(
                 "его программа завершилась с ошибкой {MOST_RESTARTS} раз: {why}",
                 "its service has failed {MOST_RESTARTS} times: {why}"
             );
@@ -123,7 +123,7 @@ async fn leader_for(backend: &dyn Backend, proxy: &DeployedNode, progress: &dyn 
                     return Answer::Done(());
                 }
             }
-            Answer::NotYet(localized!("лидера ещё нет", "there is no leader yet"))
+            Answer::NotYet(text!("лидера ещё нет", "there is no leader yet"))
         },
     );
     match led.await {
@@ -132,9 +132,9 @@ async fn leader_for(backend: &dyn Backend, proxy: &DeployedNode, progress: &dyn 
     }
 }
 
-async fn not_up(backend: &dyn Backend, node: &DeployedNode, after: Duration, last_status: String) -> DeployError {
+async fn not_up(backend: &dyn Backend, node: &DeployedNode, after: Duration, last_status: Text) -> DeployError {
     let evidence = log_excerpt(backend, &node.name).await;
-    DeployError::NotUp { node: node.name.clone(), after_s: after.as_secs(), last_status, evidence }
+    DeployError::NotUp { node: node.name.as_str().into(), after_s: after.as_secs(), last_status, evidence }
 }
 
 #[cfg(test)]
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn an_answer_counts_only_if_the_same_process_is_still_running() {
         let running = |pid| Ok(NodeStatus::Running { pid, restarts: 0 });
-        let failing = || Ok(NodeStatus::Failing { last_exit: "exit code 3".to_owned(), restarts: 1 });
+        let failing = || Ok(NodeStatus::Failing { last_exit: "exit code 3".into(), restarts: 1 });
         assert!(runs_on(&running(7), &running(7)));
         assert!(!runs_on(&running(7), &running(8)));
         assert!(!runs_on(&running(7), &failing()) && !runs_on(&failing(), &failing()));

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::deployment::STATE_FORMAT;
 use crate::{DeployError, Deployment};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 
 /// The state file's name in the deployment's folder.
@@ -57,7 +57,7 @@ pub fn write_in(dir: &Path, deployment: &Deployment) -> Result<(), DeployError> 
     let fresh = dir.join(format!(".{STATE_FILE}.new"));
     let content = Content { deployment: &deployment.for_disk(), written_in: FolderId::of(dir) };
     let text = serde_json::to_vec_pretty(&content)
-        .map_err(|error| DeployError::process(localized!("записать файл состояния", "write the state file"), error))?;
+        .map_err(|error| DeployError::process(text!("записать файл состояния", "write the state file"), error))?;
     let written = (|| {
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
         file.write_all(&text)?;
@@ -77,16 +77,16 @@ pub fn read(dir: &Path) -> Result<Option<(Deployment, Option<FolderId>)>, Deploy
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(None),
         Err(error) => return Err(DeployError::io(FileAct::Read, path)(error)),
     };
-    let bad = |why: String| DeployError::BadState { path: path.clone(), why };
-    let deployment: Deployment = serde_json::from_slice(&text).map_err(|error| bad(error.to_string()))?;
+    let bad = |why: Text| DeployError::BadState { path: path.clone(), why };
+    let deployment: Deployment = serde_json::from_slice(&text).map_err(|error| bad(Text::of(&error)))?;
     if deployment.format != STATE_FORMAT {
-        return Err(bad(localized!(
+        return Err(bad(text!(
             "формат файла — {}, а этот labrun поддерживает {STATE_FORMAT}",
             "its format is {}, this labrun supports {STATE_FORMAT}",
             deployment.format
         )));
     }
-    let WrittenIn { written_in } = serde_json::from_slice(&text).map_err(|error| bad(error.to_string()))?;
+    let WrittenIn { written_in } = serde_json::from_slice(&text).map_err(|error| bad(Text::of(&error)))?;
     deployment.register_stored();
     Ok(Some((deployment, written_in)))
 }

@@ -10,7 +10,7 @@ use super::file::{self, FolderId, name_of};
 use crate::backends::local;
 use crate::deployment::NODES;
 use crate::{DeployError, Deployment, LocalPlacement, NodeLocation, Placement};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// Where a deployment is, seen from a folder with its state file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -94,21 +94,21 @@ pub fn check_here(location: &Location, dir: &Path) -> Result<(), DeployError> {
     match location {
         Location::Here => Ok(()),
         Location::Moved { from } | Location::Uncertain { from } => {
-            let remove = localized!(
+            let remove = text!(
                 "удалите его и разверните заново: {}",
                 "remove it and deploy again: {}",
                 command("destroy", &dir)
             );
             let help = match way_back(&dir, from) {
                 Some(back) => {
-                    localized!("верните папку на место: {back}; или {remove}", "move it back: {back}; or {remove}")
+                    text!("верните папку на место: {back}; или {remove}", "move it back: {back}; or {remove}")
                 }
                 None => remove,
             };
             Err(DeployError::Moved { dir, from: from.clone(), help })
         }
         Location::Elsewhere { original } => {
-            let help = localized!(
+            let help = text!(
                 "используйте само развёртывание: {}; удалить только копию вместе с её прогонами: rm -r {}",
                 "use the original: {}; to delete only the copy, with its runs: rm -r {}",
                 options(original),
@@ -120,12 +120,12 @@ pub fn check_here(location: &Location, dir: &Path) -> Result<(), DeployError> {
 }
 
 /// The error of a destroy that would also remove `what`, which may belong to another copy of the folder.
-pub fn unclear(dir: &Path, from: &Path, what: String) -> DeployError {
+pub fn unclear(dir: &Path, from: &Path, what: Text) -> DeployError {
     let back = way_back(dir, from).unwrap_or_else(|| {
-        localized!("переименуйте {0}, затем mv {1} {0}", "rename {0}, then mv {1} {0}", quoted(from), quoted(dir))
+        text!("переименуйте {0}, затем mv {1} {0}", "rename {0}, then mv {1} {0}", quoted(from), quoted(dir))
     });
     let there = command("destroy", from);
-    let help = localized!(
+    let help = text!(
         "если это само развёртывание, верните его на место и удалите там: {back} && {there}; если это копия, удалите \
          её: rm -r {}",
         "if this is the deployment, move it back and remove it there: {back} && {there}; if it is a copy, delete it: rm -r {}",
@@ -135,10 +135,10 @@ pub fn unclear(dir: &Path, from: &Path, what: String) -> DeployError {
 }
 
 /// The shell command that moves a folder back, unless something is there.
-fn way_back(dir: &Path, from: &Path) -> Option<String> {
+fn way_back(dir: &Path, from: &Path) -> Option<Text> {
     let parent = from.parent().filter(|_| !from.exists())?;
     let make = if parent.exists() { String::new() } else { format!("mkdir -p {} && ", quoted(parent)) };
-    Some(format!("{make}mv {} {}", quoted(dir), quoted(from)))
+    Some(text!("{make}mv {} {}", quoted(dir), quoted(from)))
 }
 
 /// A labrun command for the deployment in `dir`, from anywhere.
@@ -203,8 +203,11 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let path = root.path().display();
         let back = |from: &str| way_back(Path::new("/my labs/one"), &root.path().join(from));
-        assert_eq!(back("one"), Some(format!("mv '/my labs/one' {path}/one")));
-        assert_eq!(back("out/one"), Some(format!("mkdir -p {path}/out && mv '/my labs/one' {path}/out/one")));
+        assert_eq!(back("one").map(|it| it.to_string()), Some(format!("mv '/my labs/one' {path}/one")));
+        assert_eq!(
+            back("out/one").map(|it| it.to_string()),
+            Some(format!("mkdir -p {path}/out && mv '/my labs/one' {path}/out/one"))
+        );
         assert_eq!(back(""), None);
     }
 }

@@ -4,7 +4,7 @@ pub(crate) mod file;
 pub mod location;
 pub mod lock;
 
-use labrun_lab::localized;
+use labrun_lab::text;
 use std::path::{Path, PathBuf};
 
 use crate::{DeployError, Deployment, Placement};
@@ -81,7 +81,7 @@ pub fn names(output: &Path) -> Vec<String> {
 /// The selected name: the requested one, or the only existing deployment.
 pub fn choose(output: &Path, name: Option<&str>) -> Result<String, DeployError> {
     let mut names = names(output);
-    let help = || localized!("создать: labrun deploy", "create one: labrun deploy");
+    let help = || text!("создать: labrun deploy", "create one: labrun deploy");
     match (name, names.len()) {
         (Some(name), _) => Ok(name.to_owned()),
         (None, 1) => Ok(names.remove(0)),
@@ -108,11 +108,10 @@ pub fn find_to_look(output: &Path, name: Option<&str>) -> Result<(Deployment, Lo
 pub fn missing(output: &Path, name: &str) -> DeployError {
     let names = names(output);
     let known = match names.is_empty() {
-        true => localized!(
-            "развёртываний нет; создать: labrun deploy",
-            "there are no deployments; create one: labrun deploy"
-        ),
-        false => localized!("есть такие развёртывания: {}", "existing deployments: {}", names.join(", ")),
+        true => {
+            text!("развёртываний нет; создать: labrun deploy", "there are no deployments; create one: labrun deploy")
+        }
+        false => text!("есть такие развёртывания: {}", "existing deployments: {}", names.join(", ")),
     };
     DeployError::NoDeployment { name: Some(name.to_owned()), output: output.to_owned(), known }
 }

@@ -1,6 +1,6 @@
 //! Reads a project's folder into memory as a build context. The folder itself is never changed.
 
-use labrun_lab::localized;
+use labrun_lab::text;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -58,11 +58,7 @@ impl Folder {
                 () if found.is_dir() => Content::Folder,
                 () if found.is_file() => {
                     let full_up = || {
-                        io::Error::other(localized!(
-                            "в ней больше {} МБ",
-                            "it contains more than {} MB",
-                            MOST_BYTES >> 20
-                        ))
+                        io::Error::other(text!("в ней больше {} МБ", "it contains more than {} MB", MOST_BYTES >> 20))
                     };
                     *room = room.checked_sub(found.len()).ok_or_else(full_up)?;
                     Content::File(std::fs::read(&full)?)

@@ -14,7 +14,7 @@ use super::{Folder, Steps, Subject, Trial, TrialContainer};
 use crate::backends::containers::{build, names, remains};
 use crate::{DeployError, Progress};
 use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::ImagePlan;
 
@@ -151,8 +151,8 @@ impl Trial for InEngine {
         };
         let missing = || {
             DeployError::process(
-                localized!("изменить копию файла {file}", "edit the copy of {file}"),
-                localized!("в проекте нет такого файла", "the project has no such file"),
+                text!("изменить копию файла {file}", "edit the copy of {file}"),
+                text!("в проекте нет такого файла", "the project has no such file"),
             )
         };
         there.then(|| self.edits.push((file.to_owned(), line.to_owned()))).ok_or_else(missing)
@@ -179,8 +179,8 @@ impl Trial for InEngine {
         };
         let late = || {
             DeployError::process(
-                localized!("собрать {tag}", "build {tag}"),
-                localized!("это длится дольше {} с", "it takes more than {} s", BUILD_LIMIT.as_secs()),
+                text!("собрать {tag}", "build {tag}"),
+                text!("это длится дольше {} с", "it takes more than {} s", BUILD_LIMIT.as_secs()),
             )
         };
         tokio::time::timeout(BUILD_LIMIT, build::run(&self.engine, recipe, &mut |_| {})).await.map_err(|_| late())?
@@ -190,13 +190,13 @@ impl Trial for InEngine {
         let (docker, name) = (self.engine.docker(), self.container());
         let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
         let removed = docker.remove_container(&name, Some(options)).await;
-        match removed.map_err(self.engine.failed(localized!("удалить {name}", "remove {name}"))) {
+        match removed.map_err(self.engine.failed(text!("удалить {name}", "remove {name}"))) {
             Err(error) if !error.is_missing() => return Err(error.into()),
             _ => {}
         }
         let options = CreateContainerOptionsBuilder::new().name(&name).build();
         let made = docker.create_container(Some(options), self.body()).await;
-        made.map_err(self.engine.failed(localized!("создать контейнер {name}", "create the container {name}")))?;
+        made.map_err(self.engine.failed(text!("создать контейнер {name}", "create the container {name}")))?;
         Ok(self.engine.container(&name).start().await?)
     }
 
@@ -205,7 +205,7 @@ impl Trial for InEngine {
         // `sleep` as the first process ignores SIGTERM, so do not wait for it.
         let options = RestartContainerOptionsBuilder::new().t(0).build();
         let restarted = self.engine.docker().restart_container(&name, Some(options)).await;
-        Ok(restarted.map_err(self.engine.failed(localized!("перезапустить {name}", "restart {name}")))?)
+        Ok(restarted.map_err(self.engine.failed(text!("перезапустить {name}", "restart {name}")))?)
     }
 
     async fn look(&self) -> Result<TrialContainer, DeployError> {
@@ -214,9 +214,9 @@ impl Trial for InEngine {
         let seen = container.inspect().await?;
         let config = match &self.subject.config {
             Some((_, path)) => Some(container.file(path).await.ok_or_else(|| EngineError::Refused {
-                what: localized!("прочитать {path} в {name}", "read {path} in {name}"),
+                what: text!("прочитать {path} в {name}", "read {path} in {name}"),
                 status: 404,
-                why: localized!("такого текстового файла нет", "there is no such text file"),
+                why: text!("такого текстового файла нет", "there is no such text file"),
             })?),
             None => None,
         };

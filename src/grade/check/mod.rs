@@ -10,11 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrun_deploy::Lock;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::{localized, text};
 use labrun_lint::Expected;
 use labrun_operation::file_error::{FileAct, FileError};
-use labrun_record::texts::both;
 use labrun_verify::Cancel;
 
 use crate::attempts::Running;
@@ -105,9 +104,9 @@ impl OwnProject {
         let mut prepared = prepare(&delivery, &own.folder, NAME, Basis::default(), Some(course), &expected);
         let (Prepared::Done(outcome) | Prepared::Ready(outcome, _)) = &mut prepared;
         outcome.notes.extend(left_out.iter().map(|path| path.display()).map(|path| {
-            both(
-                format!("папка {path} не скопирована: в ней данные сервера или её нельзя прочитать"),
-                format!("the folder {path} was not copied: it has the data of a server, or cannot be read"),
+            text!(
+                "папка {path} не скопирована: в ней данные сервера или её нельзя прочитать",
+                "the folder {path} was not copied: it has the data of a server, or cannot be read"
             )
         }));
         own.prepared = Some(prepared);

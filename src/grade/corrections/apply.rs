@@ -1,7 +1,7 @@
 //! Makes the final mark from labrun's result and the instructor's entries. There is none while anything is in doubt.
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 use super::{ADJUSTMENT, Entry, FILE, TOTAL, by_hand};
 use crate::mark::{Correction, Outcome, Points, Status};
@@ -14,29 +14,29 @@ pub fn final_mark(mut outcome: Outcome, entries: &[Entry], maximum: Option<u32>)
     for entry in entries.iter().filter(|entry| entry.folder == folder) {
         let item = &entry.item;
         if !entry.is_current(&outcome) && entry.is_copied(&outcome) {
-            problems.push(both(
-                format!("в {FILE} у строки для `{item}` стоит `version` другой строки; очистите эту ячейку или удалите строку"),
-                format!("the row for `{item}` in {FILE} has the `version` of another row; clear that cell, or delete the row"),
+            problems.push(text!(
+                "в {FILE} у строки для `{item}` стоит `version` другой строки; очистите эту ячейку или удалите строку",
+                "the row for `{item}` in {FILE} has the `version` of another row; clear that cell, or delete the row"
             ));
             continue;
         }
         if !entry.is_current(&outcome) {
-            outcome.details.push(both(
-                format!("баллы за `{item}` в {FILE} поставлены прежней версии работы и не учтены"),
-                format!("the points for `{item}` in {FILE} were given to an earlier version, and do not count"),
+            outcome.details.push(text!(
+                "баллы за `{item}` в {FILE} поставлены прежней версии работы и не учтены",
+                "the points for `{item}` in {FILE} were given to an earlier version, and do not count"
             ));
             continue;
         }
         match correction(entry, &outcome, maximum) {
             Ok(correction) if outcome.correction(item).is_none() => outcome.corrections.push(correction),
-            Ok(_) if item == ADJUSTMENT => problems.push(both(
-                format!("в {FILE} несколько строк для `{item}`; запишите их сумму в одной"),
-                format!("{FILE} has several rows for `{item}`; write their sum in one"),
+            Ok(_) if item == ADJUSTMENT => problems.push(text!(
+                "в {FILE} несколько строк для `{item}`; запишите их сумму в одной",
+                "{FILE} has several rows for `{item}`; write their sum in one"
             )),
             Ok(correction) if outcome.correction(item).is_some_and(|known| known.points == correction.points) => {}
-            Ok(_) => problems.push(both(
-                format!("в {FILE} несколько строк с разными баллами за `{item}`"),
-                format!("{FILE} has several rows with different points for `{item}`"),
+            Ok(_) => problems.push(text!(
+                "в {FILE} несколько строк с разными баллами за `{item}`",
+                "{FILE} has several rows with different points for `{item}`"
             )),
             Err(problem) => problems.push(problem),
         }
@@ -92,17 +92,17 @@ fn correction(entry: &Entry, outcome: &Outcome, maximum: u32) -> Result<Correcti
         [(TOTAL, maximum), (ADJUSTMENT, maximum)].into_iter().chain(answers).chain(checks).collect();
     let Some((_, most)) = items.iter().find(|(name, _)| !item.is_empty() && *name == item) else {
         let known = items.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect::<Vec<_>>().join(", ");
-        return Err(both(
-            format!("в {FILE} есть баллы за `{item}`, а у этой работы есть только: {known}"),
-            format!("{FILE} has points for `{item}`, but this submission has only: {known}"),
+        return Err(text!(
+            "в {FILE} есть баллы за `{item}`, а у этой работы есть только: {known}",
+            "{FILE} has points for `{item}`, but this submission has only: {known}"
         ));
     };
     let most = i64::from(*most);
     let least = if item == ADJUSTMENT { -most } else { 0 };
     let points = whole_number(written).filter(|points| (least..=most).contains(points)).ok_or_else(|| {
-        both(
-            format!("в {FILE} за `{item}` стоит «{written}», а нужно целое число от {least} до {most}"),
-            format!("{FILE} has `{written}` for `{item}`, but a whole number from {least} to {most} is needed"),
+        text!(
+            "в {FILE} за `{item}` стоит «{written}», а нужно целое число от {least} до {most}",
+            "{FILE} has `{written}` for `{item}`, but a whole number from {least} to {most} is needed"
         )
     })?;
     Ok(Correction { item: item.to_owned(), points, comment: entry.comment.clone() })

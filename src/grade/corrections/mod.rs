@@ -29,7 +29,7 @@ pub struct Entry {
     pub points: String,
     /// The comment for the student.
     pub comment: String,
-    /// The [`version`] that was graded; empty in a row that the instructor added.
+    /// The `version` that was graded; empty in a row that the instructor added.
     pub version: String,
 }
 

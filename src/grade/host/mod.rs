@@ -15,8 +15,8 @@ use paths::Paths;
 use labrun_compose::project::{environment, expand};
 use labrun_compose::submission::Submission;
 use labrun_lab::diagnostic::{Code, Diagnostic, File};
-use labrun_lab::localized;
 use labrun_lab::yaml::{self, Entry, Node};
+use labrun_lab::{Text, text};
 
 /// The keys at the top level of a compose file.
 const TOP: [&str; 8] = ["version", "name", "services", "networks", "volumes", "configs", "secrets", "include"];
@@ -35,11 +35,11 @@ pub fn judge(submission: &Submission, above: usize) -> Vec<Diagnostic> {
     let separator = variables.get("COMPOSE_PATH_SEPARATOR").map_or(":", String::as_str);
     let named = variables.get("COMPOSE_FILE").into_iter().flat_map(|list| list.split(separator));
     if let Some(outside) = named.into_iter().find(|path| !Paths::of_file("", 0).contains(path)) {
-        let message = localized!(
+        let message = text!(
             "`COMPOSE_FILE` в .env указывает на `{outside}`, вне папки проекта",
             "`COMPOSE_FILE` in .env names `{outside}`, outside the project's folder"
         );
-        let advice = localized!("положите файл в папку проекта", "put the file into the project's folder");
+        let advice = text!("положите файл в папку проекта", "put the file into the project's folder");
         findings.push(Diagnostic::error(Code::HostAccess, message).advice(advice));
     }
     let files = submission.project.parts.iter().filter_map(|path| submission.source(path));
@@ -104,30 +104,30 @@ impl<'a> Rules<'a> {
         let is_external = entry.value.get("external").is_some_and(|value| value.scalar().as_deref() != Some("false"));
         // The copy gets a network of its own instead. A volume would lack the data that the project expects in it.
         if is_external && kind == "volumes" {
-            let what = localized!(
+            let what = text!(
                 "`{}` создан вне проекта, и им могут пользоваться другие",
                 "`{}` is not part of the project, and others can use it",
                 entry.key
             );
-            self.add(&entry.value, what, localized!("уберите `external`", "remove `external`"));
+            self.add(&entry.value, what, text!("уберите `external`", "remove `external`"));
         }
         let options = entry.value.get("driver_opts").filter(|options| !options.entries().is_empty());
         if let Some(options) = options.filter(|_| kind == "volumes") {
-            let what = localized!(
+            let what = text!(
                 "`driver_opts` может сделать томом папку компьютера",
                 "`driver_opts` can turn a folder of the computer into a volume"
             );
-            self.add(options, what, localized!("уберите `driver_opts`", "remove `driver_opts`"));
+            self.add(options, what, text!("уберите `driver_opts`", "remove `driver_opts`"));
         }
         let driver =
             entry.value.get("driver").filter(|driver| !matches!(driver.text(), Some("local" | "bridge" | "default")));
         if let Some(driver) = driver {
-            let what = localized!(
+            let what = text!(
                 "драйвер `{}` не поддерживается",
                 "the driver `{}` is not supported",
                 driver.text().unwrap_or("")
             );
-            self.add(driver, what, localized!("уберите `driver`", "remove `driver`"));
+            self.add(driver, what, text!("уберите `driver`", "remove `driver`"));
         }
     }
 
@@ -140,8 +140,8 @@ impl<'a> Rules<'a> {
     }
 
     fn outside(&mut self, node: &Node, path: &str) {
-        let what = localized!("`{path}` находится вне папки проекта", "`{path}` is outside the project's folder");
-        let advice = localized!(
+        let what = text!("`{path}` находится вне папки проекта", "`{path}` is outside the project's folder");
+        let advice = text!(
             "положите нужные файлы в папку проекта и укажите путь от неё: `./…`",
             "put the files into the project's folder, and use a path relative to it: `./…`"
         );
@@ -150,15 +150,15 @@ impl<'a> Rules<'a> {
 
     fn unknown(&mut self, entry: &Entry) {
         let key = &entry.key;
-        let message = localized!(
+        let message = text!(
             "`{key}` не разрешён: с ним контейнер может получить доступ к компьютеру",
             "`{key}` is not allowed: a container may get access to the computer with it"
         );
         let finding = Diagnostic::error(Code::HostAccess, message).at(self.file, entry.key_span.clone(), "");
-        self.findings.push(finding.advice(localized!("уберите `{key}`", "remove `{key}`")));
+        self.findings.push(finding.advice(text!("уберите `{key}`", "remove `{key}`")));
     }
 
-    fn add(&mut self, node: &Node, message: String, advice: String) {
+    fn add(&mut self, node: &Node, message: Text, advice: Text) {
         let finding = Diagnostic::error(Code::HostAccess, message).at(self.file, node.span.clone(), "");
         self.findings.push(finding.advice(advice));
     }
@@ -179,7 +179,7 @@ mod tests {
         let found = judge(&Submission::of(&files), 0);
         assert!(found.iter().all(|finding| finding.code == Code::HostAccess && finding.help.is_some()));
         let line = |finding: &Diagnostic| files[0].position(finding.labels[0].0.start).0;
-        found.iter().map(|finding| (line(finding), finding.message.clone())).collect()
+        found.iter().map(|finding| (line(finding), finding.message.to_string())).collect()
     }
 
     fn lines(text: &str) -> Vec<usize> {

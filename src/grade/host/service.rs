@@ -1,8 +1,8 @@
 //! The rules for a service.
 
 use super::{Rules, listed};
-use labrun_lab::localized;
 use labrun_lab::yaml::{Data, Entry, Node};
+use labrun_lab::{Text, text};
 
 /// The keys that give no access, whatever their values are.
 const HARMLESS: &[&str] = &[
@@ -97,7 +97,7 @@ impl Rules<'_> {
                 "extra_hosts" => self.hosts(value),
                 "privileged" if is_off(value) => {}
                 "privileged" => {
-                    let what = localized!(
+                    let what = text!(
                         "`privileged` открывает контейнеру весь компьютер",
                         "`privileged` gives the container access to the whole computer"
                     );
@@ -106,7 +106,7 @@ impl Rules<'_> {
                 "cap_add" | "devices" | "device_cgroup_rules" | "gpus" if value.items().is_empty() && is_off(value) => {
                 }
                 "cap_add" | "devices" | "device_cgroup_rules" | "gpus" => {
-                    let what = localized!(
+                    let what = text!(
                         "`{key}` открывает контейнеру ядро или устройства компьютера",
                         "`{key}` gives the container access to the kernel or devices of the computer"
                     );
@@ -117,7 +117,7 @@ impl Rules<'_> {
                     let is_safe =
                         |option: &Node| option.text().is_some_and(|text| text.starts_with("no-new-privileges"));
                     if !value.items().iter().all(is_safe) {
-                        let what = localized!(
+                        let what = text!(
                             "`security_opt` снимает защиту компьютера от контейнера",
                             "`security_opt` removes the protection of the computer from the container"
                         );
@@ -136,7 +136,7 @@ impl Rules<'_> {
             return;
         }
         let key = &entry.key;
-        let what = localized!(
+        let what = text!(
             "`{key}: {value}` убирает границу между контейнером и компьютером",
             "`{key}: {value}` removes the separation of the container from the computer"
         );
@@ -150,9 +150,8 @@ impl Rules<'_> {
                 Some("bind") => self.path(volume.get("source")),
                 Some("volume" | "tmpfs") | None => {}
                 Some(other) => {
-                    let what =
-                        localized!("том типа `{other}` не разрешён", "a volume of the type `{other}` is not allowed");
-                    self.add(volume, what, localized!("используйте обычный том", "use an ordinary volume"));
+                    let what = text!("том типа `{other}` не разрешён", "a volume of the type `{other}` is not allowed");
+                    self.add(volume, what, text!("используйте обычный том", "use an ordinary volume"));
                 }
             }
             return;
@@ -162,18 +161,15 @@ impl Rules<'_> {
             let is_socket = source.ends_with("docker.sock") || source.ends_with("podman.sock");
             let (what, advice) = match is_socket {
                 true => (
-                    localized!(
+                    text!(
                         "через сокет Docker контейнер управляет всем компьютером",
                         "with Docker's socket, the container controls the whole computer"
                     ),
-                    localized!(
-                        "уберите этот том: кластеру он не нужен",
-                        "remove this volume; the cluster does not need it"
-                    ),
+                    text!("уберите этот том: кластеру он не нужен", "remove this volume; the cluster does not need it"),
                 ),
                 false => (
-                    localized!("`{source}` находится вне папки проекта", "`{source}` is outside the project's folder"),
-                    localized!(
+                    text!("`{source}` находится вне папки проекта", "`{source}` is outside the project's folder"),
+                    text!(
                         "положите нужные файлы в папку проекта и укажите путь от неё: `./…`",
                         "put the files into the project's folder, and use a path relative to it: `./…`"
                     ),
@@ -223,28 +219,28 @@ impl Rules<'_> {
     /// Devices can also be reserved here.
     fn deploy(&mut self, deploy: &Node) {
         if let Some(devices) = deploy.find(&["resources", "reservations", "devices"]) {
-            let what = localized!(
+            let what = text!(
                 "`devices` открывает контейнеру устройства компьютера",
                 "`devices` gives the container access to devices of the computer"
             );
-            self.add(devices, what, localized!("уберите `devices`", "remove `devices`"));
+            self.add(devices, what, text!("уберите `devices`", "remove `devices`"));
         }
     }
 
     fn hosts(&mut self, hosts: &Node) {
         let texts = hosts.items().iter().chain(hosts.entries().iter().map(|entry| &entry.value));
         if texts.filter_map(Node::text).any(|text| text.ends_with("host-gateway")) {
-            let what = localized!(
+            let what = text!(
                 "`host-gateway` — это адрес самого компьютера",
                 "`host-gateway` is the address of the computer itself"
             );
-            self.add(hosts, what, localized!("уберите его из `extra_hosts`", "remove it from `extra_hosts`"));
+            self.add(hosts, what, text!("уберите его из `extra_hosts`", "remove it from `extra_hosts`"));
         }
     }
 
-    fn remove(&mut self, entry: &Entry, what: String) {
+    fn remove(&mut self, entry: &Entry, what: Text) {
         let key = &entry.key;
-        let advice = localized!(
+        let advice = text!(
             "уберите `{key}`: PostgreSQL, Patroni, ZooKeeper, etcd и HAProxy работают без него",
             "remove `{key}`; PostgreSQL, Patroni, ZooKeeper, etcd and HAProxy work without it"
         );

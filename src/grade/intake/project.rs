@@ -8,9 +8,9 @@ use labrun_compose::Submission;
 use labrun_compose::project::COMPOSE_NAMES;
 use labrun_lab::encoding::decode;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::yaml::MAX_BYTES;
 use labrun_lint::Expected;
-use labrun_record::texts::both;
 
 use super::unpack::files;
 use crate::handed_lab;
@@ -64,9 +64,9 @@ fn has_service(read: &Submission, expected: &Expected) -> bool {
 /// Why a project is probably no attempt at the lab, if so. Without Patroni, only its running containers show that.
 pub fn other_lab(dir: &Path, expected: &Expected) -> Option<Text> {
     (expected.has_patroni && !mentions_patroni(dir)).then(|| {
-        both(
+        text!(
             "в работе есть проект, но в нём нет Patroni; возможно, это другая лабораторная",
-            "the submission contains a project, but none with Patroni; it may be another lab",
+            "the submission contains a project, but none with Patroni; it may be another lab"
         )
     })
 }

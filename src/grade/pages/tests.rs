@@ -1,16 +1,12 @@
 use std::path::Path;
 
-use labrun_lab::model::Text;
 use labrun_record::Verdict;
 
 use super::*;
 use crate::intake::Delivery;
 use crate::intake::identity::Identity;
 use crate::mark::{Basis, CheckMark, Mistake, Outcome, Points};
-
-fn both(ru: &str, en: &str) -> Text {
-    Text::Each { ru: ru.to_owned(), en: en.to_owned() }
-}
+use labrun_lab::text;
 
 fn outcome() -> Outcome {
     let student = "<b>Анна</b>".to_owned();
@@ -20,8 +16,8 @@ fn outcome() -> Outcome {
         code: "LR0701".to_owned(),
         rule: None,
         is_warning: false,
-        message: both("проверка проходит на репликах", "the check passes on replicas"),
-        help: Some(both("уберите /health", "remove /health")),
+        message: text!("проверка проходит на репликах", "the check passes on replicas"),
+        help: Some(text!("уберите /health", "remove /health")),
         file: Some("haproxy.cfg".to_owned()),
         line: Some(7),
         component: labrun_lint::Component::Proxy,
@@ -29,10 +25,10 @@ fn outcome() -> Outcome {
     });
     outcome.checks.push(CheckMark {
         id: "secret".to_owned(),
-        title: both("Скрытая проверка", "A hidden check"),
+        title: text!("Скрытая проверка", "A hidden check"),
         verdict: Verdict::Fail,
-        reason: Some(both("ожидалось 42", "expected 42")),
-        hint: Some(both("посмотрите журнал", "look at the log")),
+        reason: Some(text!("ожидалось 42", "expected 42")),
+        hint: Some(text!("посмотрите журнал", "look at the log")),
         points: Points { reached: 0, of: 2 },
         hidden: true,
     });
@@ -42,7 +38,7 @@ fn outcome() -> Outcome {
 fn pages(lang: Lang) -> (tempfile::TempDir, impl Fn(&str) -> String) {
     let dir = tempfile::tempdir().unwrap();
     let results = Results {
-        lab: Some(both("Работа 1", "Lab 1")),
+        lab: Some(text!("Работа 1", "Lab 1")),
         outcomes: vec![outcome()],
         all: vec!["anna".to_owned(), "bo".to_owned()],
         ..Results::default()

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use labrun_deploy::disk::Space;
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 /// What the submissions that run at the same time can write together: a hundred times more than the reference lab.
 pub const LIMIT: u64 = 10 << 30;
@@ -21,9 +21,9 @@ pub async fn filled(folder: &Path, limit: u64) -> Text {
         tokio::time::sleep(INTERVAL).await;
     }
     let gib = limit >> 30;
-    both(
-        format!("за время проверки на диск записано больше {gib} ГиБ"),
-        format!("more than {gib} GiB were written to the disk during the run"),
+    text!(
+        "за время проверки на диск записано больше {gib} ГиБ",
+        "more than {gib} GiB were written to the disk during the run"
     )
 }
 

@@ -21,7 +21,7 @@ use labrun_deploy::Deployment;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::Loaded;
 use labrun_lab::model::Text;
-use labrun_record::texts::{both, displayed};
+use labrun_lab::text;
 use labrun_record::{Run, Verdict};
 use labrun_verify::store::amend;
 use labrun_verify::{Cancel, Options, Verified, verify};
@@ -196,9 +196,9 @@ pub async fn attempt(place: &Place, subject: &Subject<'_>, course: &Course, canc
         (Ok(ran), Ok(())) => ran,
         (Err(_), _) => {
             let minutes = subject.limit.as_secs() / 60;
-            Ran::Failed(both(
-                format!("проверка не закончилась за {minutes} мин"),
-                format!("the checks did not end within {minutes} min"),
+            Ran::Failed(text!(
+                "проверка не закончилась за {minutes} мин",
+                "the checks did not end within {minutes} min"
             ))
         }
     }
@@ -211,7 +211,7 @@ async fn remove(place: &Place, subject: &Subject<'_>, keeps_containers: bool) ->
     }
     match labrun_deploy::destroy(subject.output, subject.name, "labrun grade", &Silent).await {
         Ok(_) | Err(labrun_deploy::DeployError::NoDeployment { .. }) => Ok(()),
-        Err(error) => Err(displayed(error)),
+        Err(error) => Err(Text::of(error)),
     }
 }
 
@@ -241,9 +241,9 @@ async fn check(
             }
             match amend(&dir, &run) {
                 Ok(()) => Ran::Run { run: Box::new(run), dir, notes, caveats: Caveats::default() },
-                Err(error) => Ran::Failed(displayed(error)),
+                Err(error) => Ran::Failed(Text::of(error)),
             }
         }
-        Err(error) => Ran::Failed(displayed(error)),
+        Err(error) => Ran::Failed(Text::of(error)),
     }
 }

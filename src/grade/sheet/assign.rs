@@ -2,7 +2,7 @@
 //! that of the group, and can also be that of an unrelated participant.
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 use super::names::{agree, compact, words};
 use super::teams::Team;
@@ -82,30 +82,22 @@ impl Sheet {
             ([row], _) if self.is_named(*row, student) => {
                 Assignment { rows: vec![*row], team: self.teams.in_name(student, *row), ..Assignment::default() }
             }
-            ([row], _) if self.name(*row).contains(['?', '\u{fffd}']) => Assignment::conflict(both(
-                format!(
-                    "в кодировке таблицы оценок нет букв имени с номером {number}; экспортируйте её снова и оставьте в UTF-8"
-                ),
-                format!(
-                    "the encoding of the grade sheet has lost letters of the name with number {number}; export it again, and keep it in UTF-8"
-                ),
+            ([row], _) if self.name(*row).contains(['?', '\u{fffd}']) => Assignment::conflict(text!(
+                "в кодировке таблицы оценок нет букв имени с номером {number}; экспортируйте её снова и оставьте в UTF-8",
+                "the encoding of the grade sheet has lost letters of the name with number {number}; export it again, and keep it in UTF-8"
             )),
             ([row], _) => {
                 let name = self.name(*row);
-                Assignment::conflict(both(
-                    format!(
-                        "работа подписана «{student}», но номер {number} в таблице оценок — это «{name}»; если это работа \
-                         команды, укажите её состав: `--teams ФАЙЛ`"
-                    ),
-                    format!(
-                        "the submission is named `{student}`, but number {number} in the grade sheet is `{name}`; if it is \
+                Assignment::conflict(text!(
+                    "работа подписана «{student}», но номер {number} в таблице оценок — это «{name}»; если это работа \
+                         команды, укажите её состав: `--teams ФАЙЛ`",
+                    "the submission is named `{student}`, but number {number} in the grade sheet is `{name}`; if it is \
                          the work of a team, list its members with `--teams FILE`"
-                    ),
                 ))
             }
-            _ => Assignment::conflict(both(
-                format!("номер {number} встречается в таблице оценок несколько раз"),
-                format!("number {number} is in the grade sheet more than once"),
+            _ => Assignment::conflict(text!(
+                "номер {number} встречается в таблице оценок несколько раз",
+                "number {number} is in the grade sheet more than once"
             )),
         }
     }
@@ -114,9 +106,9 @@ impl Sheet {
         match self.teams.named(name).as_slice() {
             [] => None,
             [(name, team)] => Some(Assignment::of_team(name, team)),
-            _ => Some(Assignment::conflict(both(
-                format!("под имя «{name}» подходит несколько команд"),
-                format!("the name `{name}` fits several teams"),
+            _ => Some(Assignment::conflict(text!(
+                "под имя «{name}» подходит несколько команд",
+                "the name `{name}` fits several teams"
             ))),
         }
     }

@@ -15,7 +15,7 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 use crate::mark::Points;
 pub use assign::Assignment;
@@ -113,9 +113,9 @@ impl Sheet {
     pub fn fill(&mut self, row: usize, points: Option<Points>, comment: &str) -> Result<(), Text> {
         let (name, cell) = (self.name(row), self.table.cell(row, self.layout.grade));
         if cell.contains(char::is_alphabetic) {
-            return Err(both(
-                format!("в таблице оценок у студента «{name}» стоит «{cell}», поэтому оценка не записана"),
-                format!("the grade sheet has `{cell}` for `{name}`, so the mark was not entered"),
+            return Err(text!(
+                "в таблице оценок у студента «{name}» стоит «{cell}», поэтому оценка не записана",
+                "the grade sheet has `{cell}` for `{name}`, so the mark was not entered"
             ));
         }
         if let Some(mark) = points.and_then(|points| self.layout.maximum.share(points, self.table.separator)) {

@@ -9,7 +9,7 @@ use crate::lab::patroni_keys::{ADDRESSES, OTHER_STORES, OWN, SECTIONS, is_host};
 use labrun_compose::member::Member;
 use labrun_compose::store::Address;
 use labrun_compose::submission::Submission;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// Settings with files or programs of the image, which a lab does not have.
 const FILES: [&str; 11] = [
@@ -53,7 +53,7 @@ pub fn fragment(submission: &Submission, member: &Member, differences: &mut Diff
     for path in FILES {
         let keys: Vec<&str> = path.split('.').collect();
         if take(&mut all, &keys).is_some() {
-            let text = localized!(
+            let text = text!(
                 "`{path}`: в лабораторной нет файлов из образа",
                 "`{path}`, because a lab does not have the files of the image"
             );

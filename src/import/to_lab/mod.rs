@@ -21,7 +21,7 @@ use crate::lab::library::builtin;
 use crate::lab::{LabError, MAX_NODES, load_text};
 use labrun_compose::project::COMPOSE_NAMES;
 use labrun_compose::submission::Submission;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 pub use corrected::Linter;
 pub use services::import;
@@ -37,16 +37,16 @@ pub struct Imported {
     /// The text of `lab.yaml`.
     pub text: String,
     /// Parts of the project that a lab cannot express, as text.
-    pub left_out: Vec<String>,
+    pub left_out: Vec<Text>,
     /// Parts of the project that are different in the lab, as text.
-    pub changed: Vec<String>,
+    pub changed: Vec<Text>,
 }
 
 /// How a lab differs from its project, as text.
 #[derive(Debug, Default)]
 pub struct Differences {
-    left_out: Vec<String>,
-    changed: Vec<String>,
+    left_out: Vec<Text>,
+    changed: Vec<Text>,
 }
 
 /// Converts the project's cluster to a lab with this name. All files must be valid.
@@ -55,14 +55,14 @@ pub fn to_lab(submission: &Submission, name: &str, linter: Linter) -> Result<Imp
         return Err(finding);
     }
     if submission.members.is_empty() || submission.compose.is_none() {
-        let message = localized!(
+        let message = text!(
             "нет файла compose с узлом, на котором работает Patroni",
             "there is no compose file with a node that runs Patroni"
         );
         let unread: Vec<String> = submission.unread.iter().map(ToString::to_string).collect();
         return Err(Diagnostic::error(Code::PartMissing, message).advice(match unread.is_empty() {
-            true => localized!("чего не хватает, показывает `labrun lint`", "`labrun lint` reports what is missing"),
-            false => localized!(
+            true => text!("чего не хватает, показывает `labrun lint`", "`labrun lint` reports what is missing"),
+            false => text!(
                 "возможно, он описан в одном из этих файлов:\n{}",
                 "it may be in one of these files:\n{}",
                 unread.join("\n")
@@ -83,7 +83,7 @@ pub fn to_lab(submission: &Submission, name: &str, linter: Linter) -> Result<Imp
 fn within_limit(topology: &Value) -> Result<(), Diagnostic> {
     let count = topology["nodes"].as_object().map_or(0, Map::len);
     if count > MAX_NODES {
-        let message = localized!(
+        let message = text!(
             "узлов в проекте: {count}, а в лабораторной может быть не больше {MAX_NODES}",
             "the project has {count} nodes, the maximum for a lab is {MAX_NODES}"
         );
@@ -97,7 +97,7 @@ fn yaml(value: &Value) -> Result<String, Diagnostic> {
     serde_saphyr::to_string_with_options(value, options).map_err(|error| {
         Diagnostic::error(
             Code::NotYaml,
-            localized!("не удалось записать топологию: {error}", "the topology cannot be written: {error}"),
+            text!("не удалось записать топологию: {error}", "the topology cannot be written: {error}"),
         )
     })
 }
@@ -117,23 +117,23 @@ fn text(topology: &Value, name: &str) -> Result<String, Diagnostic> {
 /// Why the lab would not be valid. The reference lab's checks need certain nodes.
 fn refused(error: &LabError, differences: &Differences) -> Diagnostic {
     let mistakes = || error.diagnostics.iter().filter(|finding| !finding.warning);
-    let left_out = differences.left_out.iter().map(|what| localized!("не перенесено: {what}", "not imported: {what}"));
-    let mut advice: Vec<String> = left_out.collect();
+    let left_out = differences.left_out.iter().map(|what| text!("не перенесено: {what}", "not imported: {what}"));
+    let mut advice: Vec<Text> = left_out.collect();
     // Other mistakes can follow from a missing node.
     let first = mistakes().find(|finding| finding.code == Code::MissingKind).or_else(|| {
         advice.extend(mistakes().skip(1).map(|finding| finding.message.clone()));
         mistakes().next()
     });
-    advice.push(localized!(
+    advice.push(text!(
         "чего не хватает в проекте, показывает `labrun lint`",
         "`labrun lint` reports what is missing in the project"
     ));
-    let reason = first.map(|finding| finding.message.as_str()).unwrap_or_default();
-    let message = localized!(
+    let reason = first.map(|finding| finding.message.clone()).unwrap_or_default();
+    let message = text!(
         "проект нельзя превратить в лабораторную: {reason}",
         "the project cannot be converted to a lab: {reason}"
     );
-    Diagnostic::error(Code::PartMissing, message).advice(advice.join("\n"))
+    Diagnostic::error(Code::PartMissing, message).advice(Text::join(&advice, "\n"))
 }
 
 /// The first file that cannot be used, if any. The help text lists the others.
@@ -141,15 +141,15 @@ fn broken(submission: &Submission) -> Option<Diagnostic> {
     // If the main compose file cannot be read, there may be another one, but that would be a different project.
     let names = COMPOSE_NAMES.into_iter().take_while(|name| submission.project.compose.as_deref() != Some(name));
     let compose = names.filter_map(|name| submission.unread.iter().find(|one| one.path == name)?.finding());
-    let mut findings = compose.chain(submission.broken.iter().map(|defect| defect.diagnostic().clone()));
+    let mut findings = compose.chain(submission.broken.iter().cloned());
     let first = findings.next()?;
-    let others = findings.map(|other| format!("{}: {}", other.place().unwrap_or_default(), other.message));
-    let advice: Vec<String> = first.help.clone().into_iter().chain(others).collect();
-    Some(if advice.is_empty() { first } else { first.advice(advice.join("\n")) })
+    let others = findings.map(|other| text!("{}: {}", other.place().unwrap_or_default(), other.message));
+    let advice: Vec<Text> = first.help.clone().into_iter().chain(others).collect();
+    Some(if advice.is_empty() { first } else { first.advice(Text::join(&advice, "\n")) })
 }
 
 /// Unread files whose services are part of the lab, and unread files that no service needs.
-fn unread(submission: &Submission) -> Vec<String> {
+fn unread(submission: &Submission) -> Vec<Text> {
     let mut needed = HashSet::new();
     let mut left_out = Vec::new();
     for service in &submission.project.services {
@@ -157,7 +157,7 @@ fn unread(submission: &Submission) -> Vec<String> {
         needed.insert(&unread.path);
         // Services that are not in the lab were already listed with their files.
         if submission.runs_node(&service.name) {
-            left_out.push(localized!(
+            left_out.push(text!(
                 "настройки сервиса `{}`: {unread}",
                 "settings of the service `{}`: {unread}",
                 service.name
@@ -165,7 +165,7 @@ fn unread(submission: &Submission) -> Vec<String> {
         }
     }
     let others = submission.unread.iter().filter(|unread| !needed.contains(&unread.path));
-    left_out.extend(others.map(ToString::to_string));
+    left_out.extend(others.map(Text::of));
     left_out
 }
 

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Differences;
 use crate::lab::reserved_roles;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// Gives these nodes other names, everywhere in the topology.
 pub fn without_roles(topology: &mut Value, differences: &mut Differences) {
@@ -13,7 +13,7 @@ pub fn without_roles(topology: &mut Value, differences: &mut Differences) {
     for role in names.iter().filter(|name| reserved_roles().any(|role| role == *name) || *name == "all") {
         let mut free = (1..).map(|number| format!("{role}-{number}")).filter(|name| !names.contains(name));
         let Some(name) = free.next() else { return };
-        differences.changed.push(localized!(
+        differences.changed.push(text!(
             "сервис `{role}` стал узлом `{name}`, потому что `{role}` — это роль",
             "the service `{role}` is the node `{name}`, because `{role}` is a role"
         ));

@@ -4,15 +4,15 @@ use std::collections::HashSet;
 
 use serde_json::{Map, Value, json};
 
-use crate::lab::HealthPath;
 use super::member::lab_host;
 use super::{Differences, ports};
+use crate::lab::HealthPath;
 use labrun_compose::haproxy::{Check, Haproxy, Pool, Server};
 use labrun_compose::kind::last_part;
 use labrun_compose::project::Service;
 use labrun_compose::routing::{entry, pools};
 use labrun_compose::submission::Submission;
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// HAProxy's default for `inter`, which differs from that of a lab.
 const INTER: &str = "2s";
@@ -52,7 +52,7 @@ pub fn node(haproxy: &Haproxy, submission: &Submission, service: &Service, diffe
         let is_kept = main.is_some_and(|main| std::ptr::eq(main, pool))
             || others.iter().any(|(_, other)| std::ptr::eq(*other, pool));
         if !is_kept {
-            let text = localized!(
+            let text = text!(
                 "раздел HAProxy `{}`: он не ведёт ко всему кластеру",
                 "HAProxy's pool `{}`, because it is not an entry point to the whole cluster",
                 pool.name
@@ -169,15 +169,15 @@ fn of_pool(pool: &Pool, submission: &Submission, differences: &mut Differences) 
 /// The servers, or null if there is a correct one for every node: this is the lab's default.
 fn servers(pool: &Pool, submission: &Submission, differences: &mut Differences) -> Value {
     if pool.servers.iter().any(|server| server.host.parse::<std::net::IpAddr>().is_ok()) {
-        let text = localized!(
+        let text = text!(
             "в HAProxy указаны серверы для всех узлов PostgreSQL, потому что у серверов проекта IP-адреса",
             "HAProxy has a server for every PostgreSQL node, because the project's servers have IP addresses"
         );
-        differences.changed.push(text.to_owned());
+        differences.changed.push(text);
         return Value::Null;
     }
     if pool.servers.iter().any(|server| server.backup) {
-        differences.left_out.push(localized!(
+        differences.left_out.push(text!(
             "`backup` у серверов HAProxy: лабораторная использует все серверы одинаково",
             "`backup` of HAProxy's servers: the lab uses all servers equally"
         ));
@@ -223,7 +223,7 @@ fn server(pool: &Pool, submission: &Submission, server: &Server) -> Map<String, 
 /// HAProxy takes all of `OPTIONS/master` for the path, and Patroni finds the role anywhere in it. A lab needs a real path.
 fn absolute_path(written: &str, differences: &mut Differences) -> String {
     let path = written.find('/').map_or_else(|| format!("/{written}"), |start| written[start..].to_owned());
-    let text = localized!(
+    let text = text!(
         "проверка HAProxy запрашивает `{path}` вместо `{written}`",
         "HAProxy's health check requests `{path}` instead of `{written}`"
     );

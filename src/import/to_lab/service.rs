@@ -9,10 +9,11 @@ use serde_json::{Map, Value, json};
 use super::Differences;
 use crate::lab::expr::is_template;
 use crate::lab::library::in_folder;
-use crate::lab::{NewFile, localized};
+use crate::lab::{NewFile, text};
 use labrun_compose::project::{Service, Volume, is_open};
 use labrun_compose::runs::image;
 use labrun_compose::submission::Submission;
+use labrun_lab::Text;
 
 /// The keys of a service that are imported, or that every node has anyway.
 const KNOWN_KEYS: [&str; 21] = [
@@ -60,12 +61,12 @@ pub fn plain_name(name: &str) -> String {
 
 impl Converter<'_> {
     /// The node, or why there can be none.
-    pub fn node(&mut self) -> Result<Value, String> {
+    pub fn node(&mut self) -> Result<Value, Text> {
         let service = self.service;
         let mut needs = self.submission.project.services.iter().flat_map(|other| &other.depends_on);
         let ends = Some("service_completed_successfully");
         if needs.any(|need| need.service == service.name && need.condition.as_deref() == ends) {
-            return Err(localized!(
+            return Err(text!(
                 "он выполняется один раз, а лабораторная запускала бы его снова",
                 "it runs only once, and a lab would start it again"
             ));
@@ -92,13 +93,13 @@ impl Converter<'_> {
         }
     }
 
-    fn leave_out(&mut self, what: &str) {
+    fn leave_out(&mut self, what: &Text) {
         let name = &self.service.name;
-        self.differences.left_out.push(localized!("у сервиса `{name}`: {what}", "of the service `{name}`: {what}"));
+        self.differences.left_out.push(text!("у сервиса `{name}`: {what}", "of the service `{name}`: {what}"));
     }
 
     /// `image` or `build`. A node has no `entrypoint`, `user` and `working_dir`, so they become lines of a Dockerfile.
-    fn image(&mut self) -> Result<(&'static str, String), String> {
+    fn image(&mut self) -> Result<(&'static str, String), Text> {
         let service = self.service;
         let entrypoint = service.entrypoint.iter().map(|words| format!("ENTRYPOINT {}\nCMD []\n", json!(words)));
         let user = service.user.iter().map(|user| format!("USER {user}\n"));
@@ -106,7 +107,7 @@ impl Converter<'_> {
         let more: String = entrypoint.chain(user).chain(folder).collect();
         let (mut context, dockerfile) = match service.dockerfile.as_ref() {
             Some(_) if !service.build_args.is_empty() || service.build_target.is_some() => {
-                return Err(localized!("его сборке нужны `args` или `target`", "its build needs `args` or `target`"));
+                return Err(text!("его сборке нужны `args` или `target`", "its build needs `args` or `target`"));
             }
             Some(path) => {
                 let dockerfile = self.read(path)?.text;
@@ -115,7 +116,7 @@ impl Converter<'_> {
             None => match service.image.as_ref().filter(|image| !is_open(image)) {
                 Some(image) if more.is_empty() => return Ok(("image", image.clone())),
                 Some(image) => (Vec::new(), format!("FROM {image}")),
-                None => return Err(localized!("его образ неизвестен", "its image is not known")),
+                None => return Err(text!("его образ неизвестен", "its image is not known")),
             },
         };
         context.retain(|file| file.path != "Dockerfile");
@@ -127,7 +128,7 @@ impl Converter<'_> {
     }
 
     /// The texts in a build context, with their paths in it.
-    fn context(&mut self, folder: &str) -> Result<Vec<NewFile>, String> {
+    fn context(&mut self, folder: &str) -> Result<Vec<NewFile>, Text> {
         let mut files = Vec::new();
         for name in self.below(folder)? {
             let path = format!("{folder}/{name}");
@@ -139,18 +140,18 @@ impl Converter<'_> {
         Ok(files)
     }
 
-    fn below(&self, folder: &str) -> Result<Vec<String>, String> {
+    fn below(&self, folder: &str) -> Result<Vec<String>, Text> {
         let names = in_folder(self.dir).files_below(if folder == "." { "" } else { folder }, MAX_FILES);
         match names.map_err(|finding| finding.message)? {
             names if names.len() < MAX_FILES => Ok(names),
-            _ => Err(localized!("в `{folder}` слишком много файлов", "`{folder}` has too many files")),
+            _ => Err(text!("в `{folder}` слишком много файлов", "`{folder}` has too many files")),
         }
     }
 
     /// A text file of the project. One that others cannot read stays private.
-    fn read(&self, path: &str) -> Result<NewFile, String> {
-        let found = self.dir.join(path).metadata().map_err(|error| format!("{path}: {error}"))?;
-        let file = in_folder(self.dir).file(path).map_err(|finding| format!("{path}: {}", finding.message))?;
+    fn read(&self, path: &str) -> Result<NewFile, Text> {
+        let found = self.dir.join(path).metadata().map_err(|error| text!("{path}: {error}"))?;
+        let file = in_folder(self.dir).file(path).map_err(|finding| text!("{path}: {}", finding.message))?;
         let text = file.map(|file| file.text.clone()).unwrap_or_default();
         Ok(NewFile { path: path.to_owned(), text, secret: found.permissions().mode() & 0o004 == 0 })
     }
@@ -175,7 +176,7 @@ impl Converter<'_> {
         let has_escapes = self.submission.compose_trees.iter().any(|(file, _)| file.text.contains("$$"));
         if is_open(&text.replace("{{", "")) && (!has_escapes || text.contains("${")) {
             let name = &self.service.name;
-            let note = localized!(
+            let note = text!(
                 "у сервиса `{name}` есть переменные без значений; они остались как написаны",
                 "the service `{name}` has variables without a value; they stay as written"
             );
@@ -193,10 +194,10 @@ impl Converter<'_> {
             if name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') && name.chars().all(fits) {
                 variables.insert(name.clone(), self.literal(value));
             } else {
-                self.leave_out(&localized!("переменная `{name}`", "the variable `{name}`"));
+                self.leave_out(&text!("переменная `{name}`", "the variable `{name}`"));
             }
         }
-        self.service.unread_env_files.iter().for_each(|path| self.leave_out(path));
+        self.service.unread_env_files.iter().for_each(|path| self.leave_out(&path.as_str().into()));
         Value::Object(variables)
     }
 
@@ -210,7 +211,7 @@ impl Converter<'_> {
                 }
                 None => {
                     let (port, protocol) = (&port.container, if port.is_udp { "/udp" } else { "" });
-                    self.leave_out(&localized!("порт {port}{protocol}", "the port {port}{protocol}"));
+                    self.leave_out(&text!("порт {port}{protocol}", "the port {port}{protocol}"));
                 }
             }
         }
@@ -223,35 +224,35 @@ impl Converter<'_> {
         volumes.sort_by_key(|volume| volume.target.len());
         for volume in volumes {
             if let Err(why) = self.mount(volume, node) {
-                self.leave_out(&format!("{}: {why}", volume.target));
+                self.leave_out(&text!("{}: {why}", volume.target));
             }
         }
     }
 
-    fn mount(&mut self, volume: &Volume, node: &mut Value) -> Result<(), String> {
+    fn mount(&mut self, volume: &Volume, node: &mut Value) -> Result<(), Text> {
         let target = volume.target.trim_end_matches('/');
         let mut outer = node["volumes"].as_object().into_iter().flat_map(Map::values).filter_map(Value::as_str);
         if !target.starts_with('/') || !is_plain(&target[1..]) || outer.any(|at| Path::new(target).starts_with(at)) {
-            return Err(localized!("такого пути у узла быть не может", "a node cannot have this path"));
+            return Err(text!("такого пути у узла быть не может", "a node cannot have this path"));
         }
         let own_name = format!("{}{target}", self.service.name);
         let source = volume.source.as_deref().unwrap_or(&own_name);
         let is_file = volume.is_path && self.dir.join(source).is_file();
         if volume.source.is_none() && volume.is_read_only || volume.is_path && source.contains(['$', '~', '#']) {
-            return Err(localized!("это не файл проекта", "it is not a file of the project"));
+            return Err(text!("это не файл проекта", "it is not a file of the project"));
         }
         let names = if volume.is_path && !is_file { self.below(source)? } else { Vec::new() };
         // Docker creates a missing folder, and the service keeps its data there.
         if !is_file && names.is_empty() {
             let name = plain_name(source);
             if node["volumes"][&name].is_string() {
-                return Err(localized!("этот том уже подключён", "this volume is already mounted"));
+                return Err(text!("этот том уже подключён", "this volume is already mounted"));
             }
             node["volumes"][name] = json!(target);
             return Ok(());
         }
         if let Some(name) = names.iter().find(|name| !is_plain(name)) {
-            return Err(localized!("у узла не может быть файла `{name}`", "a node cannot have the file `{name}`"));
+            return Err(text!("у узла не может быть файла `{name}`", "a node cannot have the file `{name}`"));
         }
         let paths = names.iter().map(|name| format!("{source}/{name}")).chain(is_file.then(|| source.to_owned()));
         let files = paths.map(|path| self.read(path.trim_start_matches("./"))).collect::<Result<Vec<_>, _>>()?;
@@ -260,7 +261,7 @@ impl Converter<'_> {
         self.files.extend(files.into_iter().map(|file| NewFile { path: format!("files/{}", file.path), ..file }));
         if !is_file && !volume.is_read_only {
             let name = &self.service.name;
-            self.differences.changed.push(localized!(
+            self.differences.changed.push(text!(
                 "сервис `{name}` получает копию папки `{source}`, а не саму папку",
                 "the service `{name}` gets a copy of the folder `{source}`, not the folder itself"
             ));
@@ -282,9 +283,9 @@ impl Converter<'_> {
             self.submission.compose_trees.iter().filter_map(|(_, tree)| tree.find(&["services", &service.name]));
         let keys = trees.flat_map(|tree| tree.entries()).map(|entry| entry.key.as_str());
         let keys: BTreeSet<_> = keys.filter(|key| !KNOWN_KEYS.contains(key) && !key.starts_with("x-")).collect();
-        keys.into_iter().for_each(|key| self.leave_out(&format!("`{key}`")));
+        keys.into_iter().for_each(|key| self.leave_out(&text!("`{key}`")));
         for host in service.names().filter(|host| **host != service.name).collect::<BTreeSet<_>>() {
-            self.leave_out(&localized!("имя хоста `{host}`", "the host name `{host}`"));
+            self.leave_out(&text!("имя хоста `{host}`", "the host name `{host}`"));
         }
     }
 }

@@ -10,10 +10,11 @@ use serde_json::{Map, Value, json};
 
 use super::service::{Converter, plain_name};
 use super::{Differences, Imported, Linter, broken, names, text, to_lab, topology, unread, within_limit, yaml};
+use crate::lab::NewFile;
 use crate::lab::diagnostic::{Code, Diagnostic};
-use crate::lab::{NewFile, localized};
 use labrun_compose::kind::Kind;
 use labrun_compose::submission::Submission;
+use labrun_lab::Text;
 
 /// The check of a lab without a cluster.
 const CHECK: &str = "running";
@@ -50,7 +51,7 @@ fn beside_cluster(
     let cluster = to_lab(submission, name, linter)?;
     let (mut topology, mut differences) = topology(submission);
     if add(&mut topology, submission, dir, files, &mut differences) > 0 {
-        differences.changed.push(localized!(
+        differences.changed.push(text!(
             "у узлов кластера стандартные порты, а адреса в настройках остальных сервисов не изменены",
             "the cluster's nodes have the standard ports, but the addresses in the settings of other services were not changed"
         ));
@@ -62,7 +63,7 @@ fn beside_cluster(
     let others = submission.project.services.iter().filter(|service| !submission.runs_node(&service.name));
     let places: Vec<_> = others.filter_map(|service| Some(format!("({}:", service.dockerfile.as_ref()?))).collect();
     let is_new =
-        |text: &String| !differences.changed.contains(text) && !places.iter().any(|place| text.contains(place));
+        |text: &Text| !differences.changed.contains(text) && !places.iter().any(|place| text.en().contains(place));
     let corrected: Vec<_> = cluster.changed.into_iter().filter(is_new).collect();
     let (left_out, changed) =
         ([differences.left_out, unread(submission)].concat(), [differences.changed, corrected].concat());
@@ -75,8 +76,8 @@ fn alone(submission: &Submission, dir: &Path, name: &str, files: &mut Vec<NewFil
     }
     let (mut topology, mut differences) = (json!({"nodes": {}}), Differences::default());
     if add(&mut topology, submission, dir, files, &mut differences) == 0 {
-        let message = localized!("ни один сервис нельзя перенести", "none of the services can be imported");
-        return Err(Diagnostic::error(Code::PartMissing, message).advice(differences.left_out.join("\n")));
+        let message = text!("ни один сервис нельзя перенести", "none of the services can be imported");
+        return Err(Diagnostic::error(Code::PartMissing, message).advice(Text::join(&differences.left_out, "\n")));
     }
     topology::tidy(&mut topology);
     names::without_roles(&mut topology, &mut differences);
@@ -100,22 +101,22 @@ fn add(
     let others = submission.project.services.iter().filter(|service| service.kind != Kind::Patroni);
     for service in others.filter(|service| !nodes.contains_key(&service.name)).collect::<Vec<_>>() {
         let (old, name) = (&service.name, plain_name(&service.name));
-        differences.left_out.retain(|what| !what.starts_with(&format!("the service `{old}`:")));
+        differences.left_out.retain(|what| !what.en().starts_with(&format!("the service `{old}`:")));
         let node = match nodes.contains_key(&name) {
-            true => Err(localized!("имя `{name}` занято", "the name `{name}` is taken")),
+            true => Err(text!("имя `{name}` занято", "the name `{name}` is taken")),
             false => Converter { submission, dir, service, files, differences }.node(),
         };
         match node {
             Ok(node) => {
                 if name != *old {
-                    differences.changed.push(localized!(
+                    differences.changed.push(text!(
                         "сервис `{old}` стал узлом `{name}`; исправьте его имя в настройках остальных",
                         "the service `{old}` is the node `{name}`; correct its name in the settings of the others"
                     ));
                 }
                 nodes.insert(name, node);
             }
-            Err(why) => differences.left_out.push(localized!("сервис `{old}`: {why}", "the service `{old}`: {why}")),
+            Err(why) => differences.left_out.push(text!("сервис `{old}`: {why}", "the service `{old}`: {why}")),
         }
     }
     nodes.len() - before
@@ -203,9 +204,9 @@ volumes: {data: {}}
             exported["my-app.image/Dockerfile"].as_str().unwrap().ends_with("ENTRYPOINT [\"sh\",\"-c\"]\nCMD []\n")
         );
         assert!(exported["docker-compose.yml"].as_str().unwrap().contains("{{ title }}"));
-        let left_out = imported.left_out.join("\n");
+        let left_out = Text::join(&imported.left_out, "\n");
         for what in ["`bad-name`", "53/udp", "/hosts: ", "`cap_add`", "the service `setup`: it runs only once"] {
-            assert!(left_out.contains(what), "{what}: {left_out}");
+            assert!(left_out.en().contains(what), "{what}: {left_out}");
         }
         assert_eq!((imported.left_out.len(), imported.changed.len()), (5, 1), "{imported:?}");
     }
@@ -220,7 +221,7 @@ volumes: {data: {}}
         let (without, loaded, _) = imported(&files, false);
         assert_eq!((without.left_out.len(), loaded.lab.file.topology.service_nodes().count()), (1, 0));
         let (with, loaded, _) = imported(&files, true);
-        assert_eq!(with.left_out, Vec::<String>::new());
+        assert_eq!(with.left_out, [""; 0]);
         assert_eq!(loaded.lab.file.topology.nodes["app"].needs(), ["haproxy"]);
     }
 }

@@ -75,9 +75,9 @@ fn a_students_project_is_imported_and_the_rest_is_reported() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join("tests/projects/reference");
     let submission = labrun_compose::read(&dir).unwrap();
     let imported = to_lab(&submission, "students").unwrap();
-    assert_eq!(imported.left_out, Vec::<String>::new());
+    assert_eq!(imported.left_out, [""; 0]);
     assert!(
-        imported.changed.iter().all(|text| text.starts_with("the lab does not have this mistake")),
+        imported.changed.iter().all(|text| text.en().starts_with("the lab does not have this mistake")),
         "{:?}",
         imported.changed
     );
@@ -124,14 +124,14 @@ const UTF_16: &str = "cannot be read: it is UTF-16 (Windows calls it \"Unicode\"
 #[test]
 fn services_with_unreadable_files_are_reported_with_the_reason() {
     let left_out = |names: &[&str]| to_lab(&with_unreadable(names), "x").unwrap().left_out;
-    assert_eq!(left_out(&[]), Vec::<String>::new());
+    assert_eq!(left_out(&[]), [""; 0]);
     // The checks need two nodes.
     let error = to_lab(&with_unreadable(&["postgres1.yml"]), "x").unwrap_err();
     let help = error.help.unwrap();
-    assert!(error.message.contains("needs 2 nodes of kind `postgres`"), "{}", error.message);
-    assert!(help.contains(&format!("not imported: the service `pg-slave`: postgres1.yml {WHY}")), "{help}");
+    assert!(error.message.en().contains("needs 2 nodes of kind `postgres`"), "{}", error.message);
+    assert!(help.en().contains(&format!("not imported: the service `pg-slave`: postgres1.yml {WHY}")), "{help}");
     assert_eq!(
-        left_out(&["Dockerfile", "other.yml"]),
+        Vec::from_iter(left_out(&["Dockerfile", "other.yml"]).iter().map(ToString::to_string)),
         [
             format!("settings of the service `pg-master`: Dockerfile {UTF_16}"),
             format!("settings of the service `pg-slave`: Dockerfile {UTF_16}"),
@@ -139,19 +139,22 @@ fn services_with_unreadable_files_are_reported_with_the_reason() {
         ]
     );
     let help = to_lab(&with_unreadable(&["haproxy.cfg"]), "x").unwrap_err().help.unwrap();
-    assert!(help.contains("the service `haproxy`: haproxy.cfg cannot be read: it is UTF-16"), "{help}");
+    assert!(help.en().contains("the service `haproxy`: haproxy.cfg cannot be read: it is UTF-16"), "{help}");
 }
 
 #[test]
 fn unreadable_files_that_a_lab_needs_are_listed_in_the_error() {
     let error = to_lab(&with_unreadable(&["docker-compose.yml"]), "x").unwrap_err();
-    assert_eq!((error.code, error.message), (Code::Unreadable, format!("docker-compose.yml {WHY}")));
+    assert_eq!((error.code, error.message.to_string()), (Code::Unreadable, format!("docker-compose.yml {WHY}")));
     let error = to_lab(&with_unreadable(&["postgres0.yml", "postgres1.yml"]), "x").unwrap_err();
     let help = error.help.unwrap();
-    assert!(help.contains(&format!("postgres0.yml {WHY}\npostgres1.yml {WHY}")), "{help}");
+    assert!(help.en().contains(&format!("postgres0.yml {WHY}\npostgres1.yml {WHY}")), "{help}");
     let flattened = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join("tests/projects/flattened");
     let help = to_lab(&labrun_compose::read(&flattened).unwrap(), "x").unwrap_err().help.unwrap();
-    assert!(help.contains("postgres0.yml:") && help.contains("postgres1.yml:"), "every file is named: {help}");
+    assert!(
+        help.en().contains("postgres0.yml:") && help.en().contains("postgres1.yml:"),
+        "every file is named: {help}"
+    );
 }
 
 #[test]
@@ -163,7 +166,7 @@ fn a_project_with_too_many_nodes_is_rejected() {
     let files = files.map(|(name, text)| Arc::new(File::new(name, text)));
     let error = to_lab(&Submission::of(&files), "x").unwrap_err();
     assert_eq!(
-        (error.code, error.message.as_str()),
+        (error.code, error.message.en()),
         (Code::TooLarge, "the project has 201 nodes, the maximum for a lab is 200")
     );
 }
@@ -269,13 +272,17 @@ fn a_wrong_address_of_etcd_is_kept() {
 fn settings_of_spilo_are_imported() {
     let imported = of_style("spilo");
     assert!(imported.text.contains("image: postgres:17") && imported.text.contains("username: standby"));
-    assert!(imported.changed.iter().any(|text| text.contains("because the image sets them")), "{:?}", imported.changed);
+    assert!(
+        imported.changed.iter().any(|text| text.en().contains("because the image sets them")),
+        "{:?}",
+        imported.changed
+    );
 }
 
 #[test]
 fn a_lab_always_has_a_dcs_and_only_existing_nodes() {
     let consul = of_style("consul");
-    assert!(consul.changed.iter().any(|text| text.starts_with("`zoo` is ZooKeeper")), "{:?}", consul.changed);
+    assert!(consul.changed.iter().any(|text| text.en().starts_with("`zoo` is ZooKeeper")), "{:?}", consul.changed);
     assert_eq!(consul.text.matches("kind: zookeeper").count(), 1);
     // HAProxy also serves websites, with other timeouts.
     assert!(consul.text.contains("timeout_client: 1h"), "{}", consul.text);

@@ -8,13 +8,14 @@ use super::Differences;
 use super::member::{fragment, set};
 use super::merge::{common, rest, without_nothing};
 use super::{proxy, store};
-use crate::lab::localized;
+use crate::lab::text;
 use labrun_compose::kind::{Kind, last_part};
 use labrun_compose::member::Member;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::runs::image;
 use labrun_compose::spilo;
 use labrun_compose::submission::Submission;
+use labrun_lab::Text;
 
 /// The topology, and how it differs from the project. There must be a node with Patroni.
 pub fn topology(submission: &Submission) -> (Value, Differences) {
@@ -38,12 +39,15 @@ pub fn topology(submission: &Submission) -> (Value, Differences) {
         {
             proxy::node(haproxy, submission, service, &mut differences)
         } else {
-            let why = submission.unread_by(service).map(ToString::to_string);
+            let why = submission.unread_by(service).map(Text::of);
             let why = why.unwrap_or_else(|| match service.kind == Kind::Haproxy {
-                true => "HAProxy without a configuration file, or a second HAProxy".to_owned(),
-                false => "neither the DCS nor Patroni nor HAProxy".to_owned(),
+                true => text!(
+                    "HAProxy без файла конфигурации или второй HAProxy",
+                    "HAProxy without a configuration file, or a second HAProxy"
+                ),
+                false => text!("это не DCS, не Patroni и не HAProxy", "neither the DCS nor Patroni nor HAProxy"),
             });
-            differences.left_out.push(format!("the service `{}`: {why}", service.name));
+            differences.left_out.push(text!("сервис `{}`: {why}", "the service `{}`: {why}", service.name));
             continue;
         };
         let mut node = without_nothing(node);
@@ -100,7 +104,11 @@ pub fn complete(topology: &mut Value, submission: &Submission, name: &str, diffe
     }
     if let Some(shared) = shared.as_object_mut() {
         for (path, value) in missing(submission, name) {
-            differences.changed.push(format!("`{}` is `{value}`, because the project does not set it", path.join(".")));
+            differences.changed.push(text!(
+                "`{}` равно `{value}`, потому что в проекте оно не задано",
+                "`{}` is `{value}`, because the project does not set it",
+                path.join(".")
+            ));
             set(shared, &path, json!(value));
         }
         set_by_image(shared, submission, differences);
@@ -118,7 +126,10 @@ pub fn complete(topology: &mut Value, submission: &Submission, name: &str, diffe
         let is_free = |name: &str| !nodes.contains_key(name) && !named.iter().any(|host| host == name);
         if let Some(name) = store::name(submission, is_free) {
             let what = if store.is_etcd() { "etcd" } else { "ZooKeeper" };
-            differences.changed.push(format!("`{name}` is {what}, because a lab contains its DCS"));
+            differences.changed.push(text!(
+                "`{name}` — это {what}, потому что DCS входит в лабораторную",
+                "`{name}` is {what}, because a lab contains its DCS"
+            ));
             nodes.shift_insert(0, name.to_owned(), json!({"kind": store::word(store)}));
         }
     }
@@ -155,7 +166,7 @@ fn set_by_image(shared: &mut Map<String, Value>, submission: &Submission, differ
     if submission.members.iter().all(|member| member.text(&rewind).is_none()) {
         set(shared, &rewind, json!(true));
     }
-    differences.changed.push(localized!(
+    differences.changed.push(text!(
         "`pg_hba` и `use_pg_rewind` заданы в лаборатории, потому что в проекте их задаёт образ",
         "`pg_hba` and `use_pg_rewind` are set in the lab, because the image sets them in the project"
     ));

@@ -10,7 +10,7 @@ use crate::diagnostic::{Code, Diagnostic, File, did_you_mean, listed, nearest};
 use crate::library::Library;
 use crate::model::Question;
 use crate::yaml::{self, Node};
-use crate::{locale, localized};
+use crate::{Text, text};
 
 /// The name of the file, and the names that editors and students make of it.
 const NAMES: [&str; 8] = [
@@ -72,8 +72,8 @@ impl Reader<'_> {
     fn read(&mut self) {
         let file = self.file;
         if file.text.starts_with("{\\rtf") || file.text.contains('\0') {
-            let message = localized!("{} — не простой текст", "{} is not plain text", file.name);
-            let help = localized!("сохраните его как простой текст в UTF-8", "save it as plain text in UTF-8");
+            let message = text!("{} — не простой текст", "{} is not plain text", file.name);
+            let help = text!("сохраните его как простой текст в UTF-8", "save it as plain text in UTF-8");
             return self.findings.push(Diagnostic::error(Code::NotYaml, message).advice(help));
         }
         let tree = yaml::parse(file).ok();
@@ -113,7 +113,7 @@ impl Reader<'_> {
             match key(line.text).filter(|(name, _)| !name.contains(char::is_whitespace)) {
                 Some((name, _)) => self.unknown(name, line.span.clone()),
                 None => {
-                    let message = localized!(
+                    let message = text!(
                         "непонятно, к какому вопросу относится эта строка",
                         "it is not clear which question this line belongs to"
                     );
@@ -132,11 +132,11 @@ impl Reader<'_> {
                 .filter(|line| found.stray.iter().all(|stray| stray.span != line.span));
             if let Some(line) = in_comment.chain(elsewhere).next() {
                 let name = &question.id;
-                let message = localized!(
+                let message = text!(
                     "на вопрос `{name}` нет ответа, но эта строка похожа на него",
                     "`{name}` has no answer, but this line looks like one"
                 );
-                let help = localized!(
+                let help = text!(
                     "напишите `{name}: ответ` в начале строки, без `#`",
                     "write `{name}: the answer` at the start of a line, without `#`"
                 );
@@ -151,20 +151,19 @@ impl Reader<'_> {
             if normalized(known) != normalized(&text) {
                 // Neither of them counts alone.
                 *known += &format!("\n/ {text}");
-                let message =
-                    localized!("на вопрос `{name}` дано два разных ответа", "`{name}` has two different answers");
-                let help = localized!("оставьте один из них", "keep one of them");
+                let message = text!("на вопрос `{name}` дано два разных ответа", "`{name}` has two different answers");
+                let help = text!("оставьте один из них", "keep one of them");
                 self.report(Diagnostic::error(Code::Twice, message).advice(help), span);
             }
             return;
         }
         if !question.choices.is_empty() && choice(question, &text).is_none() {
-            let choices = listed(question.choices.iter().map(|choice| choice.get(locale::lang())));
-            let message = localized!(
+            let choices = Text::each(|lang| listed(question.choices.iter().map(|choice| choice.get(lang))).to_string());
+            let message = text!(
                 "ответ на вопрос `{name}` не совпадает ни с одним из вариантов",
                 "the answer to `{name}` is none of the choices"
             );
-            let help = localized!("напишите один из вариантов: {choices}", "write one of {choices}");
+            let help = text!("напишите один из вариантов: {choices}", "write one of {choices}");
             self.report(Diagnostic::warning(Code::UnknownValue, message).advice(help), span);
         }
         self.answers.insert(name.clone(), text);
@@ -174,13 +173,13 @@ impl Reader<'_> {
         let ids = || self.questions.iter().map(|question| question.id.as_str());
         let help = match nearest(name, ids()) {
             Some(near) => did_you_mean(near),
-            None => localized!(
+            None => text!(
                 "вопросы для студентов: {}. Если строка продолжает ответ, добавьте отступ",
                 "questions for you: {}. If the line continues an answer, indent it",
                 listed(ids())
             ),
         };
-        let message = localized!("для студентов нет вопроса `{name}`", "there is no question `{name}` for students");
+        let message = text!("для студентов нет вопроса `{name}`", "there is no question `{name}` for students");
         self.report(Diagnostic::error(Code::UnknownName, message).advice(help), span);
     }
 
@@ -189,6 +188,6 @@ impl Reader<'_> {
     }
 }
 
-fn form() -> String {
-    localized!("напишите `ВОПРОС: ответ` для каждого вопроса", "write `QUESTION: the answer` for each question")
+fn form() -> Text {
+    text!("напишите `ВОПРОС: ответ` для каждого вопроса", "write `QUESTION: the answer` for each question")
 }

@@ -178,5 +178,5 @@ fn a_line_whose_meaning_is_not_clear_is_reported() {
     }
     let (found, findings) = answers("prt: 1\nexplain: because\n");
     assert_eq!(found, Answers::from([("explain".to_owned(), "because".to_owned())]));
-    assert!(findings[0].help.as_deref().is_some_and(|help| help.contains("`port`")), "{findings:?}");
+    assert!(findings[0].help.as_ref().map(crate::Text::en).is_some_and(|help| help.contains("`port`")), "{findings:?}");
 }

@@ -6,7 +6,7 @@ mod names;
 pub mod passwords;
 mod show;
 
-use crate::{locale, localized};
+use crate::{Text, locale, localized};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -26,40 +26,40 @@ pub struct Diagnostic {
     /// Whether it is only a warning.
     pub warning: bool,
     /// The message.
-    pub message: String,
+    pub message: Text,
     /// The help text.
-    pub help: Option<String>,
+    pub help: Option<Text>,
     /// The file, if the finding is about one.
     pub file: Option<Arc<File>>,
     /// The location in the file in bytes, followed by related locations, each with a label.
-    pub labels: Vec<(Range<usize>, String)>,
+    pub labels: Vec<(Range<usize>, Text)>,
 }
 
 impl Diagnostic {
     /// Creates an error without a location.
-    pub fn error(code: Code, message: impl Into<String>) -> Self {
+    pub fn error(code: Code, message: impl Into<Text>) -> Self {
         Self { code, warning: false, message: message.into(), help: None, file: None, labels: Vec::new() }
     }
 
     /// Creates a warning without a location.
-    pub fn warning(code: Code, message: impl Into<String>) -> Self {
+    pub fn warning(code: Code, message: impl Into<Text>) -> Self {
         Self { warning: true, ..Self::error(code, message) }
     }
 
     /// Adds a help text.
-    pub fn advice(mut self, help: impl Into<String>) -> Self {
+    pub fn advice(mut self, help: impl Into<Text>) -> Self {
         self.help = Some(help.into());
         self
     }
 
     /// Adds an optional help text.
-    pub fn maybe_advice(mut self, help: Option<String>) -> Self {
+    pub fn maybe_advice(mut self, help: Option<Text>) -> Self {
         self.help = help.or(self.help);
         self
     }
 
     /// Adds a location. The first call sets the main location, later calls add related ones.
-    pub fn at(mut self, file: &Arc<File>, span: Range<usize>, label: impl Into<String>) -> Self {
+    pub fn at(mut self, file: &Arc<File>, span: Range<usize>, label: impl Into<Text>) -> Self {
         self.file = Some(Arc::clone(file));
         self.labels.push((span, label.into()));
         self
@@ -89,7 +89,7 @@ impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.place().filter(|_| !self.is_quotable()) {
             Some(place) => write!(f, "{place}: {}", self.message),
-            None => f.write_str(&self.message),
+            None => f.write_str(&self.message.to_string()),
         }
     }
 }

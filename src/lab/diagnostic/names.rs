@@ -1,7 +1,7 @@
 //! Names in messages: suggestions for misspelled names, and lists of available names. The work per message is limited,
 //! so that files with many mistakes and names are still checked in linear time.
 
-use crate::localized;
+use crate::{Text, text};
 
 /// The maximum number of names to compare for a message.
 pub const CONSIDERED: usize = 200;
@@ -37,15 +37,15 @@ pub fn typo<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Option
 }
 
 /// Suggests the name that [`nearest`] found.
-pub fn did_you_mean(near: &str) -> String {
-    localized!("возможно, имелось в виду `{near}`", "did you mean `{near}`?")
+pub fn did_you_mean(near: &str) -> Text {
+    text!("возможно, имелось в виду `{near}`", "did you mean `{near}`?")
 }
 
 /// Formats names for a message: `` `a`, `b` ``. Long lists are shortened.
-pub fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+pub fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> Text {
     let mut names = names.into_iter();
     let shown = names.by_ref().take(LISTED).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-    if names.next().is_some() { localized!("{shown} и другие", "{shown} and more") } else { shown }
+    if names.next().is_some() { text!("{shown} и другие", "{shown} and more") } else { Text::Same(shown) }
 }
 
 #[cfg(test)]
@@ -72,7 +72,7 @@ mod tests {
         let looked = std::cell::Cell::new(0);
         let known = || names.iter().map(String::as_str).inspect(|_| looked.set(looked.get() + 1));
         assert_eq!(nearest("nam7", known()), Some("name7"));
-        assert!(listed(known()).ends_with("`name49` and more"));
+        assert!(listed(known()).en().ends_with("`name49` and more"));
         assert_eq!(looked.get(), CONSIDERED + LISTED + 1);
         assert_eq!(nearest(&"x".repeat(100_000), known()), None);
     }

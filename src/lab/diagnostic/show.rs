@@ -27,7 +27,7 @@ impl miette::Diagnostic for Diagnostic {
 
     fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {
         let labels = self.labels.iter().enumerate().map(|(index, (span, label))| {
-            let text = Some(label.clone()).filter(|label| !label.is_empty());
+            let text = Some(label.to_string()).filter(|label| !label.is_empty());
             match index {
                 0 => LabeledSpan::new_primary_with_span(text, span.clone()),
                 _ => LabeledSpan::new_with_span(text, span.clone()),
@@ -48,8 +48,8 @@ impl Serialize for Diagnostic {
         let mut out = serializer.serialize_struct("Diagnostic", 8)?;
         out.serialize_field("code", &self.code.to_string())?;
         out.serialize_field("severity", if self.warning { "warning" } else { "error" })?;
-        out.serialize_field("message", &self.message)?;
-        out.serialize_field("help", &self.help)?;
+        out.serialize_field("message", &self.message.to_string())?;
+        out.serialize_field("help", &self.help.as_ref().map(ToString::to_string))?;
         out.serialize_field("file", &self.file.as_ref().map(|file| &file.name))?;
         out.serialize_field("line", &place.map(|place| place.0))?;
         out.serialize_field("column", &place.map(|place| place.1))?;

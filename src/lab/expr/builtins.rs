@@ -8,7 +8,7 @@ use minijinja::{Environment, Error, ErrorKind, State, Value, filters, tests};
 use super::compare::{self, Given, OPERATORS, Operator, items, kind};
 use super::mismatch::Mismatch;
 use super::number::{self, Number};
-use crate::localized;
+use crate::{Text, text};
 
 /// How many items of lists, or bytes of texts, a comparison reads for one unit of fuel.
 const PER_FUEL: usize = 64;
@@ -49,7 +49,7 @@ pub(super) fn install(env: &mut Environment<'_>) {
 
 fn inserted(env: &mut Environment<'_>) {
     env.add_filter("_defined", |value: Value, source: &str| match value.is_undefined() {
-        true => Err(undefined(localized!("`{source}` не определено", "`{source}` is undefined"))),
+        true => Err(undefined(text!("`{source}` не определено", "`{source}` is undefined"))),
         false => Ok(value),
     });
     env.add_filter("_present", |value: Value| match value.is_none() {
@@ -59,13 +59,13 @@ fn inserted(env: &mut Environment<'_>) {
     env.add_filter("_items", |state: &State, list: Value| {
         state.consume_fuel(list.len().unwrap_or(0) as u64)?;
         let is_complete = items(&list).all(|item| !item.is_undefined());
-        let missing = || undefined(localized!("элемент не определён", "an item is undefined"));
+        let missing = || undefined(text!("элемент не определён", "an item is undefined"));
         is_complete.then_some(list).ok_or_else(missing)
     });
     env.add_filter("_field", |state: &State, list: Value, paths: String| {
         for path in paths.split(',').map(str::trim).filter(|path| !path.is_empty()) {
             if fields(state, &list, Some(path))?.iter().any(Value::is_undefined) {
-                return Err(undefined(localized!("у элемента нет поля `{path}`", "an item has no field `{path}`")));
+                return Err(undefined(text!("у элемента нет поля `{path}`", "an item has no field `{path}`")));
             }
         }
         Ok(list)
@@ -93,11 +93,11 @@ fn inserted(env: &mut Environment<'_>) {
     });
     env.add_test("_true", compare::is_true);
     env.add_function("_unchecked", || {
-        let message = localized!(
+        let message = text!(
             "labrun не может проверить значения в этом тексте; напишите его проще",
             "labrun cannot check the values in this text; write it in a simpler way"
         );
-        Err::<Value, _>(Error::new(ErrorKind::InvalidOperation, message))
+        Err::<Value, _>(super::error(ErrorKind::InvalidOperation, message))
     });
 }
 
@@ -132,8 +132,8 @@ fn numbers(env: &mut Environment<'_>) {
     });
 }
 
-fn undefined(message: String) -> Error {
-    Error::new(ErrorKind::UndefinedError, message)
+fn undefined(message: Text) -> Error {
+    super::error(ErrorKind::UndefinedError, message)
 }
 
 /// A value that must be a number. minijinja would make 0 of `none` and of `NaN`.

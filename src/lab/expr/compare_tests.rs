@@ -97,8 +97,8 @@ fn captures_and_templates_follow_the_same_rules() {
 fn the_error_has_both_values_and_the_remedy() {
     let error = |lang| crate::locale::within(lang, || value("word > 100", &ctx()).unwrap_err());
     assert_eq!(error(Lang::En).message, "a text (\"ready\") cannot be compared with a number (100)");
-    assert_eq!(error(Lang::Ru).message, "строка (\"ready\") и число (100) несравнимы");
-    assert!(error(Lang::En).help.unwrap().contains("return only a number"));
+    assert_eq!(error(Lang::En).message.get(Lang::Ru), "строка (\"ready\") и число (100) несравнимы");
+    assert!(error(Lang::En).help.unwrap().en().contains("return only a number"));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_result_is_explained_by_its_values() {
     assert_eq!(subjects, [Some("up"), Some("out"), Some("a"), Some("a"), None]);
     let values = [json!([1, 2, 3, 4, 5, 6, 7]), json!([]), json!([{"node": "a", "lag": null}]), json!("a\n b")];
     assert_eq!(values.map(|it| plain_text(&it)), ["1, 2, 3, 4, 5 and 2 more", "none", "(node: a, lag: none)", "a b"]);
-    assert!(plain_text(&json!("слово ".repeat(100))).ends_with(" слово…"));
+    assert!(plain_text(&json!("слово ".repeat(100))).en().ends_with(" слово…"));
 }
 
 #[test]

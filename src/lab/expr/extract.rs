@@ -8,9 +8,9 @@ use minijinja::{Environment, Error, ErrorKind, State, Value};
 use regex::{Captures, Regex, RegexBuilder};
 
 use super::mismatch::{Mismatch, noun};
-use crate::localized;
 use crate::steps::Mistake;
 use crate::types::{Field, Type};
+use crate::{Text, text};
 
 /// The fuel for compiling a pattern, and the bytes that are read for one unit.
 const COMPILATION: u64 = 4_000;
@@ -32,7 +32,7 @@ pub(super) fn install(env: &mut Environment<'_>) {
     env.add_filter("from_json", |state: &State, value: &Value| {
         match serde_json::from_str::<serde_json::Value>(&text(state, value)?) {
             Ok(json) => Ok(Value::from(Serde(&json))),
-            Err(error) => Err(invalid(localized!("текст — не JSON: {error}", "the text is not JSON: {error}"))),
+            Err(error) => Err(invalid(text!("текст — не JSON: {error}", "the text is not JSON: {error}"))),
         }
     });
 }
@@ -87,7 +87,7 @@ fn text(state: &State, value: &Value) -> Result<String, Error> {
         return Err(Mismatch::NoValue.into());
     }
     if value.as_str().is_none() && !value.is_number() {
-        return Err(invalid(localized!(
+        return Err(invalid(text!(
             "нужна строка, а здесь {}; возьмите элемент или используйте `| join` либо `| tojson`",
             "a text is needed, but this is {}; use an item, `| join` or `| tojson`",
             noun(value)
@@ -98,8 +98,8 @@ fn text(state: &State, value: &Value) -> Result<String, Error> {
     Ok(text)
 }
 
-fn invalid(message: String) -> Error {
-    Error::new(ErrorKind::InvalidOperation, message)
+fn invalid(message: Text) -> Error {
+    super::error(ErrorKind::InvalidOperation, message)
 }
 
 #[cfg(test)]

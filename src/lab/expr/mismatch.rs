@@ -7,7 +7,7 @@ use minijinja::{Error, ErrorKind, Value};
 
 use super::compare::kind;
 use super::plain;
-use crate::localized;
+use crate::{Text, localized, text};
 
 #[derive(Debug, Clone)]
 pub(super) enum Mismatch {
@@ -37,26 +37,26 @@ impl Mismatch {
         }
     }
 
-    pub fn remedy(&self) -> String {
+    pub fn remedy(&self) -> Text {
         let is_blank = |value: &Value| value.as_str().is_some_and(|text| text.trim().is_empty());
         match self {
-            _ if self.is_about_none() => localized!(
+            _ if self.is_about_none() => text!(
                 "дождитесь значения с помощью `within` или сначала проверьте его: `is none`, `is not none`",
                 "wait for the value with `within`, or first test it with `is none` or `is not none`"
             ),
-            _ if self.has(ValueKind::Seq) => localized!(
+            _ if self.has(ValueKind::Seq) => text!(
                 "возьмите элемент списка (`[0]`) или его длину (`| length`)",
                 "use an item of the list (`[0]`) or its length (`| length`)"
             ),
-            _ if self.has(ValueKind::Map) => localized!("возьмите одно из полей", "use one of the fields"),
-            _ if self.has(ValueKind::Bool) => localized!(
+            _ if self.has(ValueKind::Map) => text!("возьмите одно из полей", "use one of the fields"),
+            _ if self.has(ValueKind::Bool) => text!(
                 "логическое значение может быть только равно `true` или `false`; строку пишите в кавычках",
                 "a boolean can only equal `true` or `false`; write a text in quotes"
             ),
             Mismatch::Pair(left, right) if is_blank(left) || is_blank(right) => {
-                localized!("выясните, почему строка пуста", "find out why the text is empty")
+                text!("выясните, почему строка пуста", "find out why the text is empty")
             }
-            _ => localized!(
+            _ => text!(
                 "пусть запрос или программа возвращает только число; для сравнения строк используйте `| string`",
                 "let the query or the program return only a number; to compare texts, use `| string`"
             ),
@@ -65,23 +65,23 @@ impl Mismatch {
 }
 
 /// The name of a value's type.
-pub(super) fn noun(value: &Value) -> String {
+pub(super) fn noun(value: &Value) -> Text {
     match kind(value) {
-        ValueKind::None | ValueKind::Undefined => "none (NULL)".to_owned(),
-        ValueKind::Bool => localized!("логическое значение", "a boolean"),
-        ValueKind::Number => localized!("число", "a number"),
-        ValueKind::String => localized!("строка", "a text"),
-        ValueKind::Seq => localized!("список", "a list"),
-        _ => localized!("набор полей", "a mapping"),
+        ValueKind::None | ValueKind::Undefined => "none (NULL)".into(),
+        ValueKind::Bool => text!("логическое значение", "a boolean"),
+        ValueKind::Number => text!("число", "a number"),
+        ValueKind::String => text!("строка", "a text"),
+        ValueKind::Seq => text!("список", "a list"),
+        _ => text!("набор полей", "a mapping"),
     }
 }
 
-fn described(value: &Value) -> String {
+fn described(value: &Value) -> Text {
     match kind(value) {
         ValueKind::None | ValueKind::Undefined => noun(value),
-        ValueKind::Seq if value.len() == Some(0) => localized!("пустой список", "an empty list"),
-        ValueKind::String => format!("{} (\"{}\")", noun(value), plain::brief(&value.to_string())),
-        _ => format!("{} ({})", noun(value), plain::text(value)),
+        ValueKind::Seq if value.len() == Some(0) => text!("пустой список", "an empty list"),
+        ValueKind::String => text!("{} (\"{}\")", noun(value), plain::brief(&value.to_string())),
+        _ => text!("{} ({})", noun(value), plain::text(value)),
     }
 }
 

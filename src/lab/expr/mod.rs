@@ -39,9 +39,9 @@ pub use plain::brief;
 use strict::Strict;
 pub use truth::{Purpose, Truth, constant_parts, subject};
 
-use crate::localized;
 use crate::types::Type;
 use crate::types::language::{LAB, Language};
+use crate::{Text, text};
 
 /// The limit for an expression or a small template: about one unit for each step, and one for every 64 bytes of output.
 const FUEL: u64 = 400_000;
@@ -51,8 +51,8 @@ const PAGE_FUEL: u64 = 20_000_000;
 const RECURSION: usize = 100;
 
 /// The help for undefined values.
-fn optional() -> String {
-    localized!(
+fn optional() -> Text {
+    text!(
         "проверьте его с помощью `ИМЯ is defined` или задайте значение по умолчанию: `ИМЯ | default(…)`",
         "test with `NAME is defined`, or set a default with `NAME | default(…)`"
     )
@@ -66,12 +66,12 @@ pub struct ExprError {
     /// The expression or template.
     pub source_text: String,
     /// What is wrong.
-    pub message: String,
+    pub message: Text,
     /// The location in the text in bytes, if known.
     pub range: Option<Range<usize>>,
     /// A help text, if there is one.
     #[help]
-    pub help: Option<String>,
+    pub help: Option<Text>,
     /// Whether its values have the wrong types, which only the author can correct.
     pub has_wrong_types: bool,
 }
@@ -127,7 +127,7 @@ pub fn value(expr: &str, ctx: &impl Serialize) -> Result<Value, ExprError> {
     let value = evaluated().map_err(|error| explained(expr, &error, true))?;
     serde_json::to_value(&value).map_err(|error| ExprError {
         source_text: expr.to_owned(),
-        message: localized!("значение нельзя преобразовать: {error}", "its value cannot be converted: {error}"),
+        message: text!("значение нельзя преобразовать: {error}", "its value cannot be converted: {error}"),
         range: None,
         help: None,
         has_wrong_types: false,
@@ -171,14 +171,14 @@ fn rendered(env: &Environment<'_>, template: &str, ctx: &impl Serialize) -> Resu
 pub fn message(template: &str, ctx: &impl Serialize) -> Result<String, ExprError> {
     let mut env = strict_environment();
     env.set_formatter(|out, _, value| {
-        let text = value.as_str().map_or_else(|| plain::text(value), str::to_owned);
+        let text = value.as_str().map_or_else(|| plain::text(value).to_string(), str::to_owned);
         std::fmt::Write::write_str(out, if value.is_undefined() { "" } else { &text }).map_err(Error::from)
     });
     rendered(&env, template, ctx)
 }
 
 /// A value as a short part of a sentence, without JSON.
-pub fn plain_text(value: &Value) -> String {
+pub fn plain_text(value: &Value) -> Text {
     plain::text(&minijinja::Value::from(Serde(value)))
 }
 
@@ -192,11 +192,11 @@ pub fn statement(template: &str, ctx: &impl Serialize) -> Result<String, ExprErr
 /// The text of a value in a sentence, or an error if it would leave a gap there.
 pub fn present(value: &minijinja::Value) -> Result<String, Error> {
     let message = match value.to_string() {
-        _ if value.is_undefined() || value.is_none() => localized!("значения нет", "the value does not exist"),
-        text if text.trim().is_empty() => localized!("значение пустое", "the value is empty"),
+        _ if value.is_undefined() || value.is_none() => text!("значения нет", "the value does not exist"),
+        text if text.trim().is_empty() => text!("значение пустое", "the value is empty"),
         text => return Ok(text),
     };
-    Err(Error::new(ErrorKind::UndefinedError, message))
+    Err(error(ErrorKind::UndefinedError, message))
 }
 
 /// Evaluates an expression as a condition, with the values of its parts.
@@ -260,6 +260,11 @@ fn is_global(env: &Environment<'_>, path: &str) -> bool {
     env.globals().any(|(name, _)| name == root)
 }
 
+/// An error of minijinja has one language, so its source keeps both.
+fn error(kind: ErrorKind, message: Text) -> Error {
+    Error::new(kind, message.to_string()).with_source(message)
+}
+
 fn mismatch_of(error: &Error) -> Option<&Mismatch> {
     std::error::Error::source(error)?.downcast_ref()
 }
@@ -276,13 +281,20 @@ fn explained(source: &str, error: &Error, bare: bool) -> ExprError {
     let detail = error.detail().map_or_else(|| error.kind().to_string(), str::to_owned);
     let message = match error.kind() {
         ErrorKind::OutOfFuel => {
-            localized!("вычисление превышает допустимый объём", "the computation exceeds the limit")
+            text!("вычисление превышает допустимый объём", "the computation exceeds the limit")
         }
         ErrorKind::UndefinedError if error.detail().is_none() => {
-            localized!("использовано неопределённое значение", "it uses an undefined value")
+            text!("использовано неопределённое значение", "it uses an undefined value")
         }
-        ErrorKind::SyntaxError => localized!("синтаксическая ошибка: {detail}", "syntax error: {detail}"),
-        _ => detail,
+        // These are minijinja's own words.
+        ErrorKind::UndefinedError if detail.ends_with("` is undefined") => {
+            Text::new(detail.replace("` is undefined", "` не определено"), detail)
+        }
+        ErrorKind::SyntaxError => text!("синтаксическая ошибка: {detail}", "syntax error: {detail}"),
+        _ => match std::error::Error::source(error) {
+            Some(own) if own.is::<Text>() || own.is::<Mismatch>() => Text::of(own),
+            _ => Text::Same(detail),
+        },
     };
     let wrapped = bare && source.trim_start().starts_with("{{") && error.kind() == ErrorKind::SyntaxError;
     ExprError {
@@ -295,10 +307,9 @@ fn explained(source: &str, error: &Error, bare: bool) -> ExprError {
             .and_then(|range| whole_characters(source, range)),
         has_wrong_types: mismatch_of(error).is_some_and(|mismatch| !mismatch.is_about_none()),
         help: match error.kind() {
-            _ if wrapped => Some(localized!(
-                "напишите выражение без `{{{{` и `}}}}`",
-                "write the expression without `{{{{` and `}}}}`"
-            )),
+            _ if wrapped => {
+                Some(text!("напишите выражение без `{{{{` и `}}}}`", "write the expression without `{{{{` and `}}}}`"))
+            }
             ErrorKind::UndefinedError => Some(optional()),
             _ => mismatch_of(error).map(Mismatch::remedy),
         },
@@ -354,7 +365,7 @@ mod tests {
     fn undefined_values_are_errors() {
         for expr in ["missing", "cluster.missing", "cluster.missing == 1", "missing.deeper"] {
             let error = value(expr, &ctx()).expect_err(expr);
-            assert!(error.message.contains("undefined"), "{error}");
+            assert!(error.message.en().contains("undefined"), "{error}");
         }
         assert_eq!(value("missing is defined", &ctx()), Ok(json!(false)));
         assert_eq!(value("missing | default(7)", &ctx()), Ok(json!(7)));
@@ -363,7 +374,7 @@ mod tests {
     #[test]
     fn the_help_explains_braces_around_an_expression() {
         let error = holds("{{ count == 3 }}", &ctx(), Purpose::Expect).expect_err("braces");
-        assert_eq!(error.help.as_deref(), Some("write the expression without `{{` and `}}`"));
+        assert_eq!(error.help.as_ref().map(crate::Text::en), Some("write the expression without `{{` and `}}`"));
     }
 
     #[test]

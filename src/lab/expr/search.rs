@@ -6,7 +6,7 @@ use minijinja::{Environment, Error, ErrorKind, State, Value};
 
 use super::compare::{items, kind};
 use super::plain;
-use crate::localized;
+use crate::{Text, text};
 
 /// The bytes that are searched for one unit of fuel.
 const PER_FUEL: usize = 256;
@@ -48,21 +48,21 @@ pub(super) fn install(env: &mut Environment<'_>) {
             return Ok(part);
         }
         let (text, remedy) = (plain::brief(text), remedy(name));
-        let message = localized!(
+        let message = text!(
             "`{text}` — часть текста в `{name}`, но `in` ищет там только целый ключ или элемент; {remedy}",
             "`{text}` is a part of a text in `{name}`, but there `in` finds only a whole key or item; {remedy}"
         );
-        Err(Error::new(ErrorKind::InvalidOperation, message))
+        Err(super::error(ErrorKind::InvalidOperation, message))
     });
 }
 
-fn remedy(name: &str) -> String {
+fn remedy(name: &str) -> Text {
     match name {
-        "body" => localized!(
+        "body" => text!(
             "ищите ключ в `json`, а текст — в `body | tojson`",
             "search `json` for a key, or `body | tojson` for a text"
         ),
-        _ => localized!("ищите в `{name} | join(' ')`", "search `{name} | join(' ')`"),
+        _ => text!("ищите в `{name} | join(' ')`", "search `{name} | join(' ')`"),
     }
 }
 
@@ -111,7 +111,10 @@ mod tests {
         for condition in
             ["'error' not in body", "'last' in result.body", "'PANIC' not in lines", "'web1' not in answers"]
         {
-            assert!(truth(condition).unwrap_err().message.contains("only a whole key or item; search"), "{condition}");
+            assert!(
+                truth(condition).unwrap_err().message.en().contains("only a whole key or item; search"),
+                "{condition}"
+            );
         }
     }
 }

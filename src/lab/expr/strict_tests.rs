@@ -51,8 +51,11 @@ fn an_undefined_value_has_no_truth() {
         ("cluster.leadr | bool == false", "cluster.leadr"),
     ] {
         let error = holds(expr, &ctx()).map(|truth| truth.holds).expect_err(expr);
-        assert!(error.message.contains(named), "{expr}: {error}");
-        assert!(error.message.contains("is undefined") || error.message.contains("no field"), "{expr}: {error}");
+        assert!(error.message.en().contains(named), "{expr}: {error}");
+        assert!(
+            error.message.en().contains("is undefined") || error.message.en().contains("no field"),
+            "{expr}: {error}"
+        );
     }
     for template in ["{% if cluster.leadr is none %}x{% endif %}", "{% set x = [gone] %}", "{{ [gone] | length }}"] {
         render(template, &ctx()).expect_err(template);
@@ -145,7 +148,7 @@ proptest! {
     fn any_text_can_be_evaluated(text in "([a-cя]|\\\\?'|\"|\\{\\{|\\}\\}|\\{%|%\\}| (is|in|not|if|else|and) |[ .|()\\[\\],:~\r\n\t-]|none|'я'){0,16}") {
         let (expression, template) = (holds(&text, &ctx()), render(&text, &ctx()));
         for error in [expression.err(), template.err()].into_iter().flatten() {
-            prop_assert!(!error.message.contains("simpler way"), "{:?}", text);
+            prop_assert!(!error.message.en().contains("simpler way"), "{:?}", text);
             prop_assert!(error.range.is_none_or(|range| text.get(range).is_some()), "{:?}", text);
         }
     }
@@ -158,7 +161,7 @@ proptest! {
         if let (Ok(Ok(plain)), false) = (plain, expr.contains("string") || expr.contains('~')) {
             match &strict {
                 Ok(strict) => prop_assert_eq!(strict, &serde_json::to_value(&plain).expect("JSON"), "{}", expr),
-                Err(error) => prop_assert!(error.message.contains("compared") || error.message.contains("NULL"), "{}", error),
+                Err(error) => prop_assert!(error.message.en().contains("compared") || error.message.en().contains("NULL"), "{}", error),
             }
         }
         let in_template = render(&format!("{{% set x = {expr} %}}{{{{ x | tojson }}}}"), &ctx());

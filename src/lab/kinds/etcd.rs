@@ -10,9 +10,9 @@ use super::{
     Program, Purpose, Service, Site, TemplateError,
 };
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::meaning::Meaning;
 use crate::model::Topology;
+use crate::text;
 use crate::types::{Type, field};
 
 pub const KIND: Kind = Kind {
@@ -182,11 +182,11 @@ impl NodeKind for EtcdNode {
                 Some(_) => meaning.key(&own),
                 None => meaning.key(&["topology", "defaults", "etcd", "settings"]),
             };
-            let message = localized!(
+            let message = text!(
                 "`election-timeout: {timeout}` меньше 5 × `heartbeat-interval: {heartbeat}`",
                 "`election-timeout: {timeout}` is less than 5 × `heartbeat-interval: {heartbeat}`"
             );
-            meaning.error(Code::Timing, message, place).with_help(localized!(
+            meaning.error(Code::Timing, message, place).with_help(text!(
                 "etcd не запустится; увеличьте `election-timeout`",
                 "etcd would not start; increase `election-timeout`"
             ));

@@ -5,7 +5,7 @@ use minijinja::value::Serde;
 use minijinja::{Environment, Error, ErrorKind, Value};
 
 use crate::types::{config, described};
-use crate::{Library, expr, localized};
+use crate::{Library, Text, expr, text};
 
 /// Why a file of a node cannot be rendered.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct TemplateError {
     /// The template.
     pub template: String,
     /// Why not.
-    pub why: String,
+    pub why: Text,
 }
 
 /// Renders configuration templates for one lab.
@@ -35,12 +35,12 @@ impl<'a> Renderer<'a> {
     /// Renders `templates/config/NAME.j2`.
     pub fn file(&self, name: &str, context: &serde_json::Value) -> Result<String, TemplateError> {
         let path = format!("templates/config/{name}.j2");
-        let failed = |why: String| TemplateError { template: path.clone(), why };
-        let found = self.library.file(&path).map_err(|finding| failed(finding.to_string()))?;
-        let text = found.ok_or_else(|| failed(localized!("такого шаблона нет", "there is no such template")))?;
+        let failed = |why: Text| TemplateError { template: path.clone(), why };
+        let found = self.library.file(&path).map_err(|finding| failed(Text::of(&finding)))?;
+        let text = found.ok_or_else(|| failed(text!("такого шаблона нет", "there is no such template")))?;
         let context = described(context.clone(), || config::values(name));
         let rendered = self.env.render_named_str(&path, &text.text, Serde(context));
-        let rendered = rendered.map_err(|error| failed(error.to_string()))?;
+        let rendered = rendered.map_err(|error| failed(Text::of(&error)))?;
         Ok(format!("{}\n", rendered.trim_end()))
     }
 

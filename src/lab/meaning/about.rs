@@ -3,8 +3,8 @@
 use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::library::{Library, builtin_labs};
-use crate::localized;
 use crate::model::LabFile;
+use crate::text;
 
 impl Meaning<'_> {
     /// Warns about labs in `about.after` that do not exist. The lab works without them, for example as a single copy.
@@ -13,12 +13,12 @@ impl Meaning<'_> {
         for (index, name) in after.enumerate().filter(|(_, name)| !library.knows_lab(name)) {
             let place = self.value(&["about", "after", &index.to_string()]);
             let help = nearest(name, builtin_labs()).map(did_you_mean).unwrap_or_else(|| {
-                localized!(
+                text!(
                     "укажите встроенную лабораторную (`labrun labs`) или папку рядом с папкой этой лабораторной",
                     "use the name of an included lab (`labrun labs`) or of a folder beside this lab's folder"
                 )
             });
-            self.warning(Code::NoSuchLab, localized!("лабораторной `{name}` нет", "there is no lab `{name}`"), place)
+            self.warning(Code::NoSuchLab, text!("лабораторной `{name}` нет", "there is no lab `{name}`"), place)
                 .with_help(help);
         }
     }
@@ -37,7 +37,7 @@ mod tests {
         let found = validate(&dir.path().display().to_string());
         let [finding] = &found.diagnostics[..] else { panic!("{found:?}") };
         assert_eq!((finding.code, finding.warning), (Code::NoSuchLab, true));
-        assert_eq!(finding.help.as_deref(), Some("did you mean `ha-postgres`?"));
+        assert_eq!(finding.help.as_ref().map(crate::Text::en), Some("did you mean `ha-postgres`?"));
         assert!(found.is_sound(), "{found:?}");
     }
 }

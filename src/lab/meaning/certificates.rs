@@ -2,8 +2,8 @@
 
 use super::Meaning;
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::model::{Certificate, Topology};
+use crate::text;
 
 /// The largest number of certificates. Each one needs a key for every node.
 const MOST: usize = 16;
@@ -13,7 +13,7 @@ impl Meaning<'_> {
         if topology.certificates.len() > MOST {
             let place = self.key(&["topology", "certificates"]);
             let message =
-                localized!("сертификатов может быть не больше {MOST}", "a lab can have at most {MOST} certificates");
+                text!("сертификатов может быть не больше {MOST}", "a lab can have at most {MOST} certificates");
             self.error(Code::UnknownValue, message, place);
             return;
         }
@@ -22,17 +22,16 @@ impl Meaning<'_> {
             // The name becomes that of a file.
             self.id(name, place.clone());
             if name == Certificate::AUTHORITY {
-                let message = localized!(
+                let message = text!(
                     "имя `{name}` занято сертификатом удостоверяющего центра",
                     "the name `{name}` is reserved for the certificate authority"
                 );
                 self.error(Code::BadName, message, place)
-                    .with_help(localized!("выберите другое имя", "choose another name"));
+                    .with_help(text!("выберите другое имя", "choose another name"));
             }
             if let Some(host) = certificate.hosts.iter().find(|host| !is_host(host)) {
                 let place = self.value(&["topology", "certificates", name, "hosts"]);
-                let message =
-                    localized!("`{host}` — не имя хоста и не адрес", "`{host}` is not a host name or an address");
+                let message = text!("`{host}` — не имя хоста и не адрес", "`{host}` is not a host name or an address");
                 self.error(Code::BadName, message, place);
             }
         }

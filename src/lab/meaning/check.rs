@@ -9,8 +9,8 @@ use super::names::{ALL, ROLES};
 use super::scope::{Captures, OwnScope, ParamScope, RESERVED, StepScope, Surroundings};
 use crate::diagnostic::{Code, File};
 use crate::expr;
-use crate::localized;
 use crate::model::{CheckFile, Param, Step, StepAction, StepCondition, WorkloadStart};
+use crate::text;
 use crate::types::{Field, Type, workload};
 use crate::yaml::Node;
 
@@ -56,14 +56,14 @@ impl Meaning<'_> {
             let place = self.value(&["name"]);
             self.error(
                 Code::BadName,
-                localized!(
+                text!(
                     "проверка называется `{}`, а её файл — `{name}.yaml`",
                     "the check is named `{}`, but its file `{name}.yaml`",
                     check.name
                 ),
                 place,
             )
-            .with_help(localized!("дайте им одинаковые имена", "use the same name for both"));
+            .with_help(text!("дайте им одинаковые имена", "use the same name for both"));
         }
         let place = self.value(&["name"]);
         self.id(&check.name, place);
@@ -77,13 +77,13 @@ impl Meaning<'_> {
             let place = self.key(&["steps"]);
             self.error(
                 Code::Vacuous,
-                localized!(
+                text!(
                     "у этой проверки нет ожиданий, поэтому она всегда будет пройдена",
                     "this check has no expectations, so it can never fail"
                 ),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "добавьте в шаг `expect` или ожидание `until`",
                 "add an `expect` or a wait `until` to a step"
             ));
@@ -107,7 +107,7 @@ impl Meaning<'_> {
                     if !ids.insert(id) {
                         self.error(
                             Code::Twice,
-                            localized!("два шага называются `{id}`", "two steps are named `{id}`"),
+                            text!("два шага называются `{id}`", "two steps are named `{id}`"),
                             place,
                         );
                     }
@@ -169,11 +169,11 @@ impl Meaning<'_> {
             self.template_text(proves, &[path, &["proves"]].concat(), &shared.scope(captures, None));
             if !step.expects_something() {
                 let place = self.key(&[path, &["proves"]].concat());
-                let message = localized!(
+                let message = text!(
                     "у этого шага нет ожиданий, поэтому он ничего не доказывает",
                     "this step has no expectations, so it proves nothing"
                 );
-                self.error(Code::Vacuous, message, place).with_help(localized!(
+                self.error(Code::Vacuous, message, place).with_help(text!(
                     "добавьте в шаг `expect` или уберите `proves`",
                     "add an `expect` to the step, or remove `proves`"
                 ));
@@ -205,7 +205,7 @@ impl Meaning<'_> {
         if step.during.is_some() && step.within.is_some() {
             wrong.push((
                 "during",
-                localized!(
+                text!(
                     "`during` и `within` нельзя указать вместе: `during` проверяет условие всё время, `within` ждёт \
                      его выполнения",
                     "`during` and `within` cannot be used together: `during` checks all the time, `within` waits"
@@ -215,13 +215,13 @@ impl Meaning<'_> {
         if step.during.is_some() && step.expect.is_empty() && step.never.is_empty() {
             wrong.push((
                 "during",
-                localized!("с `during` нужен `expect` или `never`", "`during` requires an `expect` or a `never`"),
+                text!("с `during` нужен `expect` или `never`", "`during` requires an `expect` or a `never`"),
             ));
         }
         if !step.never.is_empty() && step.during.is_none() {
             wrong.push((
                 "never",
-                localized!(
+                text!(
                     "с `never` нужен `during`: он задаёт, сколько времени проверять",
                     "`never` requires a `during`, which sets how long to check"
                 ),
@@ -230,7 +230,7 @@ impl Meaning<'_> {
         if step.stable_for.is_some() && step.within.is_none() {
             wrong.push((
                 "stable_for",
-                localized!(
+                text!(
                     "со `stable_for` нужен `within`: он задаёт предельное время",
                     "`stable_for` requires a `within`, which sets the time limit"
                 ),
@@ -240,7 +240,7 @@ impl Meaning<'_> {
             if written && !repeatable {
                 wrong.push((
                     key,
-                    localized!(
+                    text!(
                         "это действие выполняется один раз, поэтому проверять его повторно нельзя",
                         "this action runs only once, so it cannot be checked repeatedly"
                     ),
@@ -254,7 +254,7 @@ impl Meaning<'_> {
         if step.repeat.is_some() && !can_repeat {
             wrong.push((
                 "repeat",
-                localized!(
+                text!(
                     "`repeat` возможен только с `http`, `exec` и с `sql` без `blocks` и `await`",
                     "`repeat` works only with `http`, `exec`, and `sql` without `blocks` or `await`"
                 ),
@@ -263,7 +263,7 @@ impl Meaning<'_> {
         if step.credit.is_some_and(|credit| credit == 0 || credit > 100) {
             wrong.push((
                 "credit",
-                localized!(
+                text!(
                     "`credit` — процент баллов проверки, от 1 до 100",
                     "`credit` is a percentage of the check's points, from 1 to 100"
                 ),
@@ -285,23 +285,23 @@ impl Meaning<'_> {
             if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(plain) {
                 self.error(
                     Code::BadName,
-                    localized!(
+                    text!(
                         "`{name}` не подходит как имя сохранённого значения",
                         "`{name}` is not a valid name for a captured value"
                     ),
                     key,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "используйте строчные латинские буквы, цифры и подчёркивания",
                     "use lower-case letters, digits and underscores"
                 ));
             } else if RESERVED.contains(&name.as_str()) {
                 self.error(
                     Code::BadName,
-                    localized!("`{name}` — имя встроенного значения", "`{name}` is the name of a built-in value"),
+                    text!("`{name}` — имя встроенного значения", "`{name}` is the name of a built-in value"),
                     key,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "выберите другое имя для сохранённого значения",
                     "choose another name for the captured value"
                 ));

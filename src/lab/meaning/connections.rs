@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::{Checks, Meaning};
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::model::{LabFile, Node, StepAction, Topology, WorkloadStep};
 use crate::pooler;
 use crate::settings::{self, at};
+use crate::text;
 
 const PATH: [&str; 5] = ["bootstrap", "dcs", "postgresql", "parameters", "max_connections"];
 /// Patroni's default, and its minimum (see "Important rules" under "Dynamic Configuration Settings" in its documentation).
@@ -31,11 +31,11 @@ impl Meaning<'_> {
         let place = self.setting_of(name, &PATH);
         let written = at(&merged, &PATH).and_then(number);
         if let Some(written) = written.filter(|written| *written < LEAST) {
-            let message = localized!(
+            let message = text!(
                 "`max_connections: {written}` не действует: Patroni принимает значения от {LEAST}",
                 "`max_connections: {written}` has no effect, because Patroni's minimum is {LEAST}"
             );
-            self.warning(Code::TooFewConnections, message, place.clone()).with_help(localized!(
+            self.warning(Code::TooFewConnections, message, place.clone()).with_help(text!(
                 "кластер использует значение по умолчанию, {DEFAULT}; напишите {LEAST} или больше",
                 "the cluster uses the default of {DEFAULT}; write {LEAST} or more"
             ));
@@ -46,11 +46,11 @@ impl Meaning<'_> {
         let accepted = written.filter(|written| *written >= LEAST);
         let (needed, limit) = (clients.saturating_add(agents + OWN), accepted.unwrap_or(DEFAULT));
         if needed > limit {
-            let message = localized!(
+            let message = text!(
                 "PostgreSQL принимает подключений: {limit}, а этой лабораторной нужно {needed}",
                 "PostgreSQL accepts {limit} connections, but this lab needs {needed}"
             );
-            self.warning(Code::TooFewConnections, message, place).with_help(localized!("клиенты нагрузок открывают {clients}, агенты {agents}, labrun {OWN}; задайте в `bootstrap.dcs.postgresql.parameters.max_connections` больше {needed} или запустите меньше клиентов", "clients of workloads open {clients}, the agents {agents} and labrun {OWN}; set \
+            self.warning(Code::TooFewConnections, message, place).with_help(text!("клиенты нагрузок открывают {clients}, агенты {agents}, labrun {OWN}; задайте в `bootstrap.dcs.postgresql.parameters.max_connections` больше {needed} или запустите меньше клиентов", "clients of workloads open {clients}, the agents {agents} and labrun {OWN}; set \
                  `bootstrap.dcs.postgresql.parameters.max_connections` to more than {needed}, or start fewer clients"
             ));
         }

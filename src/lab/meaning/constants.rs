@@ -6,23 +6,23 @@ use super::Meaning;
 use super::scope::{ADDED_FIELDS, Captures};
 use crate::diagnostic::Code;
 use crate::types::Type;
-use crate::{expr, localized};
+use crate::{expr, text};
 
 impl Meaning<'_> {
     pub(super) fn constants(&mut self, condition: &str, place: &Range<usize>) {
         let Some(part) = expr::constant_parts(condition).into_iter().next() else { return };
         let constant = expr::brief(condition.get(part.clone()).unwrap_or(condition));
         let help = if part.len() < condition.trim().len() {
-            localized!(
+            text!(
                 "каждая сторона `and` и `or` — отдельное условие: пишите `x == 1 or x == 2` или `x in [1, 2]`",
                 "each side of `and` and `or` is a condition of its own: write `x == 1 or x == 2`, or `x in [1, 2]`"
             )
         } else if constant.starts_with(['\'', '"']) {
-            localized!("уберите кавычки вокруг выражения", "remove the quotes around the expression")
+            text!("уберите кавычки вокруг выражения", "remove the quotes around the expression")
         } else {
-            localized!("сравните значение из результата шага", "compare a value of the step's result")
+            text!("сравните значение из результата шага", "compare a value of the step's result")
         };
-        let message = localized!(
+        let message = text!(
             "`{constant}` не зависит от того, что наблюдалось",
             "`{constant}` does not depend on what is observed"
         );
@@ -39,11 +39,11 @@ impl Meaning<'_> {
                 && result.fields().is_some_and(|fields| fields.contains_key(*name))
         };
         let Some(name) = names.iter().filter_map(|name| name.split('.').next()).find(is_hidden) else { return };
-        let message = localized!(
+        let message = text!(
             "здесь `{name}` — поле результата этого шага, а не сохранённое значение с тем же именем",
             "here `{name}` is a field of this step's result, and not the captured value with the same name"
         );
-        self.warning(Code::Vacuous, message, place.clone()).with_help(localized!(
+        self.warning(Code::Vacuous, message, place.clone()).with_help(text!(
             "переименуйте сохранённое значение или напишите `result.{name}`, если нужно поле",
             "rename the captured value, or write `result.{name}` if you mean the field"
         ));
@@ -58,7 +58,7 @@ mod tests {
         let first = "{sql: {on: db, run: SELECT 9}, capture: {count: first, n: count}}";
         let parts =
             format!("- {{id: a, title: A, steps: [{first}, {{sql: {{on: db, run: SELECT 3}}, {conditions}}}]}}");
-        crate::load_text("mine", &lab(&parts)).unwrap().warnings.into_iter().map(|it| it.message).collect()
+        crate::load_text("mine", &lab(&parts)).unwrap().warnings.into_iter().map(|it| it.message.to_string()).collect()
     }
 
     #[test]

@@ -4,8 +4,8 @@ use super::Meaning;
 use super::check::CheckSource;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::expr::infer::Scope;
-use crate::localized;
 use crate::model::{Figure, named_steps};
+use crate::text;
 use crate::types::{Type, workload};
 
 /// The names for the expressions of a figure.
@@ -39,10 +39,9 @@ impl Meaning<'_> {
 
     fn figure(&mut self, figure: &Figure, source: &CheckSource, path: &[&str]) {
         if !matches!((&figure.ms, &figure.count, &figure.of), (Some(_), None, None) | (None, Some(_), _)) {
-            let message =
-                localized!("показателю нужен либо `ms`, либо `count`", "a figure needs either `ms` or `count`");
+            let message = text!("показателю нужен либо `ms`, либо `count`", "a figure needs either `ms` or `count`");
             let place = self.key(path);
-            self.error(Code::UnknownValue, message, place).with_help(localized!(
+            self.error(Code::UnknownValue, message, place).with_help(text!(
                 "`ms` — длительность, `count` — число; `of` указывают только вместе с `count`",
                 "`ms` is a duration and `count` a number; `of` can only be used with `count`"
             ));
@@ -51,8 +50,8 @@ impl Meaning<'_> {
         let Some((step, _)) = named_steps(&check.steps, "").find(|(_, id)| *id == figure.step) else {
             let ids = || check.steps.iter().filter_map(|step| step.id.as_deref());
             let help = nearest(&figure.step, ids())
-                .map_or_else(|| localized!("её шаги: {}", "its steps are {}", listed(ids())), did_you_mean);
-            let message = localized!(
+                .map_or_else(|| text!("её шаги: {}", "its steps are {}", listed(ids())), did_you_mean);
+            let message = text!(
                 "в проверке `{}` нет шага `{}`",
                 "the check `{}` has no step `{}`",
                 source.written_name(),
@@ -92,7 +91,10 @@ mod tests {
         let findings = |figure: &str| {
             let text = lab.replace(used, &format!("{used}        figures: [{{title: T, {figure}}}]\n"));
             let found = load_text("mine", &text).err().map(|error| error.diagnostics).unwrap_or_default();
-            found.iter().map(|one| format!("{} {}", one.message, one.help.as_deref().unwrap_or(""))).collect::<String>()
+            found
+                .iter()
+                .map(|one| format!("{} {}", one.message, one.help.as_ref().map(crate::Text::en).unwrap_or("")))
+                .collect::<String>()
         };
         assert_eq!(findings("step: sessions, count: count, of: written | length + params.table | length"), "");
         for (figure, expected) in [

@@ -34,6 +34,7 @@ use super::model::{CheckFile, LabFile};
 use super::steps::Mistake;
 use super::types::Type;
 use super::yaml::Node;
+use crate::Text;
 
 pub use check::CheckSource;
 pub use names::{ROLES, reserved_roles};
@@ -125,11 +126,11 @@ impl Meaning<'_> {
         }
     }
 
-    pub(crate) fn error(&mut self, code: Code, message: impl Into<String>, place: Range<usize>) -> &mut Diagnostic {
+    pub(crate) fn error(&mut self, code: Code, message: impl Into<Text>, place: Range<usize>) -> &mut Diagnostic {
         self.add(Diagnostic::error(code, message), place)
     }
 
-    pub(crate) fn warning(&mut self, code: Code, message: impl Into<String>, place: Range<usize>) -> &mut Diagnostic {
+    pub(crate) fn warning(&mut self, code: Code, message: impl Into<Text>, place: Range<usize>) -> &mut Diagnostic {
         self.add(Diagnostic::warning(code, message), place)
     }
 
@@ -172,13 +173,13 @@ fn first(node: &Node) -> Range<usize> {
 
 impl Diagnostic {
     /// Adds a help text.
-    pub(crate) fn with_help(&mut self, help: impl Into<String>) -> &mut Self {
+    pub(crate) fn with_help(&mut self, help: impl Into<Text>) -> &mut Self {
         self.help = Some(help.into());
         self
     }
 
     /// Adds a label to its location.
-    pub(crate) fn with_label(&mut self, label: impl Into<String>) -> &mut Self {
+    pub(crate) fn with_label(&mut self, label: impl Into<Text>) -> &mut Self {
         if let Some((_, words)) = self.labels.first_mut() {
             *words = label.into();
         }
@@ -186,7 +187,7 @@ impl Diagnostic {
     }
 
     /// Adds a related location.
-    pub(crate) fn with_place(&mut self, place: Range<usize>, label: impl Into<String>) -> &mut Self {
+    pub(crate) fn with_place(&mut self, place: Range<usize>, label: impl Into<Text>) -> &mut Self {
         self.labels.push((place, label.into()));
         self
     }

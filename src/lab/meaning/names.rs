@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 
 use super::Meaning;
+use crate::Text;
 use crate::clusters::STANDBY_LEADER;
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::model::{FORMAT, LabFile, Node, Topology};
 use crate::pooler;
+use crate::text;
 
 /// The roles that steps can target.
 pub const ROLES: [&str; 9] =
@@ -40,32 +41,32 @@ impl Meaning<'_> {
     pub(super) fn format(&mut self, given: &str, key: &str) {
         if given != FORMAT {
             let place = self.value(&[key]);
-            let message = localized!(
+            let message = text!(
                 "указан формат `{given}`, а этот labrun поддерживает `{FORMAT}`",
                 "the format is `{given}`, but this labrun supports `{FORMAT}`"
             );
             self.error(Code::WrongFormat, message, place)
-                .with_help(localized!("напишите `{key}: {FORMAT}`", "write `{key}: {FORMAT}`"));
+                .with_help(text!("напишите `{key}: {FORMAT}`", "write `{key}: {FORMAT}`"));
         }
     }
 
     pub(super) fn names(&mut self, lab: &LabFile) {
         self.format(&lab.lab, "lab");
-        self.host_name(&lab.name, &["name"], &localized!("имя лабораторной", "the lab's name"));
+        self.host_name(&lab.name, &["name"], &text!("имя лабораторной", "the lab's name"));
         for name in lab.topology.nodes.keys() {
             let path = ["topology", "nodes", name];
-            self.host_name(name, &path, &localized!("имя узла", "a node's name"));
+            self.host_name(name, &path, &text!("имя узла", "a node's name"));
             if is_taken_by_role(name, &lab.topology) {
                 let place = self.key(&path);
                 self.error(
                     Code::BadName,
-                    localized!(
+                    text!(
                         "`{name}` — это роль, так нельзя назвать узел",
                         "`{name}` is a role and cannot be the name of a node"
                     ),
                     place,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "назовите узел иначе, например `{name}-1`",
                     "choose another name, such as `{name}-1`"
                 ));
@@ -79,7 +80,7 @@ impl Meaning<'_> {
     }
 
     /// Checks a name that is also used as a host name.
-    fn host_name(&mut self, name: &str, path: &[&str], what: &str) {
+    fn host_name(&mut self, name: &str, path: &[&str], what: &Text) {
         let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         let ends = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
         let sound = name.chars().all(inner)
@@ -91,10 +92,10 @@ impl Meaning<'_> {
             let place = if path.len() > 1 { self.key(path) } else { self.value(path) };
             self.error(
                 Code::BadName,
-                localized!("`{name}` не подходит как {what}", "`{name}` is not valid as {what}"),
+                text!("`{name}` не подходит как {what}", "`{name}` is not valid as {what}"),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "допустимы до {LONGEST} строчных латинских букв, цифр и дефисов; первый знак — буква",
                 "use up to {LONGEST} lower-case letters, digits and dashes, and start with a letter"
             ));
@@ -112,24 +113,24 @@ impl Meaning<'_> {
             if member.is_empty() || !member.chars().all(fits) || member.len() > LONGEST {
                 self.error(
                     Code::BadName,
-                    localized!(
+                    text!(
                         "`{member}` не подходит как имя узла в кластере",
                         "`{member}` is not valid as a member's name"
                     ),
                     place.clone(),
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "допустимы латинские буквы, цифры, дефисы, подчёркивания и точки",
                     "use letters, digits, dashes, underscores and dots"
                 ));
             }
             // Patroni ignores case when it compares member names in the sync key.
             if let Some(other) = seen.insert(member.to_lowercase(), name) {
-                let message = localized!(
+                let message = text!(
                     "имя в кластере `{member}` задано для двух узлов: {other} и {name}",
                     "`{member}` is the member name of both {other} and {name}"
                 );
-                self.error(Code::Twice, message, place).with_help(localized!(
+                self.error(Code::Twice, message, place).with_help(text!(
                     "имена узлов в кластере не должны повторяться",
                     "member names must be unique within a cluster"
                 ));
@@ -149,11 +150,11 @@ impl Meaning<'_> {
                 let before = self.value(&[list, &first.to_string(), "id"]);
                 self.error(
                     Code::Twice,
-                    localized!("имя `{id}` в списке `{list}` встречается дважды", "`{id}` is used twice in `{list}`"),
+                    text!("имя `{id}` в списке `{list}` встречается дважды", "`{id}` is used twice in `{list}`"),
                     place,
                 )
-                .with_label(localized!("второй раз", "second use"))
-                .with_place(before, localized!("первый раз", "first use"));
+                .with_label(text!("второй раз", "second use"))
+                .with_place(before, text!("первый раз", "first use"));
             }
         }
     }
@@ -162,8 +163,8 @@ impl Meaning<'_> {
     pub(crate) fn id(&mut self, id: &str, place: std::ops::Range<usize>) {
         let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
         if !id.starts_with(|c: char| c.is_ascii_lowercase()) || !id.chars().all(inner) || id.len() > LONGEST {
-            self.error(Code::BadName, localized!("`{id}` — недопустимое имя", "`{id}` is not a valid name"), place)
-                .with_help(localized!(
+            self.error(Code::BadName, text!("`{id}` — недопустимое имя", "`{id}` is not a valid name"), place)
+                .with_help(text!(
                     "допустимы строчные латинские буквы, цифры, дефисы и подчёркивания; первый знак — буква",
                     "use lower-case letters, digits, dashes and underscores, and start with a letter"
                 ));

@@ -3,10 +3,11 @@
 use std::collections::{HashMap, HashSet};
 
 use super::Meaning;
+use crate::Text;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
-use crate::localized;
 use crate::model::LabFile;
 use crate::order::waves;
+use crate::text;
 
 /// The maximum number of names shown for a cycle.
 const SHOWN: usize = 10;
@@ -21,7 +22,7 @@ impl Meaning<'_> {
                 (name, needs),
                 &nodes,
                 &known,
-                &localized!("узла", "node"),
+                &text!("узла", "node"),
             );
         }
         self.circle(&nodes, |name| {
@@ -32,7 +33,7 @@ impl Meaning<'_> {
         let known = parts.iter().map(|(id, _)| *id).collect();
         for (index, (id, needs)) in parts.iter().enumerate() {
             let at = index.to_string();
-            self.known_needs(&["parts", &at, "needs"], (id, needs), &parts, &known, &localized!("части", "part"));
+            self.known_needs(&["parts", &at, "needs"], (id, needs), &parts, &known, &text!("части", "part"));
         }
         // If two parts have the same name, use the first one.
         let places: HashMap<&str, usize> = parts.iter().enumerate().rev().map(|(at, (id, _))| (*id, at)).collect();
@@ -49,7 +50,7 @@ impl Meaning<'_> {
         (name, needs): (&str, &[String]),
         all: &[(&str, &[String])],
         known: &HashSet<&str>,
-        what: &str,
+        what: &Text,
     ) {
         for (index, need) in needs.iter().enumerate() {
             if known.contains(need.as_str()) {
@@ -60,10 +61,10 @@ impl Meaning<'_> {
             let names = || all.iter().map(|(other, _)| *other).filter(|other| *other != name);
             let help = match nearest(need, names()) {
                 Some(near) => did_you_mean(near),
-                None => localized!("есть такие имена: {}", "available: {}", listed(names())),
+                None => text!("есть такие имена: {}", "available: {}", listed(names())),
             };
-            self.error(Code::UnknownNeed, localized!("нет {what} `{need}`", "there is no {what} `{need}`"), place)
-                .with_label(localized!("нужно для `{name}`", "{name} needs it"))
+            self.error(Code::UnknownNeed, text!("нет {what} `{need}`", "there is no {what} `{need}`"), place)
+                .with_label(text!("нужно для `{name}`", "{name} needs it"))
                 .with_help(help);
         }
     }
@@ -83,13 +84,13 @@ impl Meaning<'_> {
         let Some((first, rest)) = spans.split_first() else { return true };
         let finding = self.error(
             Code::CyclicNeeds,
-            localized!("эти зависимости образуют цикл: {shown}", "these dependencies form a cycle: {shown}"),
+            text!("эти зависимости образуют цикл: {shown}", "these dependencies form a cycle: {shown}"),
             first.clone(),
         );
-        finding.with_help(localized!("уберите одну из этих зависимостей", "remove one of these dependencies"));
-        finding.with_label(localized!("`{}` зависит от `{}`", "{} needs {}", circle[0], circle[1]));
+        finding.with_help(text!("уберите одну из этих зависимостей", "remove one of these dependencies"));
+        finding.with_label(text!("`{}` зависит от `{}`", "{} needs {}", circle[0], circle[1]));
         for (span, (_, from, to)) in rest.iter().zip(&places[1..]) {
-            finding.with_place(span.clone(), localized!("`{from}` зависит от `{to}`", "{from} needs {to}"));
+            finding.with_place(span.clone(), text!("`{from}` зависит от `{to}`", "{from} needs {to}"));
         }
         true
     }
@@ -103,13 +104,13 @@ impl Meaning<'_> {
                     let place = self.value(&["parts", &index.to_string(), "needs", &at.to_string()]);
                     self.error(
                         Code::CyclicNeeds,
-                        localized!(
+                        text!(
                             "`{id}` зависит от `{need}`, но выполняется раньше",
                             "`{id}` needs `{need}`, which runs after it"
                         ),
                         place,
                     )
-                    .with_help(localized!(
+                    .with_help(text!(
                         "части выполняются в том порядке, в котором записаны в файле: перенесите `{id}` после `{need}`",
                         "parts run in the order of the file: move `{id}` after `{need}`"
                     ));

@@ -6,7 +6,7 @@ use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::kinds::Site;
 use crate::model::{LabFile, Part};
-use crate::{in_place, localized};
+use crate::{in_place, text};
 
 /// The files of a lab's compose project.
 pub fn project_files(site: &Site<'_>) -> Vec<String> {
@@ -19,11 +19,10 @@ impl Meaning<'_> {
     fn with_checks(&mut self, part: &Part, at: &str, own: &IndexSet<String>) {
         let tree = self.tree;
         for key in in_place::KEYS.into_iter().filter(|key| tree.find(&["parts", at, key]).is_some()) {
-            let message =
-                localized!("у части с `checks` не может быть `{key}`", "a part with `checks` cannot have `{key}`");
+            let message = text!("у части с `checks` не может быть `{key}`", "a part with `checks` cannot have `{key}`");
             let help = match key {
-                "points" | "figures" => localized!("напишите его рядом с `use`", "write it beside `use`"),
-                _ => localized!(
+                "points" | "figures" => text!("напишите его рядом с `use`", "write it beside `use`"),
+                _ => text!(
                     "перенесите его в файл проверки или в отдельную часть со `steps`",
                     "move it to the check's file, or to a separate part with `steps`"
                 ),
@@ -32,9 +31,9 @@ impl Meaning<'_> {
         }
         for (index, used) in part.checks.iter().enumerate().filter(|(_, used)| own.contains(&used.uses)) {
             let name = &used.uses;
-            let message = localized!("имя `{name}` занято шагами части", "`{name}` is the name of a part's steps");
+            let message = text!("имя `{name}` занято шагами части", "`{name}` is the name of a part's steps");
             self.error(Code::Twice, message, self.value(&["parts", at, "checks", &index.to_string(), "use"]))
-                .with_help(localized!("дайте файлу проверки другое имя", "give the check's file another name"));
+                .with_help(text!("дайте файлу проверки другое имя", "give the check's file another name"));
         }
     }
 
@@ -44,10 +43,10 @@ impl Meaning<'_> {
             let place = self.key(&["parts"]);
             self.error(
                 Code::Vacuous,
-                localized!("лабораторная без частей ничего не доказывает", "a lab without parts proves nothing"),
+                text!("лабораторная без частей ничего не доказывает", "a lab without parts proves nothing"),
                 place,
             )
-            .with_help(localized!("добавьте часть хотя бы с одной проверкой", "add a part with at least one check"));
+            .with_help(text!("добавьте часть хотя бы с одной проверкой", "add a part with at least one check"));
         }
         let has_steps = |index: &usize| self.tree.find(&["parts", &index.to_string(), "steps"]).is_some();
         let own = (0..lab.parts.len()).filter(has_steps).map(|index| in_place::check_name(&lab.parts[index].id));
@@ -63,14 +62,14 @@ impl Meaning<'_> {
                 let place = self.value(&["parts", &at, "id"]);
                 self.error(
                     Code::Vacuous,
-                    localized!(
+                    text!(
                         "в части `{}` нет проверок, поэтому она ничего не доказывает",
                         "the part `{}` has no checks, so it proves nothing",
                         part.id
                     ),
                     place,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "добавьте шаги (`steps`) или проверку: `checks: [{{use: …}}]`",
                     "add `steps`, or a check: `checks: [{{use: …}}]`"
                 ));
@@ -81,12 +80,12 @@ impl Meaning<'_> {
                 let help = match nearest(name, files.iter().map(String::as_str)) {
                     Some(near) => did_you_mean(near),
                     None => {
-                        localized!("есть такие файлы: {}", "available: {}", listed(files.iter().map(String::as_str)))
+                        text!("есть такие файлы: {}", "available: {}", listed(files.iter().map(String::as_str)))
                     }
                 };
                 self.error(
                     Code::MissingFile,
-                    localized!("в проекте нет файла `{name}`", "the project has no file `{name}`"),
+                    text!("в проекте нет файла `{name}`", "the project has no file `{name}`"),
                     place,
                 )
                 .with_help(help);

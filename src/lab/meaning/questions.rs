@@ -10,6 +10,7 @@ use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::library::Library;
 use crate::localized;
 use crate::model::{LabFile, Lang, Mistake, Question};
+use crate::text;
 
 impl Meaning<'_> {
     pub(super) fn questions(&mut self, lab: &LabFile, library: &Library) {
@@ -61,11 +62,11 @@ impl Meaning<'_> {
         let names = known.get_or_init(|| answers(library));
         let help = match nearest(answer, names.iter().map(String::as_str)) {
             Some(near) if near != answer => did_you_mean(near),
-            Some(_) => localized!(
+            Some(_) => text!(
                 "создайте его в папке лабораторной; если у лабораторной только один язык, напишите `lang: en`",
                 "create it in the lab's folder; if the lab has only one language, write `lang: en`"
             ),
-            None => localized!(
+            None => text!(
                 "создайте его в папке лабораторной или используйте один из имеющихся: {}; если на вопрос отвечают \
                  студенты, уберите `answer`",
                 "create it in the lab's folder, or use one of {}; if students answer the question, remove `answer`",
@@ -74,7 +75,7 @@ impl Meaning<'_> {
         };
         self.error(
             Code::MissingFile,
-            localized!("нет шаблона {}", "there is no template {}", missing.join(&localized!(" или ", " or "))),
+            text!("нет шаблона {}", "there is no template {}", missing.join(&localized!(" или ", " or "))),
             place,
         )
         .with_help(help);
@@ -85,13 +86,13 @@ impl Meaning<'_> {
             let place = self.key(&[path, &["points"]].concat());
             self.error(
                 Code::UnknownValue,
-                localized!(
+                text!(
                     "`points` можно указать только для вопросов, на которые отвечают студенты",
                     "`points` is only for questions that students answer"
                 ),
                 place,
             )
-            .with_help(localized!("уберите этот ключ или уберите `answer`", "remove it, or remove `answer`"));
+            .with_help(text!("уберите этот ключ или уберите `answer`", "remove it, or remove `answer`"));
         }
     }
 
@@ -114,13 +115,13 @@ impl Meaning<'_> {
             let place = self.key(&[path, &["try"]].concat());
             self.error(
                 Code::UnknownValue,
-                localized!(
+                text!(
                     "`try` можно указать только для вопросов, у которых есть шаблон ответа",
                     "`try` is only for questions with a template for the answer"
                 ),
                 place,
             )
-            .with_help(localized!("уберите этот ключ или добавьте `answer`", "remove it, or add `answer`"));
+            .with_help(text!("уберите этот ключ или добавьте `answer`", "remove it, or add `answer`"));
         }
     }
 }

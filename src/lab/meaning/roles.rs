@@ -9,7 +9,7 @@ use super::scope::OwnScope;
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::model::{LabFile, Mistake, RoleGroup, Step, StepAction, Topology};
 use crate::types::{Type, cluster, field};
-use crate::{expr, localized};
+use crate::{Text, expr, text};
 
 impl Meaning<'_> {
     pub(super) fn roles(&mut self, lab: &LabFile) {
@@ -70,7 +70,7 @@ fn addressee(group: &RoleGroup, topology: &Topology) -> Type {
 fn in_nodes<'g>(group: &'g RoleGroup, topology: &Topology, seen: &mut HashSet<&'g str>) -> Vec<Mistake> {
     let services: Vec<&str> = topology.service_nodes().map(|(name, _)| name).collect();
     let unknown = |keys: &[&str], node: &str| {
-        let message = localized!("в этой лабораторной нет сервиса `{node}`", "this lab has no service `{node}`");
+        let message = text!("в этой лабораторной нет сервиса `{node}`", "this lab has no service `{node}`");
         (!services.contains(&node)).then(|| Mistake::new(Code::UnknownTarget, keys, message, choices(node, &services)))
     };
     let mut found = Vec::from_iter(Mistake::in_command(&["argv"], &group.argv));
@@ -78,21 +78,21 @@ fn in_nodes<'g>(group: &'g RoleGroup, topology: &Topology, seen: &mut HashSet<&'
         let keys = ["of", &index.to_string()];
         found.extend(unknown(&keys, node));
         if !seen.insert(node) {
-            let message = localized!("роли `{node}` описаны дважды", "the roles of `{node}` are defined twice");
-            let help = localized!("укажите каждый сервис один раз", "list each service once");
+            let message = text!("роли `{node}` описаны дважды", "the roles of `{node}` are defined twice");
+            let help = text!("укажите каждый сервис один раз", "list each service once");
             found.push(Mistake::new(Code::Twice, &keys, message, help));
         }
     }
     found.extend(group.on.as_ref().and_then(|on| unknown(&["on"], on)));
     let mut names = group.argv.iter().filter_map(|word| expr::check_template(word).ok()).flatten();
     if group.on.is_some() && group.of.len() > 1 && !names.any(|name| name.split('.').next() == Some("to")) {
-        let message = localized!("для всех сервисов команда одна и та же", "the command is the same for all services");
-        let help = localized!("передайте ей `{{{{ to.address }}}}`", "pass it `{{{{ to.address }}}}`");
+        let message = text!("для всех сервисов команда одна и та же", "the command is the same for all services");
+        let help = text!("передайте ей `{{{{ to.address }}}}`", "pass it `{{{{ to.address }}}}`");
         found.push(Mistake::new(Code::UnknownValue, &["argv"], message, help));
     }
     for (key, is_empty) in [("of", group.of.is_empty()), ("matches", group.matches.is_empty())] {
-        let message = localized!("в `{key}` ничего нет", "`{key}` is empty");
-        let help = localized!("укажите хотя бы один сервис и одну роль", "name at least one service and one role");
+        let message = text!("в `{key}` ничего нет", "`{key}` is empty");
+        let help = text!("укажите хотя бы один сервис и одну роль", "name at least one service and one role");
         found.extend(is_empty.then(|| Mistake::new(Code::UnknownValue, &[key], message, help)));
     }
     found
@@ -109,17 +109,17 @@ fn in_roles<'g>(group: &'g RoleGroup, topology: &Topology, seen: &mut HashSet<&'
         let is_built_in =
             ROLES.iter().chain(&[ALL, "primary", RoleGroup::DOWN, RoleGroup::UNKNOWN]).any(|name| name == role);
         let message = if !role.starts_with(|c: char| c.is_ascii_lowercase()) || !role.chars().all(is_plain) {
-            localized!("`{role}` не подходит как имя роли", "`{role}` is not valid as the name of a role")
+            text!("`{role}` не подходит как имя роли", "`{role}` is not valid as the name of a role")
         } else if topology.nodes.contains_key(role) {
-            localized!("`{role}` — имя и узла, и роли", "`{role}` is the name of both a node and a role")
+            text!("`{role}` — имя и узла, и роли", "`{role}` is the name of both a node and a role")
         } else if is_built_in && !is_free {
-            localized!("имя `{role}` использует сам labrun", "labrun itself uses the name `{role}`")
+            text!("имя `{role}` использует сам labrun", "labrun itself uses the name `{role}`")
         } else if !seen.insert(role) {
-            localized!("роль `{role}` описана дважды", "the role `{role}` is defined twice")
+            text!("роль `{role}` описана дважды", "the role `{role}` is defined twice")
         } else {
             continue;
         };
-        let help = localized!(
+        let help = text!(
             "выберите другое имя из строчных латинских букв, цифр и подчёркиваний",
             "choose another name of lower-case letters, digits and underscores"
         );
@@ -132,11 +132,11 @@ fn in_roles<'g>(group: &'g RoleGroup, topology: &Topology, seen: &mut HashSet<&'
     found
 }
 
-fn no_role(role: &str) -> String {
-    localized!("роли `{role}` нет в `matches`", "`matches` has no role `{role}`")
+fn no_role(role: &str) -> Text {
+    text!("роли `{role}` нет в `matches`", "`matches` has no role `{role}`")
 }
 
-fn choices(given: &str, known: &[&str]) -> String {
-    let all = || localized!("есть такие имена: {}", "available: {}", listed(known.iter().copied()));
+fn choices(given: &str, known: &[&str]) -> Text {
+    let all = || text!("есть такие имена: {}", "available: {}", listed(known.iter().copied()));
     nearest(given, known.iter().copied()).map_or_else(all, did_you_mean)
 }

@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use super::Meaning;
 use crate::diagnostic::{Code, listed};
 use crate::model::{CheckFile, Mistake, SqlStep, StepAction};
-use crate::{expr, localized};
+use crate::{expr, text};
 
 /// A session after the steps so far.
 struct Session<'c> {
@@ -45,13 +45,13 @@ impl Meaning<'_> {
 }
 
 fn nothing_waits((name, on): (&str, &str), sessions: &Sessions<'_>) -> Mistake {
-    let message = localized!(
+    let message = text!(
         "в сеансе `{name}` на `{on}` нет ждущего запроса",
         "no statement waits in the session `{name}` on `{on}`"
     );
     let help = match sessions.iter().find(|(_, session)| session.waits != Some(false)) {
-        Some(((name, on), _)) => localized!("запрос ждёт в `{name}` на `{on}`", "one waits in `{name}` on `{on}`"),
-        None => localized!(
+        Some(((name, on), _)) => text!("запрос ждёт в `{name}` на `{on}`", "one waits in `{name}` on `{on}`"),
+        None => text!(
             "запустите его с `blocks: true` раньше, в том же списке шагов",
             "start one with `blocks: true` earlier in the same list of steps"
         ),
@@ -60,11 +60,11 @@ fn nothing_waits((name, on): (&str, &str), sessions: &Sessions<'_>) -> Mistake {
 }
 
 fn busy(name: &str) -> Mistake {
-    let message = localized!(
+    let message = text!(
         "в сеансе `{name}` ещё не получен результат запроса с `blocks`",
         "the session `{name}` still has a statement with `blocks`"
     );
-    let help = localized!(
+    let help = text!(
         "сначала получите его шагом с `await: true` или используйте другой сеанс",
         "first get its result in a step with `await: true`, or use another session"
     );
@@ -78,13 +78,13 @@ fn no_transaction(name: &str, sql: &SqlStep, sessions: &Sessions<'_>) -> Option<
     if !["COMMIT", "ROLLBACK"].contains(&statement.as_str()) || names().any(|known| known == name) {
         return None;
     }
-    let message = localized!(
+    let message = text!(
         "сеанс `{name}` здесь только открывается, поэтому {statement} ничего не завершает",
         "the session `{name}` is opened only here, so {statement} ends nothing"
     );
     let help = match sessions.is_empty() {
-        true => localized!("сеанс заканчивается вместе со своей проверкой", "a session ends with its check"),
-        false => localized!("открытые сеансы: {}", "open sessions: {}", listed(names())),
+        true => text!("сеанс заканчивается вместе со своей проверкой", "a session ends with its check"),
+        false => text!("открытые сеансы: {}", "open sessions: {}", listed(names())),
     };
     Some(Mistake { is_warning: true, ..Mistake::new(Code::UnknownName, &["session"], message, help) })
 }
@@ -95,11 +95,11 @@ fn other_login(name: &str, first: &SqlStep, sql: &SqlStep) -> Option<Mistake> {
     let (key, ..) = options.into_iter().find(|(_, then, now)| {
         now.is_some() && then != now && !then.iter().chain(now.iter()).any(|text| expr::is_template(text))
     })?;
-    let message = localized!(
+    let message = text!(
         "сеанс `{name}` уже открыт без этого значения `{key}`",
         "the session `{name}` was opened without this `{key}`"
     );
-    let help = localized!(
+    let help = text!(
         "задайте `{key}` в первом шаге сеанса или используйте другой сеанс",
         "set `{key}` in the session's first step, or use another session"
     );

@@ -2,8 +2,8 @@
 
 use super::Meaning;
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::model::{DiskSize, Node, Topology};
+use crate::text;
 
 /// A new cluster has 40 MB of data and up to three WAL segments of 16 MB.
 const SMALLEST_DISK: DiskSize = DiskSize(100);
@@ -21,13 +21,13 @@ impl Meaning<'_> {
             topology.defaults.postgres.disk.map(|disk| (vec!["topology", "defaults", "postgres", "disk"], disk));
         for (path, disk) in own.chain(usual).filter(|(_, disk)| disk.0 < SMALLEST_DISK.0) {
             let (place, smallest) = (self.value(&path), String::from(SMALLEST_DISK));
-            let message = localized!(
+            let message = text!(
                 "на диске размером {} не поместится даже пустой кластер",
                 "even an empty cluster does not fit on a disk of {}",
                 String::from(disk)
             );
             self.error(Code::UnknownValue, message, place)
-                .with_help(localized!("укажите не меньше {smallest}", "use at least {smallest}"));
+                .with_help(text!("укажите не меньше {smallest}", "use at least {smallest}"));
         }
     }
 
@@ -36,8 +36,8 @@ impl Meaning<'_> {
         let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
         if !stanza.starts_with(|c: char| c.is_ascii_alphanumeric()) || !stanza.chars().all(fits) || stanza == "global" {
             let place = self.value(&["topology", "backups", "stanza"]);
-            let message = localized!("`{stanza}` — недопустимое имя", "`{stanza}` is not a valid name");
-            self.error(Code::BadName, message, place).with_help(localized!(
+            let message = text!("`{stanza}` — недопустимое имя", "`{stanza}` is not a valid name");
+            self.error(Code::BadName, message, place).with_help(text!(
                 "используйте латинские буквы, цифры, `-` и `_`",
                 "use letters of the Latin alphabet, digits, `-` and `_`"
             ));
@@ -45,7 +45,7 @@ impl Meaning<'_> {
         if !topology.nodes.values().any(|node| matches!(node, Node::Postgres(_))) {
             let place = self.key(&["topology", "backups"]);
             let message =
-                localized!("для резервных копий нужен узел `kind: postgres`", "backups need a node of kind `postgres`");
+                text!("для резервных копий нужен узел `kind: postgres`", "backups need a node of kind `postgres`");
             self.error(Code::MissingKind, message, place);
         }
     }

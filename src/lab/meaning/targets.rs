@@ -5,13 +5,14 @@ use std::collections::HashSet;
 use super::Meaning;
 use super::check::{CheckSource, names_node};
 use super::names::{ROLES, is_taken_by_role};
+use crate::Text;
 use crate::clusters::{self, STANDBY_LEADER};
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::entry_points;
 use crate::expr;
-use crate::localized;
 use crate::model::{Mistake, Node, StepAction, Topology, WorkloadStep};
 use crate::pooler;
+use crate::text;
 
 impl Meaning<'_> {
     /// Checks that the nodes in the check's steps exist in this lab.
@@ -46,15 +47,15 @@ impl Meaning<'_> {
                 let roles = || topology.own_roles().chain(ROLES.into_iter().filter(exists));
                 let near = other_word(on).filter(|_| !has_only_own_roles).or(nearest(on, roles().chain(nodes())));
                 let near = near
-                    .map(|near| localized!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "))
+                    .map(|near| text!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "))
                     .unwrap_or_default();
-                let help = localized!(
+                let help = text!(
                     "{near}роли: {}; узлы: {}",
                     "{near}roles are {}; nodes are {}",
                     listed(roles()),
                     listed(nodes())
                 );
-                let message = localized!(
+                let message = text!(
                     "в этой лабораторной нет ни роли, ни узла `{on}`",
                     "`{on}` is neither a role nor a node of this lab"
                 );
@@ -88,11 +89,11 @@ impl Meaning<'_> {
             let (kind, path) = (action.kind(), [&[list, index], &keys[..]].concat());
             let is_known = |role: &str| clusters::ROLES.contains(&role) || role == clusters::ALL && kind == "fault";
             if let Some(role) = role.filter(|role| !expr::is_template(role) && !is_known(role)) {
-                let message = localized!(
+                let message = text!(
                     "`{role}` — не роль узла кластера, поэтому `{role}@{cluster}` указать нельзя",
                     "`{role}` is not a role in a cluster, so `{role}@{cluster}` selects no node"
                 );
-                let help = localized!(
+                let help = text!(
                     "роли в кластере: {}; для сбоев ещё `all` — все его узлы",
                     "roles in a cluster are {}; faults also accept `all`, which means all of its nodes",
                     listed(clusters::ROLES)
@@ -103,14 +104,14 @@ impl Meaning<'_> {
                 let known = || clusters.iter().map(String::as_str);
                 let help = match nearest(cluster, known()) {
                     Some(near) => did_you_mean(near),
-                    None => localized!(
+                    None => text!(
                         "кластер — это `scope` его узлов; в лабораторной есть: {}",
                         "a cluster is the `scope` of its nodes; this lab has {}",
                         listed(known())
                     ),
                 };
                 let message =
-                    localized!("в этой лабораторной нет кластера `{cluster}`", "this lab has no cluster `{cluster}`");
+                    text!("в этой лабораторной нет кластера `{cluster}`", "this lab has no cluster `{cluster}`");
                 let finding = Diagnostic::error(Code::UnknownTarget, message);
                 self.in_check(source, &path, finding, &help);
             }
@@ -127,16 +128,14 @@ impl Meaning<'_> {
                 names.sort_unstable();
                 let help = match nearest(name, names.iter().copied()) {
                     Some(near) => did_you_mean(near),
-                    None if names.is_empty() => localized!(
+                    None if names.is_empty() => text!(
                         "сначала запустите её: `workload: {{start: …}}`",
                         "start it first: `workload: {{start: …}}`"
                     ),
-                    None => localized!("есть такие нагрузки: {}", "workloads: {}", listed(names)),
+                    None => text!("есть такие нагрузки: {}", "workloads: {}", listed(names.clone())),
                 };
-                let message = localized!(
-                    "нагрузка `{name}` до этого шага не запущена",
-                    "the workload `{name}` is not started before"
-                );
+                let message =
+                    text!("нагрузка `{name}` до этого шага не запущена", "the workload `{name}` is not started before");
                 let finding = Diagnostic::error(Code::UnknownName, message);
                 self.in_check(source, &[list, &index, "workload", "stop"], finding, &help);
             }
@@ -148,7 +147,7 @@ impl Meaning<'_> {
         mistakes.into_iter().for_each(|mistake| inner.mistake(path, mistake));
     }
 
-    pub(crate) fn in_check(&mut self, source: &CheckSource, path: &[&str], finding: Diagnostic, help: &str) {
+    pub(crate) fn in_check(&mut self, source: &CheckSource, path: &[&str], finding: Diagnostic, help: &Text) {
         let inner = Meaning { file: &source.file, tree: &source.tree, findings: &mut Vec::new() };
         let place = inner.value(path);
         self.findings.push(finding.at(&source.file, place, "").advice(help));

@@ -37,7 +37,7 @@ parts:
     std::fs::write(dir.path().join("checks/mine.yaml"), check).expect("written");
     let found = validate(&dir.path().display().to_string()).diagnostics;
     let shown = |finding: &crate::Diagnostic| {
-        format!("{} {} ({})", finding.code, finding.message, finding.help.as_deref().unwrap_or(""))
+        format!("{} {} ({})", finding.code, finding.message, finding.help.as_ref().map(crate::Text::en).unwrap_or(""))
     };
     found.iter().map(shown).collect()
 }

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use super::Meaning;
 use crate::diagnostic::Code;
 use crate::kinds::Site;
-use crate::localized;
 use crate::model::{Node, Topology};
+use crate::text;
 
 /// The maximum number of nodes, which all need an address in one block of loopback addresses.
 pub const MAX_NODES: usize = 200;
@@ -17,7 +17,7 @@ impl Meaning<'_> {
         let count = topology.nodes.len();
         if count > MAX_NODES {
             let place = self.key(&["topology", "nodes"]);
-            let message = localized!(
+            let message = text!(
                 "узлов в лабораторной: {count}, а может быть не больше {MAX_NODES}",
                 "the lab has {count} nodes, the maximum is {MAX_NODES}"
             );
@@ -42,18 +42,18 @@ impl Meaning<'_> {
         let dcs = of(|node| node.dcs().is_some());
         let haproxy = of(|node| matches!(node, Node::Haproxy(_)));
         if topology.nodes.is_empty() {
-            self.error(Code::MissingKind, localized!("в топологии нет узлов", "the topology has no nodes"), place);
+            self.error(Code::MissingKind, text!("в топологии нет узлов", "the topology has no nodes"), place);
         } else if let (Some(name), None) = (postgres.filter(|_| !topology.is_plain()), dcs) {
             let place = self.key(&["topology", "nodes", name]);
             self.error(
                 Code::MissingKind,
-                localized!(
+                text!(
                     "для `{name}` нужен узел `kind: zookeeper` или `kind: etcd`",
                     "`{name}` needs a node of kind `zookeeper` or `etcd`"
                 ),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "агентам нужен ZooKeeper или etcd, чтобы выбрать лидера; добавьте узел `zoo: {{kind: zookeeper}}`",
                 "the HA agents need ZooKeeper or etcd to elect a leader; add a node `zoo: {{kind: zookeeper}}`"
             ));
@@ -61,7 +61,7 @@ impl Meaning<'_> {
             let place = self.key(&["topology", "nodes", name]);
             self.error(
                 Code::MissingKind,
-                localized!("для `{name}` нужен узел `kind: postgres`", "`{name}` needs a node of kind `postgres`"),
+                text!("для `{name}` нужен узел `kind: postgres`", "`{name}` needs a node of kind `postgres`"),
                 place,
             );
         }
@@ -73,16 +73,16 @@ impl Meaning<'_> {
         let Some((first, used)) = stores.next() else { return };
         let Some((second, other)) = stores.find(|(_, dcs)| *dcs != used) else { return };
         let [place, before] = [second, first].map(|name| self.value(&["topology", "nodes", name, "kind"]));
-        let message = localized!(
+        let message = text!(
             "`{first}` — {}, а `{second}` — {}",
             "`{first}` is {}, but `{second}` is {}",
             used.name(),
             other.name()
         );
         self.error(Code::UnknownValue, message, place)
-            .with_label(localized!("другое хранилище", "another store"))
-            .with_place(before, localized!("первое", "the first one"))
-            .with_help(localized!(
+            .with_label(text!("другое хранилище", "another store"))
+            .with_place(before, text!("первое", "the first one"))
+            .with_help(text!(
                 "кластер хранит состояние в одном хранилище: оставьте либо `kind: zookeeper`, либо `kind: etcd`",
                 "the cluster keeps its state in one store: use either `kind: zookeeper` or `kind: etcd`"
             ));
@@ -98,15 +98,15 @@ impl Meaning<'_> {
                 if let Some((other, before)) = taken.get(&port).cloned() {
                     self.error(
                         Code::PortTwice,
-                        localized!(
+                        text!(
                             "порт {port} публикуют два узла: {other} и {shown}",
                             "port {port} is published by both {other} and {shown}"
                         ),
                         place,
                     )
-                    .with_label(localized!("второй раз", "the second time"))
-                    .with_place(before, localized!("первый раз", "the first time"))
-                    .with_help(localized!("укажите для узлов разные порты", "use a different port for each node"));
+                    .with_label(text!("второй раз", "the second time"))
+                    .with_place(before, text!("первый раз", "the first time"))
+                    .with_help(text!("укажите для узлов разные порты", "use a different port for each node"));
                 } else {
                     taken.insert(port, (shown, place));
                 }
@@ -127,10 +127,10 @@ impl Meaning<'_> {
                 let place = self.value(&path);
                 self.error(
                     Code::BadName,
-                    localized!("`{image}` — недопустимое имя образа", "`{image}` is not a valid image name"),
+                    text!("`{image}` — недопустимое имя образа", "`{image}` is not a valid image name"),
                     place,
                 )
-                .with_help(localized!("напишите имя вида `postgres:15`", "write a name such as `postgres:15`"));
+                .with_help(text!("напишите имя вида `postgres:15`", "write a name such as `postgres:15`"));
             }
         }
     }

@@ -2,9 +2,9 @@
 
 use super::Meaning;
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::model::{Node, Topology, Upgrade};
 use crate::settings::major_version;
+use crate::text;
 
 impl Meaning<'_> {
     pub(super) fn upgrade(&mut self, topology: &Topology) {
@@ -14,22 +14,22 @@ impl Meaning<'_> {
             match topology.upgrade {
                 None if node.version.is_some() => {
                     let place = self.key(&["topology", "nodes", name, "version"]);
-                    let message = localized!(
+                    let message = text!(
                         "в лабораторной только одна версия PostgreSQL",
                         "the lab has only one version of PostgreSQL"
                     );
-                    self.error(Code::UnknownValue, message, place).with_help(localized!(
+                    self.error(Code::UnknownValue, message, place).with_help(text!(
                         "добавьте в `topology` вторую: `upgrade: {{to: 17}}`",
                         "add a second one under `topology`: `upgrade: {{to: 17}}`"
                     ));
                 }
                 Some(Upgrade { to }) if major_version(image).is_none_or(|old| old >= to) => {
                     let place = self.value(&["topology", "upgrade", "to"]);
-                    let message = localized!(
+                    let message = text!(
                         "в теге образа `{image}` должна быть указана версия ниже {to}",
                         "the tag of the image `{image}` must name a version before {to}"
                     );
-                    self.error(Code::UnknownValue, message, place).with_help(localized!(
+                    self.error(Code::UnknownValue, message, place).with_help(text!(
                         "старую версию задаёт `image`, новую — `to`",
                         "`image` selects the old version, and `to` the new one"
                     ));

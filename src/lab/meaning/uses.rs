@@ -16,7 +16,7 @@ use crate::expr::infer::Scope;
 use crate::library::Library;
 use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step, Topology};
 use crate::types::{Type, workload};
-use crate::{locale, localized, pooler};
+use crate::{pooler, text};
 
 /// The checks that a lab uses, by name; `None` for a check that exists but is not valid.
 pub type Checks = IndexMap<String, Option<CheckSource>>;
@@ -105,12 +105,8 @@ impl Meaning<'_> {
         };
         self.needed_kinds(source.written_name(), path, needs, uses);
         if uses.captured.contains(id) {
-            self.error(
-                Code::Twice,
-                localized!("две проверки называются `{id}`", "two checks have the name `{id}`"),
-                place,
-            )
-            .with_help(localized!("задайте одной из них другой `id:`", "give one of them a different `id:`"));
+            self.error(Code::Twice, text!("две проверки называются `{id}`", "two checks have the name `{id}`"), place)
+                .with_help(text!("задайте одной из них другой `id:`", "give one of them a different `id:`"));
         }
         uses.captured.add(id, Some(&source.captures));
     }
@@ -118,7 +114,7 @@ impl Meaning<'_> {
     fn unknown_check(&mut self, used: &CheckUse, path: &[&str], names: &[String]) {
         let help = match nearest(&used.uses, names.iter().map(String::as_str)) {
             Some(near) => did_you_mean(near),
-            None => localized!(
+            None => text!(
                 "создайте checks/{}.yaml в папке лабораторной или используйте одну из имеющихся: {}",
                 "create checks/{}.yaml in the lab's folder, or use one of {}",
                 used.uses,
@@ -126,7 +122,7 @@ impl Meaning<'_> {
             ),
         };
         let place = self.value(&[path, &["use"]].concat());
-        self.error(Code::UnknownCheck, localized!("проверки `{}` нет", "there is no check `{}`", used.uses), place)
+        self.error(Code::UnknownCheck, text!("проверки `{}` нет", "there is no check `{}`", used.uses), place)
             .with_help(help);
     }
 
@@ -138,12 +134,12 @@ impl Meaning<'_> {
                 let names = || check.params.keys().map(String::as_str);
                 let help = match nearest(name, names()) {
                     Some(near) => did_you_mean(near),
-                    None if check.params.is_empty() => localized!("у неё нет параметров", "it has no parameters"),
-                    None => localized!("её параметры: {}", "its parameters are {}", listed(names())),
+                    None if check.params.is_empty() => text!("у неё нет параметров", "it has no parameters"),
+                    None => text!("её параметры: {}", "its parameters are {}", listed(names())),
                 };
                 self.error(
                     Code::UnknownParam,
-                    localized!(
+                    text!(
                         "у проверки `{}` нет параметра `{name}`",
                         "the check `{}` has no parameter `{name}`",
                         check.name
@@ -158,17 +154,17 @@ impl Meaning<'_> {
         for (name, param) in &check.params {
             if param.default.is_none() && !used.with.contains_key(name) {
                 let place = self.value(&[path, &["use"]].concat());
-                let about = param.about.get(locale::lang()).to_owned();
+                let about = &param.about;
                 self.error(
                     Code::MissingParam,
-                    localized!(
+                    text!(
                         "для проверки `{}` нужен параметр `{name}`",
                         "the check `{}` requires the parameter `{name}`",
                         check.name
                     ),
                     place,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "напишите `with: {{{name}: …}}`. Описание: {about}",
                     "write `with: {{{name}: …}}`. Description: {about}"
                 ));
@@ -204,17 +200,17 @@ impl Meaning<'_> {
             if has < needed && !(kind == dcs.word() && uses.lab.topology.is_plain()) {
                 let place = self.value(&[path, &["use"]].concat());
                 let message = match needed {
-                    1 => localized!(
+                    1 => text!(
                         "для проверки `{name}` нужен узел `kind: {kind}`, а в топологии его нет",
                         "the check `{name}` needs a node of kind `{kind}`, but the topology has {has}"
                     ),
-                    _ => localized!(
+                    _ => text!(
                         "для проверки `{name}` нужно узлов `kind: {kind}`: {needed}, а в топологии их {has}",
                         "the check `{name}` needs {needed} nodes of kind `{kind}`, but the topology has {has}"
                     ),
                 };
                 self.error(Code::MissingKind, message, place)
-                    .with_help(localized!("добавьте узел `kind: {kind}`", "add a node of kind `{kind}`"));
+                    .with_help(text!("добавьте узел `kind: {kind}`", "add a node of kind `{kind}`"));
             }
         }
     }

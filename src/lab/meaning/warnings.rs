@@ -2,8 +2,8 @@
 
 use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, nearest};
-use crate::localized;
 use crate::model::LabFile;
+use crate::text;
 
 impl Meaning<'_> {
     /// Removes the accepted warnings that were found so far. An error cannot be accepted. If the whole lab was validated,
@@ -15,16 +15,12 @@ impl Meaning<'_> {
             if !codes.contains(accepted) {
                 let near = nearest(accepted, codes.iter().map(String::as_str));
                 let help = near.map(did_you_mean);
-                self.error(
-                    Code::UnknownValue,
-                    localized!("кода `{accepted}` нет", "there is no code `{accepted}`"),
-                    place,
-                )
-                .with_help(
-                    help.unwrap_or_else(|| {
-                        localized!("напишите код, например `LR0131`", "write a code such as `LR0131`")
-                    }),
-                );
+                self.error(Code::UnknownValue, text!("кода `{accepted}` нет", "there is no code `{accepted}`"), place)
+                    .with_help(
+                        help.unwrap_or_else(|| {
+                            text!("напишите код, например `LR0131`", "write a code such as `LR0131`")
+                        }),
+                    );
                 continue;
             }
             let before = self.findings.len();
@@ -32,10 +28,10 @@ impl Meaning<'_> {
             if is_whole && self.findings.len() == before {
                 self.warning(
                     Code::UnknownValue,
-                    localized!("в лабораторной нет предупреждения {accepted}", "the lab has no warning {accepted}"),
+                    text!("в лабораторной нет предупреждения {accepted}", "the lab has no warning {accepted}"),
                     place,
                 )
-                .with_help(localized!("уберите его из `accept_warnings`", "remove it from `accept_warnings`"));
+                .with_help(text!("уберите его из `accept_warnings`", "remove it from `accept_warnings`"));
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use crate::localized;
+use crate::{Text, text};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -18,11 +18,11 @@ impl Span {
 }
 
 impl TryFrom<String> for Span {
-    type Error = String;
+    type Error = Text;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, Text> {
         let bad = || {
-            localized!(
+            text!(
                 "`{text}` — недопустимая длительность (примеры: `500ms`, `10s`, `2m`)",
                 "`{text}` is not a valid duration (such as `500ms`, `10s` or `2m`)"
             )

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use crate::localized;
+use crate::{Text, text};
 
 /// A repository for backups with pgBackRest. All PostgreSQL nodes reach it, and have a `pgbackrest.conf` for it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -26,16 +26,16 @@ impl DiskSize {
 }
 
 impl TryFrom<String> for DiskSize {
-    type Error = String;
+    type Error = Text;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, Text> {
         let units = [("MB", 1), ("GB", 1024)];
         let read = units.into_iter().find_map(|(unit, mib)| {
             let digits = text.strip_suffix(unit).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()))?;
             digits.parse::<u32>().ok()?.checked_mul(mib)
         });
         read.map(DiskSize).ok_or_else(|| {
-            localized!(
+            text!(
                 "`{text}` — недопустимый размер диска (примеры: `400MB`, `2GB`)",
                 "`{text}` is not a valid size of a disk (such as `400MB` or `2GB`)"
             )
@@ -72,7 +72,7 @@ mod tests {
         let sizes = ["400MB", "2GB", "0MB"].map(|text| DiskSize::try_from(text.to_owned()));
         assert_eq!(sizes, [400, 2048, 0].map(|mib| Ok(DiskSize(mib))));
         for wrong in ["400", "MB", "400 MB", "-1MB", "1.5GB", "400mb", "4194304GB"] {
-            assert!(DiskSize::try_from(wrong.to_owned()).unwrap_err().contains(wrong), "{wrong}");
+            assert!(DiskSize::try_from(wrong.to_owned()).unwrap_err().en().contains(wrong), "{wrong}");
         }
         assert_eq!(String::from(DiskSize(2048)), "2048MB");
     }

@@ -8,6 +8,7 @@ use super::{Shape, is_duration};
 use crate::diagnostic::{Code, Diagnostic, listed, nearest};
 use crate::localized;
 use crate::yaml::{Data, Node};
+use crate::{Text, text};
 
 /// Whether a schema has several forms, and not only several keys of which one is required.
 pub(super) fn is_choice(schema: &Value) -> bool {
@@ -34,16 +35,16 @@ impl<'a> Shape<'a> {
                 let wanted = words(&forms);
                 let finding = Diagnostic::error(
                     Code::WrongType,
-                    localized!("требуется {wanted}, а здесь — {}", "expected {wanted}, found {}", node.kind()),
+                    text!("требуется {wanted}, а здесь — {}", "expected {wanted}, found {}", node.kind()),
                 );
                 let quotes = matches!(node.data, Data::Bool(_) | Data::Number(_)).then(|| {
-                    localized!(
+                    text!(
                         "возьмите значение в кавычки, чтобы оно стало строкой",
                         "put it in quotes to make it a string"
                     )
                 });
                 let span = if node.data == Data::Null { owner.clone() } else { node.span.clone() };
-                self.add(finding.maybe_advice(quotes), span, localized!("требуется {wanted}", "expected {wanted}"));
+                self.add(finding.maybe_advice(quotes), span, text!("требуется {wanted}", "expected {wanted}"));
                 false
             }
             [only] if only.get("const").is_none() => self.node(node, only, owner),
@@ -70,12 +71,12 @@ impl<'a> Shape<'a> {
         };
         let Some(entry) = node.entry(tag) else {
             let finding =
-                Diagnostic::error(Code::MissingKey, localized!("здесь нет ключа `{tag}`", "`{tag}` is missing here"));
+                Diagnostic::error(Code::MissingKey, text!("здесь нет ключа `{tag}`", "`{tag}` is missing here"));
             self.add(
-                finding.advice(localized!(
+                finding.advice(text!(
                     "возможные значения `{tag}`: {}",
                     "possible values of `{tag}`: {}",
-                    listed(values)
+                    listed(values.clone())
                 )),
                 owner.clone(),
                 "",
@@ -97,24 +98,27 @@ impl<'a> Shape<'a> {
             return true;
         }
         let near = nearest(given, words.iter().copied())
-            .map(|near| localized!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "));
+            .map(|near| text!("возможно, имелось в виду `{near}`; ", "did you mean `{near}`? "));
         let beside = forms.iter().copied().find(|form| form.get("const").is_none());
         if let Some(form) = beside.filter(|_| near.is_none()) {
             let before = self.findings.len();
             let sound = self.node(node, form, &node.span.clone());
             if let Some(finding) = self.findings[before..].first_mut() {
                 let help = finding.help.take().unwrap_or_default();
-                finding.help = Some(localized!("{help}; или одно из слов: {}", "{help}, or one of {}", listed(words)));
+                finding.help =
+                    Some(text!("{help}; или одно из слов: {}", "{help}, or one of {}", listed(words.clone())));
             }
             return sound;
         }
-        let finding = Diagnostic::error(
-            Code::UnknownValue,
-            localized!("неизвестное значение `{given}`", "unknown value `{given}`"),
+        let finding =
+            Diagnostic::error(Code::UnknownValue, text!("неизвестное значение `{given}`", "unknown value `{given}`"));
+        let help = text!(
+            "{}возможные значения: {}",
+            "{}possible values: {}",
+            near.clone().unwrap_or_default(),
+            listed(words.clone())
         );
-        let help =
-            localized!("{}возможные значения: {}", "{}possible values: {}", near.unwrap_or_default(), listed(words));
-        self.add(finding.advice(help), node.span.clone(), localized!("неизвестное значение", "unknown value"));
+        self.add(finding.advice(help), node.span.clone(), text!("неизвестное значение", "unknown value"));
         false
     }
 }
@@ -140,24 +144,24 @@ fn fits(form: &Value, data: &Data) -> bool {
 }
 
 /// Describes the forms: "a string or a mapping with `ru`, `en`".
-fn words(forms: &[&Value]) -> String {
-    let mut words: Vec<String> = Vec::new();
+fn words(forms: &[&Value]) -> Text {
+    let mut words: Vec<Text> = Vec::new();
     for form in forms {
         let word = match form["type"].as_str() {
             Some("object") => match form["properties"].as_object() {
                 Some(keys) => {
-                    localized!("набор ключей {}", "a mapping with {}", listed(keys.keys().map(String::as_str)))
+                    text!("набор ключей {}", "a mapping with {}", listed(keys.keys().map(String::as_str)))
                 }
-                None => localized!("набор ключей", "a mapping"),
+                None => text!("набор ключей", "a mapping"),
             },
-            Some("array") => localized!("список", "a list"),
-            Some("integer") => localized!("целое число", "an integer"),
-            Some("boolean") => localized!("`true` или `false`", "`true` or `false`"),
-            _ => localized!("строка", "a string"),
+            Some("array") => text!("список", "a list"),
+            Some("integer") => text!("целое число", "an integer"),
+            Some("boolean") => text!("`true` или `false`", "`true` or `false`"),
+            _ => text!("строка", "a string"),
         };
         if !words.contains(&word) {
             words.push(word);
         }
     }
-    words.join(&localized!(" или ", " or "))
+    Text::each(|_| Text::join(&words, &localized!(" или ", " or ")).to_string())
 }

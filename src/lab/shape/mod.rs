@@ -16,7 +16,7 @@ use serde_json::{Map, Number, Value};
 use super::diagnostic::{Code, Diagnostic, File};
 use super::model::Span;
 use super::yaml::{Data, Node};
-use crate::localized;
+use crate::{Text, text};
 
 /// Checks a tree against a schema. Returns the value without invalid optional entries, so that the meaning of the rest
 /// can be validated as well.
@@ -82,7 +82,7 @@ impl<'a> Shape<'a> {
             }
             let finding = Diagnostic::error(
                 Code::UnknownValue,
-                localized!("требуется `{only}`, а указано `{text}`", "expected `{only}`, found `{text}`"),
+                text!("требуется `{only}`, а указано `{text}`", "expected `{only}`, found `{text}`"),
             );
             self.add(finding, node.span.clone(), "");
             return false;
@@ -90,10 +90,10 @@ impl<'a> Shape<'a> {
         if is_duration(schema) && Span::try_from(text.to_owned()).is_err() {
             let finding = Diagnostic::error(
                 Code::UnknownValue,
-                localized!("`{text}` — недопустимая длительность", "`{text}` is not a valid duration"),
+                text!("`{text}` — недопустимая длительность", "`{text}` is not a valid duration"),
             );
             self.add(
-                finding.advice(localized!(
+                finding.advice(text!(
                     "напишите целое число и `ms`, `s` или `m`: `500ms`, `10s`, `2m`",
                     "write an integer and `ms`, `s` or `m`: `500ms`, `10s`, `2m`"
                 )),
@@ -113,18 +113,18 @@ impl<'a> Shape<'a> {
         }
         let bounds = match (least, most) {
             (Some(least), Some(most)) => {
-                localized!("допустимы значения от {least} до {most}", "it must be between {least} and {most}")
+                text!("допустимы значения от {least} до {most}", "it must be between {least} and {most}")
             }
             (Some(least), None) => {
-                localized!("наименьшее допустимое значение — {least}", "it must be at least {least}")
+                text!("наименьшее допустимое значение — {least}", "it must be at least {least}")
             }
             (None, most) => {
-                localized!("наибольшее допустимое значение — {}", "it must be at most {}", most.unwrap_or(i64::MAX))
+                text!("наибольшее допустимое значение — {}", "it must be at most {}", most.unwrap_or(i64::MAX))
             }
         };
         let finding = Diagnostic::error(
             Code::UnknownValue,
-            localized!("недопустимое число {number}: {bounds}", "{number} is out of range: {bounds}"),
+            text!("недопустимое число {number}: {bounds}", "{number} is out of range: {bounds}"),
         );
         self.add(finding, node.span.clone(), "");
         false
@@ -133,14 +133,14 @@ impl<'a> Shape<'a> {
     fn without_unit(&mut self, node: &Node, number: &Number) {
         let finding = Diagnostic::error(
             Code::UnknownValue,
-            localized!("у длительности `{number}` нет единицы измерения", "the duration `{number}` has no unit"),
+            text!("у длительности `{number}` нет единицы измерения", "the duration `{number}` has no unit"),
         );
         let help = match number.is_u64() {
-            true => localized!(
+            true => text!(
                 "напишите `{number}s`, `{number}ms` или `{number}m`",
                 "write `{number}s`, `{number}ms` or `{number}m`"
             ),
-            false => localized!(
+            false => text!(
                 "напишите целое число и `ms`, `s` или `m`: `500ms`, `10s`, `2m`",
                 "write an integer and `ms`, `s` or `m`: `500ms`, `10s`, `2m`"
             ),
@@ -150,38 +150,38 @@ impl<'a> Shape<'a> {
 
     fn wrong_type(&mut self, node: &Node, wanted: &str, owner: &Range<usize>) {
         let article = match wanted {
-            "object" => localized!("набор ключей", "a mapping"),
-            "array" => localized!("список", "a list"),
-            "string" => localized!("строка", "a string"),
-            "integer" => localized!("целое число", "an integer"),
-            "boolean" => localized!("`true` или `false`", "`true` or `false`"),
-            other => other.to_owned(),
+            "object" => text!("набор ключей", "a mapping"),
+            "array" => text!("список", "a list"),
+            "string" => text!("строка", "a string"),
+            "integer" => text!("целое число", "an integer"),
+            "boolean" => text!("`true` или `false`", "`true` or `false`"),
+            other => other.into(),
         };
         let help = match (wanted, &node.data) {
-            ("object", Data::Null) => Some(localized!(
+            ("object", Data::Null) => Some(text!(
                 "сделайте отступ в строках, которые сюда относятся, или напишите `{{}}`",
                 "indent the lines that belong to it, or write `{{}}`"
             )),
-            ("array", Data::Null) => Some(localized!(
+            ("array", Data::Null) => Some(text!(
                 "сделайте отступ перед элементами (`- …`) или напишите `[]`",
                 "indent its items (`- …`), or write `[]`"
             )),
-            ("array", Data::Text(text)) if text.contains(' ') => Some(localized!(
+            ("array", Data::Text(text)) if text.contains(' ') => Some(text!(
                 "напишите список: элементы в квадратных скобках, через запятую; у команды каждое слово — элемент",
                 "write a list: items in square brackets, with commas between them; each word of a command is an item"
             )),
-            ("array", Data::Text(_)) => Some(localized!(
+            ("array", Data::Text(_)) => Some(text!(
                 "напишите список из одного элемента: возьмите значение в квадратные скобки",
                 "write a list with one item: put it in square brackets"
             )),
-            ("string", Data::Bool(_) | Data::Number(_)) => Some(localized!(
+            ("string", Data::Bool(_) | Data::Number(_)) => Some(text!(
                 "возьмите значение в кавычки, чтобы оно стало строкой",
                 "put it in quotes to make it a string"
             )),
             ("boolean", Data::Text(_)) => {
-                Some(localized!("напишите true или false без кавычек", "write true or false, without quotes"))
+                Some(text!("напишите true или false без кавычек", "write true or false, without quotes"))
             }
-            ("integer", Data::Text(_)) => Some(localized!(
+            ("integer", Data::Text(_)) => Some(text!(
                 "напишите только число, без кавычек и единиц измерения",
                 "write only the number, without quotes or a unit"
             )),
@@ -189,13 +189,13 @@ impl<'a> Shape<'a> {
         };
         let finding = Diagnostic::error(
             Code::WrongType,
-            localized!("требуется {article}, а здесь — {}", "expected {article}, found {}", node.kind()),
+            text!("требуется {article}, а здесь — {}", "expected {article}, found {}", node.kind()),
         );
         let span = if node.span.is_empty() || node.data == Data::Null { owner.clone() } else { node.span.clone() };
-        self.add(finding.maybe_advice(help), span, localized!("требуется {article}", "expected {article}"));
+        self.add(finding.maybe_advice(help), span, text!("требуется {article}", "expected {article}"));
     }
 
-    fn add(&mut self, finding: Diagnostic, span: Range<usize>, label: impl Into<String>) {
+    fn add(&mut self, finding: Diagnostic, span: Range<usize>, label: impl Into<Text>) {
         self.findings.push(finding.at(self.file, span, label));
     }
 }

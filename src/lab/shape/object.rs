@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::{Shape, places};
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::indentation;
-use crate::localized;
 use crate::yaml::{Data, Entry, Node};
+use crate::{Text, text};
 
 impl<'a> Shape<'a> {
     pub(super) fn object(&mut self, node: &Node, schema: &'a Value, owner: &Range<usize>) -> bool {
@@ -40,9 +40,9 @@ impl<'a> Shape<'a> {
     ) -> bool {
         if let Some(first) = node.entry(&entry.key).filter(|_| node.place(&entry.key) < Some(index)) {
             let finding =
-                Diagnostic::error(Code::Twice, localized!("ключ `{}` указан дважды", "duplicate key `{}`", entry.key))
-                    .at(self.file, entry.key_span.clone(), localized!("второй раз", "second use"))
-                    .at(self.file, first.key_span.clone(), localized!("первый раз", "first use"));
+                Diagnostic::error(Code::Twice, text!("ключ `{}` указан дважды", "duplicate key `{}`", entry.key))
+                    .at(self.file, entry.key_span.clone(), text!("второй раз", "second use"))
+                    .at(self.file, first.key_span.clone(), text!("первый раз", "first use"));
             self.findings.push(finding);
             self.dropped.insert(entry.key_span.start);
             return false;
@@ -70,27 +70,27 @@ impl<'a> Shape<'a> {
         let help = match near {
             Some(near) => did_you_mean(near),
             None if !kinds.is_empty() => {
-                localized!(
+                text!(
                     "ключ `{1}` есть только у узлов вида {0}",
                     "only nodes of kind {} have `{}`",
-                    listed(kinds),
+                    listed(kinds.clone()),
                     entry.key
                 )
             }
             None if !elsewhere.is_empty() => {
-                localized!(
+                text!(
                     "место ключа `{}` — в {}",
                     "`{}` belongs under {}",
                     entry.key,
                     listed(elsewhere.iter().map(String::as_str))
                 )
             }
-            None if known.is_empty() => localized!("уберите его", "remove it"),
-            None => localized!("возможные ключи: {}", "possible keys: {}", listed(known)),
+            None if known.is_empty() => text!("уберите его", "remove it"),
+            None => text!("возможные ключи: {}", "possible keys: {}", listed(known.clone())),
         };
         let finding =
-            Diagnostic::error(Code::UnknownKey, localized!("неизвестный ключ `{}`", "unknown key `{}`", entry.key));
-        self.add(finding.advice(help), entry.key_span.clone(), localized!("неизвестный ключ", "unknown key"));
+            Diagnostic::error(Code::UnknownKey, text!("неизвестный ключ `{}`", "unknown key `{}`", entry.key));
+        self.add(finding.advice(help), entry.key_span.clone(), text!("неизвестный ключ", "unknown key"));
         near
     }
 
@@ -105,15 +105,13 @@ impl<'a> Shape<'a> {
         let about = missing.iter().map(|key| {
             let about = schema["properties"][*key]["description"].as_str().and_then(|about| about.split(". ").next());
             let about = about.map(|about| format!(": {}", about.trim_end_matches('.'))).unwrap_or_default();
-            localized!("добавьте ключ `{key}`", "`{key}`{about}")
+            text!("добавьте ключ `{key}`", "`{key}`{about}")
         });
-        let about = about.collect::<Vec<_>>().join("\n");
-        let finding = Diagnostic::error(
-            Code::MissingKey,
-            localized!("не хватает {}", "missing {}", listed(missing.iter().copied())),
-        );
+        let about = Text::join(&about.collect::<Vec<_>>(), "\n");
+        let finding =
+            Diagnostic::error(Code::MissingKey, text!("не хватает {}", "missing {}", listed(missing.iter().copied())));
         let span = if owner.is_empty() { first_key(node) } else { owner.clone() };
-        self.add(finding.advice(about), span, localized!("здесь нет {}", "this has no {}", listed(missing)));
+        self.add(finding.advice(about), span, text!("здесь нет {}", "this has no {}", listed(missing.clone())));
         false
     }
 
@@ -128,28 +126,25 @@ impl<'a> Shape<'a> {
             [] if misspelled.iter().any(|key| names.contains(key)) => return true,
             [] => {
                 let span = if owner.is_empty() { first_key(node) } else { owner.clone() };
-                Diagnostic::error(
-                    Code::NotOneAction,
-                    localized!("у этого шага нет действия", "this step has no action"),
-                )
-                .at(self.file, span, "")
+                Diagnostic::error(Code::NotOneAction, text!("у этого шага нет действия", "this step has no action"))
+                    .at(self.file, span, "")
             }
             [first, second, ..] => {
-                let both = localized!(
+                let both = text!(
                     "в одном шаге не может быть сразу `{}` и `{}`",
                     "a step cannot have both `{}` and `{}`",
                     first.key,
                     second.key
                 );
                 Diagnostic::error(Code::NotOneAction, both)
-                    .at(self.file, second.key_span.clone(), localized!("второе действие", "second action"))
-                    .at(self.file, first.key_span.clone(), localized!("первое действие", "first action"))
+                    .at(self.file, second.key_span.clone(), text!("второе действие", "second action"))
+                    .at(self.file, first.key_span.clone(), text!("первое действие", "first action"))
             }
         };
-        self.findings.push(finding.advice(localized!(
+        self.findings.push(finding.advice(text!(
             "укажите ровно одно действие: {}",
             "write exactly one of {}",
-            listed(names)
+            listed(names.clone())
         )));
         false
     }
@@ -169,7 +164,7 @@ impl<'a> Shape<'a> {
             (empty && (!known() || twice()) && below() == Some(true)).then_some((index, index + 1))
         })?;
         let finding = indentation::lost(self.file, entries[header].key_span.clone(), entries[child].key_span.clone());
-        self.findings.push(finding.advice(localized!(
+        self.findings.push(finding.advice(text!(
             "эти ключи относятся к `{}:`; сдвигайте каждый уровень на два пробела правее предыдущего (отступы часто \
              теряются при копировании через чат или текстовый редактор)", "these keys belong under `{}:`: indent each level by two more spaces than the level above (copying through a \
              chat or a word processor often loses indentation)",

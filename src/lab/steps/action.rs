@@ -8,7 +8,7 @@ use super::WorkloadStart;
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::model::{Node, Text, Topology};
 use crate::types::Type;
-use crate::{entry_points, expr, locale, localized};
+use crate::{entry_points, expr, text};
 
 /// What is stored and shown in place of a secret.
 pub const MASK: &str = "********";
@@ -133,8 +133,8 @@ pub struct Preview {
 
 impl Preview {
     /// `summary` is called once for each language.
-    pub fn new(summary: impl Fn() -> String, data: Value, code: Option<String>) -> Preview {
-        Preview { summary: locale::in_each(summary), data, code }
+    pub fn new(summary: Text, data: Value, code: Option<String>) -> Preview {
+        Preview { summary, data, code }
     }
 }
 
@@ -162,15 +162,15 @@ pub struct Mistake {
     pub(crate) code: Code,
     /// The path of the option.
     pub(crate) keys: Vec<String>,
-    pub(crate) message: String,
-    pub(crate) help: String,
+    pub(crate) message: Text,
+    pub(crate) help: Text,
     pub(crate) is_warning: bool,
     pub(crate) is_at_key: bool,
 }
 
 impl Mistake {
     /// An error in the value of an option.
-    pub fn new(code: Code, keys: &[&str], message: String, help: impl Into<String>) -> Mistake {
+    pub fn new(code: Code, keys: &[&str], message: Text, help: impl Into<Text>) -> Mistake {
         let keys = keys.iter().map(|key| (*key).to_owned()).collect();
         Mistake { code, keys, message, help: help.into(), is_warning: false, is_at_key: false }
     }
@@ -191,9 +191,8 @@ impl Mistake {
             Ok(regex) => regex,
             Err(error) => return Some(Mistake::bad_pattern(keys, &error)),
         };
-        let message = localized!("этому выражению соответствует любой вывод", "this pattern matches every output");
-        let help =
-            localized!("укажите текст, который должен быть в выводе", "name a text that the output must contain");
+        let message = text!("этому выражению соответствует любой вывод", "this pattern matches every output");
+        let help = text!("укажите текст, который должен быть в выводе", "name a text that the output must contain");
         (regex.is_match("") && regex.is_match("\0")).then(|| Mistake::new(Code::UnknownValue, keys, message, help))
     }
 
@@ -201,8 +200,8 @@ impl Mistake {
     pub(crate) fn in_command(keys: &[&str], argv: &[String]) -> Option<Mistake> {
         let program = argv.first().map_or("", String::as_str);
         let message =
-            localized!("первое слово команды должно быть программой", "the first word of a command must be a program");
-        let help = localized!(
+            text!("первое слово команды должно быть программой", "the first word of a command must be a program");
+        let help = text!(
             "запишите каждое слово отдельно, `[redis-server, --port, 6379]`, или используйте оболочку: `[sh, -c, …]`",
             "write each word separately, `[redis-server, --port, 6379]`, or use a shell: `[sh, -c, …]`"
         );
@@ -213,9 +212,8 @@ impl Mistake {
     pub(crate) fn bad_pattern(keys: &[&str], error: &regex::Error) -> Mistake {
         let text = error.to_string();
         let why = text.lines().last().unwrap_or_default().trim_start_matches("error: ");
-        let message =
-            localized!("неверное регулярное выражение: {why}", "this is not a valid regular expression: {why}");
-        let help = localized!(
+        let message = text!("неверное регулярное выражение: {why}", "this is not a valid regular expression: {why}");
+        let help = text!(
             "поставьте обратную косую черту перед специальными знаками, которые нужны сами по себе: `\\(`",
             "put a backslash before special characters that are meant literally: `\\(`"
         );
@@ -234,12 +232,12 @@ impl Mistake {
         let names: Vec<String> = names.map(|point| format!("proxy:{}", point.name)).collect();
         let help = match nearest(on, names.iter().map(String::as_str)) {
             Some(near) => did_you_mean(near),
-            None => localized!(
+            None => text!(
                 "добавьте её узлу HAProxy, например `ports: {{read: replica}}`",
                 "add it to the HAProxy node, for example `ports: {{read: replica}}`"
             ),
         };
-        let message = localized!("в этой лабораторной нет точки входа `{on}`", "this lab has no entry point `{on}`");
+        let message = text!("в этой лабораторной нет точки входа `{on}`", "this lab has no entry point `{on}`");
         Some(Mistake::new(Code::UnknownTarget, keys, message, help))
     }
 }

@@ -3,6 +3,7 @@
 use super::fault::{FAULTS, FaultKind};
 use super::prelude::*;
 use crate::model::Span;
+use crate::{Text, text};
 
 /// Inject random faults, one after another. Each fault is undone before the next one. The same seed gives the same
 /// schedule.
@@ -26,20 +27,20 @@ pub struct ChaosStep {
 
 impl ChaosStep {
     /// The faults in the mix with their weights, or why the mix is not valid.
-    pub fn faults(&self) -> Result<Vec<(FaultKind, u32)>, String> {
+    pub fn faults(&self) -> Result<Vec<(FaultKind, u32)>, Text> {
         let kind = |name: &String| {
             let known = FaultKind::ALL.into_iter().find(|kind| kind.word() == name.as_str());
             known.filter(|kind| kind.hits()).ok_or_else(|| {
-                localized!(
+                text!(
                     "`{name}` — не сбой, который может вызвать `chaos`",
                     "`{name}` is not a fault that chaos can inject"
                 )
             })
         };
-        let mixed: Result<Vec<_>, String> = self.mix.iter().map(|(name, weight)| Ok((kind(name)?, *weight))).collect();
+        let mixed: Result<Vec<_>, Text> = self.mix.iter().map(|(name, weight)| Ok((kind(name)?, *weight))).collect();
         let mixed = mixed?;
         match mixed.iter().all(|(_, weight)| *weight == 0) {
-            true => Err(localized!(
+            true => Err(text!(
                 "в `mix` нужен хотя бы один сбой с весом больше 0",
                 "the mix needs a fault with a weight above 0"
             )),
@@ -87,12 +88,10 @@ impl Action for ChaosStep {
     fn preview(&self, _: Fill<'_>) -> Preview {
         let mix = self.mix.iter().map(|(kind, weight)| format!("{kind}: {weight}")).collect::<Vec<_>>().join(", ");
         let lasts = self.duration.to_string();
-        let summary = || {
-            localized!(
-                "в течение {lasts} вносит случайные сбои, один за другим, из набора {{{mix}}}",
-                "injects random faults from {{{mix}}} for {lasts}, one after another"
-            )
-        };
+        let summary = text!(
+            "в течение {lasts} вносит случайные сбои, один за другим, из набора {{{mix}}}",
+            "injects random faults from {{{mix}}} for {lasts}, one after another"
+        );
         Preview::new(summary, json!({"chaos": {"mix": mix, "lasts": lasts}}), None)
     }
 
@@ -100,12 +99,12 @@ impl Action for ChaosStep {
         let Err(message) = self.faults() else { return Vec::new() };
         let known: Vec<&str> = FaultKind::ALL.into_iter().filter(|kind| kind.hits()).map(FaultKind::word).collect();
         let Some(name) = self.mix.keys().find(|name| !known.contains(&name.as_str())) else {
-            let help = localized!("`labrun faults` показывает все сбои", "`labrun faults` lists the faults");
+            let help = text!("`labrun faults` показывает все сбои", "`labrun faults` lists the faults");
             return vec![Mistake::new(Code::FaultShape, &["mix"], message, help)];
         };
         let help = match nearest(name, known.iter().copied()) {
             Some(near) => did_you_mean(near),
-            None => localized!("возможные значения: {}", "available: {}", listed(known)),
+            None => text!("возможные значения: {}", "available: {}", listed(known.clone())),
         };
         vec![Mistake::new(Code::FaultShape, &["mix", name], message, help).at_key()]
     }

@@ -1,6 +1,7 @@
 //! The step `cluster`.
 
 use super::prelude::*;
+use crate::text;
 use crate::types::cluster;
 
 /// Read the state of the cluster.
@@ -26,12 +27,8 @@ impl Action for ClusterStep {
 
     fn preview(&self, _: Fill<'_>) -> Preview {
         let parts = "DCS, REST, pg_stat_replication, HAProxy";
-        let summary = || {
-            localized!(
-                "запрашивает состояние всего кластера: {parts}",
-                "queries the state of the whole cluster: {parts}"
-            )
-        };
+        let summary =
+            text!("запрашивает состояние всего кластера: {parts}", "queries the state of the whole cluster: {parts}");
         Preview::new(summary, json!("cluster"), None)
     }
 

@@ -2,6 +2,7 @@
 
 use super::prelude::*;
 use crate::expr;
+use crate::text;
 
 /// The cluster's keys in the DCS (Patroni 4.1). `members` and `optime` have further keys below them.
 const KEYS: [&str; 10] =
@@ -58,9 +59,9 @@ impl Action for DcsStep {
 
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let key = fill(&self.get);
-        let summary = || match self.delete {
-            true => localized!("удаляет из DCS ключ `{key}`", "deletes the key `{key}` from the DCS"),
-            false => localized!("читает в DCS ключ `{key}`", "reads the key `{key}` from the DCS"),
+        let summary = match self.delete {
+            true => text!("удаляет из DCS ключ `{key}`", "deletes the key `{key}` from the DCS"),
+            false => text!("читает в DCS ключ `{key}`", "reads the key `{key}` from the DCS"),
         };
         let verb = if self.delete { "delete" } else { "dcs" };
         Preview::new(summary, json!({verb: {"key": key}}), None)
@@ -70,7 +71,7 @@ impl Action for DcsStep {
     fn mistakes(&self) -> Vec<Mistake> {
         let key = self.get.trim_matches('/').split('/').next().unwrap_or_default();
         let near = typo(key, KEYS).filter(|_| !expr::is_template(key) && !KEYS.contains(&key));
-        let message = localized!("у кластера нет ключа `{key}` в DCS", "the cluster has no key `{key}` in the DCS");
+        let message = text!("у кластера нет ключа `{key}` в DCS", "the cluster has no key `{key}` in the DCS");
         Vec::from_iter(near.map(|near| Mistake::new(Code::UnknownName, &["get"], message, did_you_mean(near))))
     }
 }

@@ -1,6 +1,7 @@
 //! The step `edit`.
 
 use super::prelude::*;
+use crate::text;
 use crate::yaml;
 
 /// Change the configuration file of an agent or of etcd. The change takes effect after a reload or a restart.
@@ -28,7 +29,7 @@ impl Action for EditStep {
 
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let set = fill(&Self::masked_yaml(&self.set));
-        let summary = || localized!("меняет файл конфигурации", "changes the configuration file");
+        let summary = text!("меняет файл конфигурации", "changes the configuration file");
         Preview::new(summary, json!({"edit": {"set": set}}), Some(set))
     }
 

@@ -1,6 +1,7 @@
 //! The step `exec`.
 
 use super::prelude::*;
+use crate::text;
 
 /// Run a program on a node.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -40,7 +41,7 @@ impl Action for ExecStep {
 
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let argv: Vec<String> = self.argv.iter().map(|word| fill(word)).collect();
-        let summary = || localized!("запускает программу", "runs a program");
+        let summary = text!("запускает программу", "runs a program");
         Preview::new(summary, json!({"exec": {"argv": argv}}), Some(argv.join(" ")))
     }
 }

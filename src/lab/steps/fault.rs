@@ -2,8 +2,9 @@
 
 use super::prelude::*;
 use crate::clusters::ALL;
+use crate::fault_table;
 use crate::model::{Span, Topology};
-use crate::{fault_table, locale};
+use crate::{Text, text};
 
 /// The kinds of faults.
 pub(super) const FAULTS: &[&str] =
@@ -163,10 +164,8 @@ impl Action for FaultStep {
         ];
         let options: Vec<String> = options.into_iter().flatten().collect();
         let more = if options.is_empty() { String::new() } else { format!(" ({})", options.join(", ")) };
-        let summary = || {
-            let (word, does) = (kind.word(), fault_table::row(kind, locale::lang()).does);
-            localized!("сбой `{word}`{more}: {does}", "fault `{word}`{more}: {does}")
-        };
+        let (word, does) = (kind.word(), Text::each(|lang| fault_table::row(kind, lang).does.to_string()));
+        let summary = text!("сбой `{word}`{more}: {does}", "fault `{word}`{more}: {does}");
         Preview::new(summary, json!({"fault": {"kind": kind, "one_way": one_way, "delay": delay, "loss": loss}}), None)
     }
 
@@ -178,10 +177,9 @@ impl Action for FaultStep {
         if supports(self.kind) {
             return Vec::new();
         }
-        let message =
-            localized!("сбой `{word}` невозможен на узле `{on}`", "the node `{on}` does not support `{word}`");
+        let message = text!("сбой `{word}` невозможен на узле `{on}`", "the node `{on}` does not support `{word}`");
         let possible = listed(FaultKind::ALL.into_iter().filter(|kind| supports(*kind)).map(FaultKind::word));
-        let help = localized!("возможны: {possible}", "it supports {possible}");
+        let help = text!("возможны: {possible}", "it supports {possible}");
         vec![Mistake::new(Code::FaultShape, &["do"], message, &help)]
     }
 
@@ -192,11 +190,9 @@ impl Action for FaultStep {
         let mut wrong = Vec::new();
         let mut needs = |key: &'static str, there: bool, fits: bool| match (there, fits) {
             (true, false) => {
-                wrong.push((key, localized!("`{word}` не принимает `{key}`", "`{word}` does not support `{key}`")))
+                wrong.push((key, text!("`{word}` не принимает `{key}`", "`{word}` does not support `{key}`")))
             }
-            (false, true) => {
-                wrong.push(("do", localized!("для `{word}` нужен ключ `{key}`", "`{word}` requires `{key}`")))
-            }
+            (false, true) => wrong.push(("do", text!("для `{word}` нужен ключ `{key}`", "`{word}` requires `{key}`"))),
             _ => {}
         };
         needs("to", to.is_some(), kind.is_of_edge());
@@ -212,32 +208,26 @@ impl Action for FaultStep {
         if delay.is_some_and(|delay| delay.0.as_secs() > LONGEST_DELAY_S) {
             wrong.push((
                 "delay",
-                localized!(
-                    "задержка не может быть больше {LONGEST_DELAY_S} с",
-                    "the maximum delay is {LONGEST_DELAY_S} s"
-                ),
+                text!("задержка не может быть больше {LONGEST_DELAY_S} с", "the maximum delay is {LONGEST_DELAY_S} s"),
             ));
         }
         if on == ALL && *kind != FaultKind::Heal {
-            wrong.push(("on", localized!("`{ALL}` можно указать только для `heal`", "only `heal` supports `{ALL}`")));
+            wrong.push(("on", text!("`{ALL}` можно указать только для `heal`", "only `heal` supports `{ALL}`")));
         }
         if to.as_ref() == Some(on) {
-            wrong
-                .push(("to", localized!("в `on` и `to` указан один и тот же узел", "`on` and `to` are the same node")));
+            wrong.push(("to", text!("в `on` и `to` указан один и тот же узел", "`on` and `to` are the same node")));
         }
         if kind.is_of_postgres() && matches!(on.as_str(), "proxy" | "pooler" | "dcs" | "dcs_leader" | "dcs_follower") {
             wrong.push((
                 "on",
-                localized!(
+                text!(
                     "`{word}` действует на PostgreSQL или его агента, а у `{on}` нет ни того ни другого",
                     "`{word}` affects PostgreSQL or its agent, and `{on}` has neither"
                 ),
             ));
         }
-        let help = localized!(
-            "`labrun faults` показывает, что нужно каждому сбою",
-            "`labrun faults` lists what each fault needs"
-        );
+        let help =
+            text!("`labrun faults` показывает, что нужно каждому сбою", "`labrun faults` lists what each fault needs");
         wrong.into_iter().map(|(key, words)| Mistake::new(Code::FaultShape, &[key], words, &help)).collect()
     }
 }

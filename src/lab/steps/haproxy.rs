@@ -1,6 +1,7 @@
 //! The step `haproxy`.
 
 use super::prelude::*;
+use crate::text;
 use crate::types::cluster;
 
 /// Read HAProxy's statistics.
@@ -36,6 +37,6 @@ impl Action for HaproxyStep {
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {
-        Preview::new(|| localized!("читает статистику HAProxy", "reads HAProxy's statistics"), json!("haproxy"), None)
+        Preview::new(text!("читает статистику HAProxy", "reads HAProxy's statistics"), json!("haproxy"), None)
     }
 }

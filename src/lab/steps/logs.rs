@@ -1,6 +1,7 @@
 //! The step `logs`.
 
 use super::prelude::*;
+use crate::text;
 
 /// Read a node's log.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -34,7 +35,7 @@ impl Action for LogsStep {
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {
-        let summary = || localized!("читает журнал", "reads the log");
+        let summary = text!("читает журнал", "reads the log");
         Preview::new(summary, json!({"logs": {"matches": self.matches}}), self.matches.clone())
     }
 

@@ -37,7 +37,7 @@ mod prelude {
 
     pub(super) use super::action::*;
     pub(super) use crate::diagnostic::{Code, did_you_mean, listed, nearest, typo};
-    pub(super) use crate::localized;
+
     pub(super) use crate::types::{Type, field, optional, or_none, partial};
 
     pub(super) fn default<T: Default>() -> T {

@@ -3,6 +3,7 @@
 use super::edit::mask_passwords;
 use super::prelude::*;
 use crate::clusters::{self, ALL};
+use crate::text;
 
 /// The kinds of operations of `operate`.
 const OPERATIONS: &[&str] = &["switchover", "restart", "reinitialize", "configure", "reload"];
@@ -102,7 +103,7 @@ impl Action for OperateStep {
         let (word, (method, path)) = (self.operation.word(), self.operation.call());
         let set = self.set.as_ref().map(|set| fill(&json!(set).to_string()));
         let request = format!("{method} {path}{}", set.as_ref().map(|set| format!(" {set}")).unwrap_or_default());
-        let summary = || localized!("отправляет агенту запрос `{word}`", "sends the agent the request `{word}`");
+        let summary = text!("отправляет агенту запрос `{word}`", "sends the agent the request `{word}`");
         Preview::new(summary, json!({"operate": {"operation": word, "set": set}}), Some(request))
     }
 
@@ -120,42 +121,36 @@ impl Action for OperateStep {
         let word = operation.word();
         let mut wrong = Vec::new();
         if to.is_some() && *operation != Operation::Switchover {
-            wrong.push(("to", localized!("`{word}` не принимает `to`", "`{word}` does not support `to`")));
+            wrong.push(("to", text!("`{word}` не принимает `to`", "`{word}` does not support `to`")));
         }
         match (set, operation) {
             (None, Operation::Configure) => {
-                wrong.push(("do", localized!("для `{word}` нужен ключ `set`", "`{word}` requires `set`")))
+                wrong.push(("do", text!("для `{word}` нужен ключ `set`", "`{word}` requires `set`")))
             }
             (Some(set), Operation::Configure) if set.is_empty() => {
-                wrong.push(("set", localized!("для `{word}` в `set` ничего не указано", "`set` of `{word}` is empty")));
+                wrong.push(("set", text!("для `{word}` в `set` ничего не указано", "`set` of `{word}` is empty")));
             }
             (Some(_), Operation::Switchover | Operation::Restart | Operation::Reinitialize | Operation::Reload) => {
-                wrong.push(("set", localized!("`{word}` не принимает `set`", "`{word}` does not support `set`")));
+                wrong.push(("set", text!("`{word}` не принимает `set`", "`{word}` does not support `set`")));
             }
             _ => {}
         }
         if to.as_ref() == Some(on) {
-            wrong.push((
-                "to",
-                localized!("узел не может переключиться сам на себя", "a node cannot switch over to itself"),
-            ));
+            wrong.push(("to", text!("узел не может переключиться сам на себя", "a node cannot switch over to itself")));
         }
         if matches!(clusters::split(on), (ALL, Some(_))) {
             wrong.push((
                 "on",
-                localized!("`{word}` получает агент одного узла", "`{word}` is a request to the agent of one node"),
+                text!("`{word}` получает агент одного узла", "`{word}` is a request to the agent of one node"),
             ));
         }
         if matches!(on.as_str(), "proxy" | "pooler" | "dcs" | "dcs_leader" | "dcs_follower") || on == ALL {
             wrong.push((
                 "on",
-                localized!(
-                    "для `{word}` нужен агент, а у `{on}` его нет",
-                    "`{word}` needs an agent, and `{on}` has none"
-                ),
+                text!("для `{word}` нужен агент, а у `{on}` его нет", "`{word}` needs an agent, and `{on}` has none"),
             ));
         }
-        let help = localized!(
+        let help = text!(
             "`switchover` принимает `to`, для `configure` нужен `set`, а `restart`, `reinitialize` и `reload` настроек \
              не имеют",
             "`switchover` supports `to`, `configure` requires `set`, `restart`, `reinitialize` and `reload` have no options"

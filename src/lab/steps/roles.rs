@@ -2,6 +2,7 @@
 
 use super::prelude::*;
 use crate::model::Topology;
+use crate::text;
 
 /// Ask the services for the roles that `topology.roles` defines.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -21,16 +22,12 @@ impl Action for RolesStep {
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {
-        Preview::new(
-            || localized!("запрашивает роли сервисов", "asks the services for their roles"),
-            json!("roles"),
-            None,
-        )
+        Preview::new(text!("запрашивает роли сервисов", "asks the services for their roles"), json!("roles"), None)
     }
 
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
-        let message = localized!("в этой лабораторной у сервисов нет ролей", "this lab defines no roles of services");
-        let help = localized!(
+        let message = text!("в этой лабораторной у сервисов нет ролей", "this lab defines no roles of services");
+        let help = text!(
             "опишите их в `topology.roles`; роли PostgreSQL показывает шаг `cluster`",
             "define them in `topology.roles`; the step `cluster` shows those of PostgreSQL"
         );

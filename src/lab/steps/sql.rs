@@ -4,6 +4,7 @@ use super::WorkloadStart;
 use super::prelude::*;
 use crate::model::{Node, Topology};
 use crate::pooler;
+use crate::{Text, text};
 
 /// Run SQL.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -106,25 +107,25 @@ impl Action for SqlStep {
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let [statement, database, user] = [&self.run, &self.database, &self.user].map(|text| text.as_deref().map(fill));
         let sessions = self.sessions.unwrap_or(1);
-        let summary = || {
+        let summary = {
             let action = match &self.session {
-                Some(name) if self.awaits => localized!(
+                Some(name) if self.awaits => text!(
                     "ждёт результата запроса в сеансе `{name}`",
                     "waits for the result of the statement in the session `{name}`"
                 ),
-                Some(name) if self.blocks => localized!(
+                Some(name) if self.blocks => text!(
                     "запускает в сеансе `{name}` SQL, который должен ждать другой сеанс",
                     "starts SQL in the session `{name}`, which must wait for another session"
                 ),
-                Some(name) => localized!("выполняет SQL в сеансе `{name}`", "runs SQL in the session `{name}`"),
-                None if sessions == 1 => localized!("выполняет SQL", "runs SQL"),
-                None => localized!(
+                Some(name) => text!("выполняет SQL в сеансе `{name}`", "runs SQL in the session `{name}`"),
+                None if sessions == 1 => text!("выполняет SQL", "runs SQL"),
+                None => text!(
                     "выполняет SQL в {sessions} сеансах, одном за другим",
                     "runs SQL in {sessions} sessions, one after another"
                 ),
             };
-            let user = user.iter().map(|user| localized!("; пользователь `{user}`", "; user `{user}`"));
-            let database = database.iter().map(|name| localized!("; база `{name}`", "; database `{name}`"));
+            let user = user.iter().map(|user| text!("; пользователь `{user}`", "; user `{user}`"));
+            let database = database.iter().map(|name| text!("; база `{name}`", "; database `{name}`"));
             [action].into_iter().chain(user).chain(database).collect()
         };
         let mut data = json!({"statement": statement, "sessions": sessions});
@@ -157,19 +158,19 @@ impl Action for SqlStep {
             None => on == pooler::ROLE || pooler::is_console(topology, on),
         };
         if self.blocks && is_pooler {
-            let message = localized!(
+            let message = text!(
                 "PgBouncer скрывает процесс сервера, поэтому `blocks` через него доказать нельзя",
                 "PgBouncer hides the server's process, so `blocks` cannot be proved through it"
             );
-            let help = localized!("укажите узел PostgreSQL или его роль", "name a PostgreSQL node or its role");
+            let help = text!("укажите узел PostgreSQL или его роль", "name a PostgreSQL node or its role");
             return vec![Mistake::new(Code::UnknownTarget, &["on"], message, help)];
         }
         let is_node = topology.nodes.contains_key(on);
         if !is_node || topology.ports_of(on).first().is_some_and(|port| port.name == "sql") {
             return Vec::new();
         }
-        let message = localized!("узел `{on}` не принимает SQL", "the node `{on}` does not accept SQL");
-        let help = localized!(
+        let message = text!("узел `{on}` не принимает SQL", "the node `{on}` does not accept SQL");
+        let help = text!(
             "укажите узел, первый порт которого называется `sql`, или используйте шаг `exec` или `http`",
             "name a node whose first port is called `sql`, or use an `exec` or `http` step"
         );
@@ -178,22 +179,20 @@ impl Action for SqlStep {
 
     fn mistakes(&self) -> Vec<Mistake> {
         let mut found = Vec::new();
-        let mut conflict = |key: &str, other: &str, help: String| {
-            let message = localized!(
-                "`{key}` и `{other}` нельзя указать вместе",
-                "`{key}` and `{other}` cannot be used together"
-            );
+        let mut conflict = |key: &str, other: &str, help: Text| {
+            let message =
+                text!("`{key}` и `{other}` нельзя указать вместе", "`{key}` and `{other}` cannot be used together");
             found.push(Mistake::new(Code::UnknownValue, &[key], message, help).at_key());
         };
         if self.session.is_some() && self.sessions.is_some() {
-            let help = localized!(
+            let help = text!(
                 "`session` — один сеанс для нескольких шагов, `sessions` — число новых сеансов",
                 "`session` is one session for several steps, `sessions` the number of new ones"
             );
             conflict("session", "sessions", help);
         }
         let two_steps = || {
-            localized!(
+            text!(
                 "шаг с `run` и `blocks` запускает запрос; его результат или ошибку получает другой шаг, с `await`",
                 "a step with `run` and `blocks` starts the statement; a later one with `await` gets its result or error"
             )
@@ -205,16 +204,16 @@ impl Action for SqlStep {
         }
         if self.session.is_none() && (self.blocks || self.awaits) {
             let key = if self.blocks { "blocks" } else { "await" };
-            let message = localized!("с `{key}` нужен `session`", "`{key}` requires a `session`");
-            let help = localized!(
+            let message = text!("с `{key}` нужен `session`", "`{key}` requires a `session`");
+            let help = text!(
                 "назовите сеанс, в котором ждёт запрос: `session: b`",
                 "name the session in which the statement waits: `session: b`"
             );
             found.push(Mistake::new(Code::MissingKey, &[key], message, help).at_key());
         }
         if self.run.is_none() && !self.awaits {
-            let help = localized!("добавьте запрос или `await: true`", "add the statement, or `await: true`");
-            found.push(Mistake::new(Code::MissingKey, &[], localized!("не хватает `run`", "missing `run`"), help));
+            let help = text!("добавьте запрос или `await: true`", "add the statement, or `await: true`");
+            found.push(Mistake::new(Code::MissingKey, &[], text!("не хватает `run`", "missing `run`"), help));
         }
         found
     }

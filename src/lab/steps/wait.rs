@@ -2,8 +2,8 @@
 
 use super::ClusterStep;
 use super::prelude::*;
-use crate::locale;
 use crate::model::Text;
+use crate::text;
 
 /// Wait until expressions hold. They can use `cluster` and `proxy`, as in a cluster step. Both are read again each
 /// time.
@@ -81,12 +81,10 @@ impl Action for WaitStep {
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {
-        let filled = |text: Text| locale::in_each(|| fill(text.get(locale::lang())));
+        let filled = |text: Text| Text::each(|lang| fill(text.get(lang)));
         let not_yet: Vec<Text> = self.until.iter().map(|(words, condition)| filled(condition.not_yet(words))).collect();
-        let summary = || {
-            let list = not_yet.iter().map(|text| text.get(locale::lang())).collect::<Vec<_>>().join("; ");
-            localized!("ждёт, если верно хоть одно из условий: {list}", "waits while: {list}")
-        };
+        let list = Text::join(&not_yet, "; ");
+        let summary = text!("ждёт, если верно хоть одно из условий: {list}", "waits while: {list}");
         Preview::new(summary, json!({"wait": {"not_yet": not_yet}}), None)
     }
 

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crate::Text;
 use crate::diagnostic::{Code, Diagnostic, File, did_you_mean, nearest, typo};
 use crate::library::{Library, builtin};
-use crate::localized;
+use crate::text;
 use crate::types::{Field, Type};
 use crate::yaml::{self, Entry, Node};
 
@@ -50,14 +51,14 @@ pub fn check(library: &Library, findings: &mut Vec<Diagnostic>) {
 fn sections(file: &Arc<File>, tree: &Node, known: &Node, findings: &mut Vec<Diagnostic>) {
     for section in tree.entries() {
         let Some(texts) = known.get(&section.key) else {
-            findings.push(unknown(file, section, known, &localized!("раздела", "section")));
+            findings.push(unknown(file, section, known, &text!("раздела", "section")));
             continue;
         };
         // The lab's own templates can use additional texts of these sections.
         let can_add = matches!(section.key.as_str(), "page" | "terms");
         for text in section.value.entries().iter().filter(|text| texts.get(&text.key).is_none()) {
             if !can_add || typo(&text.key, names(texts)).is_some() {
-                findings.push(unknown(file, text, texts, &localized!("текста", "text")));
+                findings.push(unknown(file, text, texts, &text!("текста", "text")));
             }
         }
     }
@@ -67,12 +68,9 @@ fn names(texts: &Node) -> impl Iterator<Item = &str> {
     texts.entries().iter().map(|entry| entry.key.as_str())
 }
 
-fn unknown(file: &Arc<File>, entry: &Entry, known: &Node, what: &str) -> Diagnostic {
+fn unknown(file: &Arc<File>, entry: &Entry, known: &Node, what: &Text) -> Diagnostic {
     let near = nearest(&entry.key, names(known));
-    Diagnostic::error(
-        Code::UnknownKey,
-        localized!("в отчёте нет {what} `{}`", "the report has no {what} `{}`", entry.key),
-    )
-    .at(file, entry.key_span.clone(), "")
-    .maybe_advice(near.map(did_you_mean))
+    Diagnostic::error(Code::UnknownKey, text!("в отчёте нет {what} `{}`", "the report has no {what} `{}`", entry.key))
+        .at(file, entry.key_span.clone(), "")
+        .maybe_advice(near.map(did_you_mean))
 }

@@ -9,7 +9,7 @@ use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 use super::{Node, cause, lookalikes};
 use crate::diagnostic::{Code, Diagnostic, File};
 use crate::indentation;
-use crate::localized;
+use crate::text;
 
 /// The maximum size of a file.
 pub const MAX_BYTES: u64 = 1024 * 1024;
@@ -74,10 +74,10 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
     if bounded {
         return Diagnostic::error(
             Code::TooLarge,
-            localized!("файл превышает ограничения для лабораторных", "the file exceeds the limits for labs"),
+            text!("файл превышает ограничения для лабораторных", "the file exceeds the limits for labs"),
         )
-        .at(file, start..end, localized!("здесь ограничение превышено", "the limit is exceeded here"))
-        .advice(localized!(
+        .at(file, start..end, text!("здесь ограничение превышено", "the limit is exceeded here"))
+        .advice(text!(
             "допустимы {MAX_DEPTH} уровней вложенности, {MAX_NODES} значений и ещё {MAX_REPLAYED} из псевдонимов ({})",
             "the limits are {MAX_DEPTH} nested levels, {MAX_NODES} values, and {MAX_REPLAYED} more from aliases ({})",
             message(cause)
@@ -88,11 +88,11 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
     if let Some(lookalike) = lookalikes::of_syntax_error(file, line(error), error_line) {
         return lookalike;
     }
-    let what = Diagnostic::error(Code::NotYaml, localized!("ошибка в YAML: {}", "invalid YAML: {}", message(error)));
-    let what = what.at(file, start..end, localized!("здесь", "here"));
+    let what = Diagnostic::error(Code::NotYaml, text!("ошибка в YAML: {}", "invalid YAML: {}", message(error)));
+    let what = what.at(file, start..end, text!("здесь", "here"));
     match indentation::first_lost(&file.text) {
         Some(lost) if lost.may_cause(&file.text, start) => {
-            indentation::lost(file, lost.header, lost.child).advice(localized!(
+            indentation::lost(file, lost.header, lost.child).advice(text!(
                 "сдвиньте строки, которые относятся к `{}:`, ещё на два пробела вправо; отступы часто теряются при \
              копировании через чат или текстовый редактор (разбор остановился в {}: {})",
                 "indent the lines that belong to `{}:` by two more spaces; copying through a chat or a word processor \
@@ -104,9 +104,9 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
         }
         _ => match cause::of(&file.text, start, &message(error)) {
             Some(cause) => Diagnostic::error(Code::NotYaml, cause.message)
-                .at(file, cause.span, localized!("здесь", "here"))
+                .at(file, cause.span, text!("здесь", "here"))
                 .advice(cause.advice),
-            None if message(error).contains(cause::AFTER_QUOTE) => what.advice(localized!(
+            None if message(error).contains(cause::AFTER_QUOTE) => what.advice(text!(
                 "значение, которое начинается с кавычки, должно и заканчиваться ею; возьмите в кавычки всё \
                      значение: \"'a', 'b'\"",
                 "a value that starts with a quote must end with it; put quotes around the whole value: \"'a', 'b'\""

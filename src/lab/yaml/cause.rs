@@ -1,6 +1,6 @@
 //! Finds the usual causes of syntax errors. The parser reports only where it could not continue.
 
-use crate::localized;
+use crate::{Text, text};
 use std::ops::Range;
 
 /// The parser's message for a mapping where only a text is possible.
@@ -13,8 +13,8 @@ const NO_COMMA: &str = "did not find expected ',' or '}'";
 pub(super) const AFTER_QUOTE: &str = "trailing content after";
 
 /// How to write a text that is not possible in brackets.
-fn own_line() -> String {
-    localized!(
+fn own_line() -> Text {
+    text!(
         "напишите его на отдельной строке после `- ` или возьмите в кавычки",
         "write it on its own line after `- `, or put quotes around it"
     )
@@ -24,11 +24,11 @@ fn own_line() -> String {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Cause {
     /// The mistake.
-    pub message: String,
+    pub message: Text,
     /// Its location.
     pub span: Range<usize>,
     /// How to correct it.
-    pub advice: String,
+    pub advice: Text,
 }
 
 /// The cause of the parser's error `message` at the byte `at`, if it is a usual one.
@@ -51,19 +51,19 @@ pub(super) fn of(text: &str, at: usize, message: &str) -> Option<Cause> {
     };
     let in_braces = message.contains(NO_COMMA) && text[at..].starts_with(':');
     let what = match text[value.clone()].chars().next()? {
-        _ if in_braces || message.contains(NESTED) => localized!("содержит `: `", "contains `: `"),
-        '{' if text[value.clone()].starts_with("{{") => localized!("начинается с `{{{{`", "starts with `{{{{`"),
-        first @ ('@' | '`' | '%') => localized!("начинается с `{first}`", "starts with `{first}`"),
+        _ if in_braces || message.contains(NESTED) => text!("содержит `: `", "contains `: `"),
+        '{' if text[value.clone()].starts_with("{{") => text!("начинается с `{{{{`", "starts with `{{{{`"),
+        first @ ('@' | '`' | '%') => text!("начинается с `{first}`", "starts with `{first}`"),
         _ => return None,
     };
     let or_comma = if in_braces {
-        localized!(" или поставьте запятую между двумя ключами", ", or put a comma between two entries")
+        text!(" или поставьте запятую между двумя ключами", ", or put a comma between two entries")
     } else {
-        String::new()
+        Text::default()
     };
-    let advice = localized!("напишите `{}`{or_comma}", "write `{}`{or_comma}", quoted(&text[value.clone()]));
+    let advice = text!("напишите `{}`{or_comma}", "write `{}`{or_comma}", quoted(&text[value.clone()]));
     Some(Cause {
-        message: localized!("текст, который {what}, нужно взять в кавычки", "a text that {what} must be in quotes"),
+        message: text!("текст, который {what}, нужно взять в кавычки", "a text that {what} must be in quotes"),
         span: value,
         advice,
     })
@@ -76,9 +76,9 @@ fn tab(text: &str, start: usize) -> Option<Cause> {
         let indentation = line.len() - line.trim_start_matches([' ', '\t']).len();
         if let Some(at) = line[..indentation].find('\t').filter(|_| !line.trim().is_empty()) {
             return Some(Cause {
-                message: localized!("для отступа использована табуляция", "a tab is used for indentation"),
+                message: text!("для отступа использована табуляция", "a tab is used for indentation"),
                 span: offset + at..offset + indentation,
-                advice: localized!(
+                advice: text!(
                     "в YAML для отступов допустимы только пробелы; замените каждую табуляцию пробелами",
                     "YAML allows only spaces for indentation; replace each tab with spaces"
                 ),
@@ -97,7 +97,7 @@ fn split_at_comma(text: &str, line: &Range<usize>, at: usize) -> Option<Cause> {
     let start = before[..open].rfind(['[', '{'])? + 1;
     let start = before[start..open].rfind(": ").map_or(start, |colon| start + colon + 2);
     is_split.then(|| Cause {
-        message: localized!(
+        message: text!(
             "внутри скобок текст с запятой нужно взять в кавычки",
             "a text that contains a comma must be in quotes within brackets and braces"
         ),
@@ -112,7 +112,7 @@ fn bracket_in_text(text: &str, line: &Range<usize>, at: usize) -> Option<Cause> 
     let item = before[before.rfind(['[', '{', ','])? + 1..].trim_start();
     let item = item.split_once(": ").map_or(item, |(_, value)| value);
     (!item.is_empty()).then(|| Cause {
-        message: localized!(
+        message: text!(
             "внутри скобок текст со скобкой нужно взять в кавычки",
             "a text that contains a bracket must be in quotes within brackets and braces"
         ),
@@ -155,12 +155,12 @@ fn indented_too_far(text: &str, line: Range<usize>) -> Option<Cause> {
     let start = line.start + indent(&text[line.clone()]);
     let name = text[start..line.end].split(':').next().unwrap_or_default();
     (indent(&text[line.clone()]) > indent(above)).then(|| Cause {
-        message: localized!(
+        message: text!(
             "у `{name}` слишком большой отступ: у `{key}` строкой выше уже есть значение",
             "`{name}` is indented too far: `{key}` above it already has a value"
         ),
         span: start..start + name.len(),
-        advice: localized!(
+        advice: text!(
             "начните `{name}` в том же столбце, что и `{key}`",
             "start `{name}` in the same column as `{key}`"
         ),
@@ -200,7 +200,11 @@ mod tests {
             let span = finding.labels[0].0.clone();
             assert_eq!((finding.code, &text[span]), (Code::NotYaml, place), "{text}");
             let help = finding.help.unwrap_or_default();
-            assert!(finding.message.contains(message) && help.contains(advice), "{text}: {}; {help}", finding.message);
+            assert!(
+                finding.message.en().contains(message) && help.en().contains(advice),
+                "{text}: {}; {help}",
+                finding.message
+            );
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::diagnostic::{Code, Diagnostic, File};
-use crate::localized;
+use crate::{Text, text};
 
 /// The most files that are examined; each needs several validations.
 const MAX_FILES: usize = 5;
@@ -116,36 +116,35 @@ impl Lookalike {
     fn finding(&self, file: &Arc<File>) -> Diagnostic {
         let (written, number) = (self.written, format!("U+{:04X}", u32::from(self.written)));
         let message = match self.meant {
-            None => localized!("невидимый символ ({number})", "an invisible character ({number})"),
-            Some(' ') if matches!(written, '\u{a0}' | '\u{202f}') => localized!(
-                "неразрывный пробел ({number}) вместо обычного",
-                "a no-break space ({number}) instead of a space"
-            ),
-            Some(' ') => localized!(
+            None => text!("невидимый символ ({number})", "an invisible character ({number})"),
+            Some(' ') if matches!(written, '\u{a0}' | '\u{202f}') => {
+                text!("неразрывный пробел ({number}) вместо обычного", "a no-break space ({number}) instead of a space")
+            }
+            Some(' ') => text!(
                 "типографский пробел ({number}) вместо обычного",
                 "a typographic space ({number}) instead of a space"
             ),
-            Some(meant) if CYRILLIC.contains(written) => localized!(
+            Some(meant) if CYRILLIC.contains(written) => text!(
                 "кириллическая `{written}` ({number}) вместо латинской `{meant}`",
                 "a Cyrillic `{written}` ({number}) instead of the Latin `{meant}`"
             ),
             Some(meant) => {
-                localized!("`{written}` ({number}) вместо `{meant}`", "`{written}` ({number}) instead of `{meant}`")
+                text!("`{written}` ({number}) вместо `{meant}`", "`{written}` ({number}) instead of `{meant}`")
             }
         };
         Diagnostic::error(Code::NotYaml, message)
-            .at(file, self.at..self.at + written.len_utf8(), localized!("здесь", "here"))
+            .at(file, self.at..self.at + written.len_utf8(), text!("здесь", "here"))
             .advice(self.advice(file))
     }
 
-    fn advice(&self, file: &File) -> String {
+    fn advice(&self, file: &File) -> Text {
         let mut advice = match self.meant {
-            None => localized!("удалите этот символ", "delete this character"),
-            Some('"' | '\'') => localized!("наберите обе кавычки заново", "type both quotes again"),
-            Some(_) => localized!("наберите этот символ заново", "type this character again"),
+            None => text!("удалите этот символ", "delete this character"),
+            Some('"' | '\'') => text!("наберите обе кавычки заново", "type both quotes again"),
+            Some(_) => text!("наберите этот символ заново", "type this character again"),
         };
         if CYRILLIC.contains(self.written) {
-            return advice + &localized!(" в английской раскладке", " with an English keyboard layout");
+            return text!("{advice} в английской раскладке", "{advice} with an English keyboard layout");
         }
         let lines = (1..).zip(file.text.lines()).filter(|(_, line)| line.contains(self.written));
         let mut lines: Vec<String> = lines.map(|(number, _)| usize::to_string(&number)).take(MAX_LINES + 1).collect();
@@ -153,12 +152,11 @@ impl Lookalike {
             "…".clone_into(more);
         }
         if lines.len() > 1 && matches!(self.meant, None | Some(' ')) {
-            advice += &localized!(" (он есть в строках {})", " (it is in the lines {})", lines.join(", "));
+            advice = text!("{advice} (он есть в строках {})", "{advice} (it is in the lines {})", lines.join(", "));
         }
-        advice
-            + &localized!(
-                "; такие символы появляются при копировании с веб-страниц и из текстовых редакторов",
-                "; copying from web pages and word processors creates such characters"
-            )
+        text!(
+            "{advice}; такие символы появляются при копировании с веб-страниц и из текстовых редакторов",
+            "{advice}; copying from web pages and word processors creates such characters"
+        )
     }
 }

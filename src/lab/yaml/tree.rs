@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use crate::localized;
+use crate::{Text, text};
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::{Location, Spanned};
@@ -131,15 +131,15 @@ impl Node {
     }
 
     /// Describes the type of the value.
-    pub fn kind(&self) -> String {
+    pub fn kind(&self) -> Text {
         match &self.data {
-            Data::Null => localized!("пустое значение", "no value"),
-            Data::Bool(_) => localized!("логическое значение", "a boolean"),
-            Data::Number(number) if number.is_f64() => localized!("дробное число", "a decimal number"),
-            Data::Number(_) => localized!("число", "a number"),
-            Data::Text(_) => localized!("строка", "a string"),
-            Data::List(_) => localized!("список", "a list"),
-            Data::Map(_) => localized!("набор ключей", "a mapping"),
+            Data::Null => text!("пустое значение", "no value"),
+            Data::Bool(_) => text!("логическое значение", "a boolean"),
+            Data::Number(number) if number.is_f64() => text!("дробное число", "a decimal number"),
+            Data::Number(_) => text!("число", "a number"),
+            Data::Text(_) => text!("строка", "a string"),
+            Data::List(_) => text!("список", "a list"),
+            Data::Map(_) => text!("набор ключей", "a mapping"),
         }
     }
 

@@ -4,16 +4,16 @@ pub(crate) mod compose;
 pub(crate) mod haproxy;
 
 use crate::finding::Problem;
-use crate::message::{Message, text};
+use labrun_lab::{Text, text};
 
-pub(crate) fn rejected_by_compose(reason: &Message) -> Problem {
+pub(crate) fn rejected_by_compose(reason: &Text) -> Problem {
     Problem::new(text!("Compose отвергает проект: {reason}", "Compose rejects the project: {reason}"))
 }
 
-pub(crate) fn rejected_by_haproxy(reason: &Message) -> Problem {
+pub(crate) fn rejected_by_haproxy(reason: &Text) -> Problem {
     Problem::new(text!("HAProxy не запустится: {reason}", "HAProxy does not start: {reason}"))
 }
 
-pub(crate) fn rejected_by_builder(reason: &Message) -> Problem {
+pub(crate) fn rejected_by_builder(reason: &Text) -> Problem {
     Problem::new(text!("образ не собирается: {reason}", "the image cannot be built: {reason}"))
 }

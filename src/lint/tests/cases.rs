@@ -42,7 +42,7 @@ pub(crate) fn linted(dir: &Path) -> Linted {
 
 fn in_english(found: Lint) -> Linted {
     Linted {
-        findings: found.findings.iter().map(|one| one.diagnostic(Lang::En)).collect(),
+        findings: found.findings.iter().map(|one| one.diagnostic()).collect(),
         skipped: found.skipped.iter().map(|note| note.get(Lang::En).to_owned()).collect(),
     }
 }
@@ -51,7 +51,12 @@ fn in_english(found: Lint) -> Linted {
 fn printed(found: &Linted) -> Vec<String> {
     let line = |one: &Diagnostic| {
         let severity = if one.warning { "warning" } else { "error" };
-        format!("{severity} {} {}: {}", one.code, one.message, one.help.as_deref().unwrap_or_default())
+        format!(
+            "{severity} {} {}: {}",
+            one.code,
+            one.message,
+            one.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default()
+        )
     };
     let findings = found.findings.iter().filter(|one| one.code != Code::OneZookeeper).map(line);
     findings.chain(found.skipped.iter().map(|note| format!("note {note}"))).collect()
@@ -76,13 +81,13 @@ pub(crate) fn assert_cases(project: &str, cases: &[(&[Edit], &[&str])]) {
 /// Whether the project with etcd has a finding with this text after the edits, whatever else it has.
 pub(crate) fn reports(edits: &[Edit], text: &str) -> bool {
     let found = linted(written("etcd", edits).path());
-    found.findings.iter().any(|finding| finding.message.contains(text))
+    found.findings.iter().any(|finding| finding.message.en().contains(text))
 }
 
 /// For each finding with this text, whether it is a warning.
 pub(crate) fn warnings(dir: &tempfile::TempDir, text: &str) -> Vec<bool> {
     let found = linted(dir.path());
-    found.findings.iter().filter(|one| one.message.contains(text)).map(|one| one.warning).collect()
+    found.findings.iter().filter(|one| one.message.en().contains(text)).map(|one| one.warning).collect()
 }
 
 pub(crate) const VENV: &str = "python3 -m venv /opt/patroni && /opt/patroni/bin/pip";

@@ -34,8 +34,8 @@ fn each_wrong_example_is_found_in_both_languages() {
         let example = &rule.example;
         let found = findings(&[example.setup, &[(example.file, example.right, example.wrong)]].concat());
         let is_in = |one: &Finding, lang| {
-            let Diagnostic { message, help, .. } = one.diagnostic(lang);
-            help.iter().chain([&message]).all(|text| is_russian(text) == (lang == Lang::Ru))
+            let Diagnostic { message, help, .. } = one.diagnostic();
+            help.iter().chain([&message]).all(|text| is_russian(text.get(lang)) == (lang == Lang::Ru))
         };
         !found.iter().any(|one| one.rule.name == rule.name && is_in(one, Lang::Ru) && is_in(one, Lang::En))
     };

@@ -47,7 +47,7 @@ fn messages(expected: &Expected, files: &[(&str, &str)]) -> Vec<String> {
     files.iter().for_each(|(name, text)| std::fs::write(dir.path().join(name), text).unwrap());
     match lint_for_lab(dir.path(), expected) {
         Ok((found, _)) => found.findings.iter().map(|one| one.message(Lang::En).to_owned()).collect(),
-        Err(error) => vec![error.message],
+        Err(error) => vec![error.message.to_string()],
     }
 }
 

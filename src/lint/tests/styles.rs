@@ -54,7 +54,7 @@ fn projects_in_the_style_of_public_ones_are_understood() {
         let lint = linted(&folder(name));
         let messages: Vec<_> = lint.findings.iter().map(|one| (one.code.to_string(), one.message.clone())).collect();
         let fits = messages.len() == expected.len()
-            && messages.iter().zip(expected).all(|((code, text), (own, part))| code == own && text.contains(part));
+            && messages.iter().zip(expected).all(|((code, text), (own, part))| code == own && text.en().contains(part));
         if !fits {
             wrong.push((name, lines(&changed(name, &[])), lint.skipped));
         }
@@ -84,8 +84,8 @@ fn files_and_services_that_are_not_in_use_are_noted() {
 fn a_compose_file_in_a_subfolder_is_named() {
     let found = linted(&folder("subfolder")).findings;
     let finding = found.first().unwrap();
-    assert_eq!((found.len(), finding.message.as_str()), (1, "there is no compose file here, but one in lab1"));
-    assert!(finding.help.as_ref().unwrap().contains("labrun lint lab1"));
+    assert_eq!((found.len(), finding.message.en()), (1, "there is no compose file here, but one in lab1"));
+    assert!(finding.help.as_ref().unwrap().en().contains("labrun lint lab1"));
 }
 
 /// A mistake: the project, what is replaced, the expected code, file and text.
@@ -225,7 +225,7 @@ fn mistakes_are_found_in_the_forms_of_public_projects() {
     for (name, changes, code, place, text) in MISTAKES {
         let findings = found(&changed(name, changes));
         let is_it = |one: &&Diagnostic| {
-            let all = format!("{} {}", one.message, one.help.as_deref().unwrap_or_default());
+            let all = format!("{} {}", one.message, one.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default());
             one.code == *code && one.place().is_some_and(|at| at.starts_with(place)) && all.contains(text)
         };
         // Warnings of the unchanged project remain.

@@ -70,10 +70,12 @@ fn each_known_mistake_is_reported_without_other_findings() {
 pub(crate) fn misjudged((name, from, to, code, place, words): &Mistake) -> Option<String> {
     let mut findings = found(&changed(name, from, to));
     // A container's own health check can suffer from the same mistake.
-    findings.retain(|finding| finding.code == *code || !finding.message.contains("never becomes healthy"));
+    findings.retain(|finding| finding.code == *code || !finding.message.en().contains("never becomes healthy"));
     let printed: Vec<String> = findings.iter().map(line).collect();
     let first = findings.first();
-    let text = first.map(|f| format!("{} {} {:?}", f.message, f.help.as_deref().unwrap_or_default(), f.labels));
+    let text = first.map(|f| {
+        format!("{} {} {:?}", f.message, f.help.as_ref().map(labrun_lab::Text::en).unwrap_or_default(), f.labels)
+    });
     let why = match (first, text) {
         (None, _) => "passes",
         _ if !findings.iter().all(|finding| finding.code == *code) => "another code",

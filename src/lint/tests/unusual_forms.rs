@@ -8,7 +8,7 @@ fn says(edits: &[Edit], text: &str) -> bool {
     found
         .findings
         .iter()
-        .any(|one| one.message.contains(text) || one.help.as_ref().is_some_and(|help| help.contains(text)))
+        .any(|one| one.message.en().contains(text) || one.help.as_ref().is_some_and(|help| help.en().contains(text)))
 }
 
 #[test]

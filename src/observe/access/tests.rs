@@ -140,6 +140,6 @@ async fn a_session_is_not_opened_with_a_wrong_certificate_or_without_required_tl
 fn a_missing_file_is_named_and_a_password_is_not() {
     let mut server = Own::new().server("db1");
     server.tls.ca = Some("/missing/ca.crt".into());
-    assert!(register(([127, 0, 33, 0], 1).into(), &server).unwrap_err().contains("/missing/ca.crt"));
+    assert!(register(([127, 0, 33, 0], 1).into(), &server).unwrap_err().en().contains("/missing/ca.crt"));
     assert!(!format!("{server:?}").contains("hunter2"));
 }

@@ -6,8 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hyper::Method;
-use labrun_formats::config::Secret;
 use labrun_etcd::{Client, Endpoint, Error, Repeat, Settings, Watch, base64, keys, number};
+use labrun_formats::config::Secret;
+use labrun_lab::Text;
+use labrun_lab::text;
 use serde_json::{Value, json};
 
 use super::{Changed, DcsKey, Failure, Found};
@@ -36,7 +38,7 @@ fn client(server: SocketAddr, tls: bool) -> Arc<Client> {
     let settings = Settings { endpoints, login, are_proxies: true, ..Settings::default() };
     Arc::new(Client::lazy(&settings, |settings| {
         let registered = settings.endpoints.first().and_then(|server| access::config_of(&server.host, server.port));
-        registered.map_or_else(tls::config, Ok)
+        registered.map_or_else(tls::config, Ok).map_err(|why| why.en().to_owned())
     }))
 }
 
@@ -118,24 +120,24 @@ impl Etcd {
             };
             match tokio::time::timeout(self.each, answer).await {
                 Ok(Ok(Ok(answer))) => return Ok(answer),
-                Ok(Ok(Err(Error::Login(why)))) if is_registered => return Err(Failure::Login(why)),
+                Ok(Ok(Err(Error::Login(why)))) if is_registered => return Err(Failure::Login(Text::Same(why))),
                 Ok(Ok(Err(Error::Rejected(why)))) if is_registered && why == labrun_etcd::DENIED => {
-                    return Err(Failure::Login(why));
+                    return Err(Failure::Login(Text::Same(why)));
                 }
                 Ok(Ok(Err(error))) => {
                     if matches!(error, Error::Expired) {
                         // The server has other data than before.
                         self.state().revisions.clear();
                     }
-                    reasons.push(error.to_string());
+                    reasons.push(Text::of(error));
                 }
-                Ok(Err(ObserveError::Certificate { why, .. })) => certificate = Some(format!("{server}: {why}")),
-                Ok(Err(error)) => reasons.push(error.to_string()),
-                Err(_) => reasons.push(format!("{server} does not answer")),
+                Ok(Err(ObserveError::Certificate { why, .. })) => certificate = Some(text!("{server}: {why}")),
+                Ok(Err(error)) => reasons.push(Text::of(error)),
+                Err(_) => reasons.push(text!("{server} не отвечает", "{server} does not answer")),
             }
             self.replace(server);
         }
-        Err(certificate.map_or_else(|| Failure::Unreachable(reasons.join("; ")), Failure::Certificate))
+        Err(certificate.map_or_else(|| Failure::Unreachable(Text::join(&reasons, "; ")), Failure::Certificate))
     }
 
     /// Asks a server of [`access`]. A request without a login finds out whether it uses TLS, and whether a certificate is

@@ -10,6 +10,8 @@ use serde_json::Value;
 
 use super::{DcsKey, Failure, Found};
 use crate::http;
+use labrun_lab::Text;
+use labrun_lab::text;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
 /// The `errorCode` for a key that does not exist. A server without this API answers 404, too.
@@ -50,11 +52,14 @@ impl EtcdV2 {
                     self.first.store(place, Ordering::Relaxed);
                     return Ok(answer);
                 }
-                Ok((status, _)) => reasons.push(format!("the API v2 of {server} answers with status {status}")),
-                Err(error) => reasons.push(error.to_string()),
+                Ok((status, _)) => reasons.push(text!(
+                    "API v2 сервера {server} отвечает с кодом {status}",
+                    "the API v2 of {server} answers with status {status}"
+                )),
+                Err(error) => reasons.push(Text::of(error)),
             }
         }
-        Err(Failure::Unreachable(reasons.join("; ")))
+        Err(Failure::Unreachable(Text::join(&reasons, "; ")))
     }
 }
 

@@ -21,8 +21,8 @@ use self::etcd_v2::EtcdV2;
 use self::rest::Rest;
 use self::zookeeper::ZooKeeper;
 use super::ObserveError;
-use labrun_lab::localized;
 use labrun_lab::model::DcsKind;
+use labrun_lab::{Text, text};
 
 /// The maximum size of a key's data in bytes: four times ZooKeeper's default limit (`jute.maxbuffer`).
 const MAX_DATA: usize = 4 << 20;
@@ -116,19 +116,19 @@ enum Store {
 
 /// Why a store gave no answer.
 enum Failure {
-    Unreachable(String),
-    Login(String),
-    Certificate(String),
+    Unreachable(Text),
+    Login(Text),
+    Certificate(Text),
 }
 
 impl From<String> for Failure {
     fn from(why: String) -> Failure {
-        Failure::Unreachable(why)
+        Failure::Unreachable(Text::Same(why))
     }
 }
 
 impl Failure {
-    fn of(self, what: String) -> ObserveError {
+    fn of(self, what: Text) -> ObserveError {
         match self {
             Failure::Unreachable(why) => ObserveError::Unreachable { what, why },
             Failure::Login(why) => ObserveError::Login { what, why },
@@ -225,8 +225,7 @@ impl Dcs {
             Store::ZooKeeper(store) => self.within(&path, store.watch(&path)).await,
             Store::Etcd(store) => self.within(&path, store.watch(&path)).await,
             Store::EtcdV2(_) => {
-                let why =
-                    localized!("через API v2 labrun не следит за ключами", "labrun does not watch keys in the API v2");
+                let why = text!("через API v2 labrun не следит за ключами", "labrun does not watch keys in the API v2");
                 Err(ObserveError::Unreachable { what: self.what(&path), why })
             }
             Store::Rest(_) => Err(self.needs_store(&path)),
@@ -266,7 +265,7 @@ impl Dcs {
     }
 
     fn needs_store(&self, path: &str) -> ObserveError {
-        let why = localized!("для этого нужен доступ к самому хранилищу", "this needs access to the store itself");
+        let why = text!("для этого нужен доступ к самому хранилищу", "this needs access to the store itself");
         ObserveError::Unreachable { what: self.what(path), why }
     }
 
@@ -286,7 +285,7 @@ impl Dcs {
         match key {
             Some(key) if key.data.len() > MAX_DATA => Err(ObserveError::Garbage {
                 what: self.what(path),
-                why: localized!(
+                why: text!(
                     "ключ занимает {} байт, а предел — {MAX_DATA}",
                     "the key has {} bytes; the limit is {MAX_DATA}",
                     key.data.len()
@@ -296,7 +295,7 @@ impl Dcs {
         }
     }
 
-    fn what(&self, path: &str) -> String {
-        localized!("{} на {} ({path})", "{} at {} ({path})", self.name, self.hosts)
+    fn what(&self, path: &str) -> Text {
+        text!("{} на {} ({path})", "{} at {} ({path})", self.name, self.hosts)
     }
 }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::derived::{self, Keys};
 use crate::ObserveError;
 use crate::http::{self, Answer};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The most requests in a second, to all members together.
 const RATE: usize = 5;
@@ -102,9 +102,9 @@ impl Rest {
                 () = sleep(HEAD_START), if waiting.len() > 0 => {}
             }
         }
-        let why = errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+        let why = Text::join(&Vec::from_iter(errors.iter().map(Text::of)), "; ");
         let rejected = errors.into_iter().find(ObserveError::is_about_access);
-        doubtful.ok_or(rejected.unwrap_or(ObserveError::Unreachable { what: "REST API".to_owned(), why }))
+        doubtful.ok_or(rejected.unwrap_or(ObserveError::Unreachable { what: "REST API".into(), why }))
     }
 
     fn is_demoted(&self, member: SocketAddr, keys: &Keys) -> bool {
@@ -113,15 +113,14 @@ impl Rest {
     }
 
     async fn ask(&self, member: SocketAddr, limit: Duration) -> Result<Keys, ObserveError> {
-        let garbage = |path: &str, why| ObserveError::Garbage { what: http::url(member, path), why };
-        let status = |answer: &Answer| localized!("код {}", "status {}", answer.status);
+        let garbage = |path: &str, why| ObserveError::Garbage { what: Text::Same(http::url(member, path)), why };
+        let status = |answer: &Answer| text!("код {}", "status {}", answer.status);
         let answer = self.get(member, "/cluster", limit).await?;
         if answer.status != 200 {
             return Err(garbage("/cluster", status(&answer)));
         }
         let cluster = answer.json().filter(derived::has_members);
-        let cluster =
-            cluster.ok_or_else(|| garbage("/cluster", localized!("в нём нет участников", "it has no members")))?;
+        let cluster = cluster.ok_or_else(|| garbage("/cluster", text!("в нём нет участников", "it has no members")))?;
         let kept = locked(&self.state).config.clone().filter(|(at, _)| at.elapsed() < CONFIG_AGE);
         let (read_at, config) = match kept {
             Some(kept) => kept,
@@ -133,10 +132,8 @@ impl Rest {
             },
         };
         if let Some(seconds) = self.without_contact(member, config.as_ref()).await {
-            let why = localized!(
-                "участник не видел хранилище {seconds} с",
-                "the member has not seen the store for {seconds} s"
-            );
+            let why =
+                text!("участник не видел хранилище {seconds} с", "the member has not seen the store for {seconds} s");
             return Err(garbage("/cluster", why));
         }
         let keys = derived::keys(&cluster, config.as_ref());

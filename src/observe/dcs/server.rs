@@ -11,7 +11,9 @@ use tokio::net::TcpStream;
 
 use super::etcd::Etcd;
 use crate::{ObserveError, access, http};
+use labrun_lab::Text;
 use labrun_lab::model::DcsKind;
+use labrun_lab::text;
 
 /// The maximum length of ZooKeeper's answer.
 const MOST: u64 = 4096;
@@ -27,11 +29,11 @@ pub struct ServerState {
 
 /// Asks the server at `address`.
 pub async fn state(kind: DcsKind, address: SocketAddr, limit: Duration) -> Result<ServerState, ObserveError> {
-    let what = || format!("{} at {address}", kind.name());
+    let what = || text!("{} по адресу {address}", "{} at {address}", kind.name());
     match kind {
         DcsKind::Zookeeper => match tokio::time::timeout(limit, srvr(address)).await {
             Ok(Ok(answer)) => Ok(of_zookeeper(&answer)),
-            Ok(Err(error)) => Err(ObserveError::Unreachable { what: what(), why: error.to_string() }),
+            Ok(Err(error)) => Err(ObserveError::Unreachable { what: what(), why: Text::of(&error) }),
             Err(_) => Err(ObserveError::TimedOut { what: what(), ms: limit.as_millis() }),
         },
         DcsKind::Etcd => {
@@ -42,7 +44,7 @@ pub async fn state(kind: DcsKind, address: SocketAddr, limit: Duration) -> Resul
                 let status = Etcd::new(&[address], limit).status().await;
                 return status.map(|status| of_etcd(&status)).map_err(|failure| failure.of(what()));
             }
-            let why = format!("HTTP status {}", answer.status);
+            let why = text!("код HTTP {}", "HTTP status {}", answer.status);
             let status = answer.json().filter(|_| answer.status == 200);
             Ok(of_etcd(&status.ok_or_else(|| ObserveError::Garbage { what: what(), why })?))
         }

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 
 use super::remarks::SharedRemarks;
-use labrun_lab::localized;
+use labrun_lab::text;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// A type byte, and four bytes with the length of the rest, including these four bytes.
@@ -100,7 +100,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Limited<S> {
             Ok(()) => Poll::Ready(Ok(())),
             Err(size) => {
                 let _ = self.refused.set(size);
-                Poll::Ready(Err(io::Error::other(localized!(
+                Poll::Ready(Err(io::Error::other(text!(
                     "сообщение сервера слишком длинное",
                     "a message from the server is too long"
                 ))))

@@ -25,7 +25,7 @@ use frames::{Limited, Refused};
 pub use greeting::greet;
 use kept::Collector;
 pub use kept::{Room, SqlOutput};
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 use labrun_operation::wait::Patience;
 use labrun_topology::Credentials;
 pub use remarks::Remarks;
@@ -76,7 +76,7 @@ pub enum SqlError {
         /// The server.
         address: SocketAddr,
         /// Why.
-        why: String,
+        why: Text,
     },
     /// The server's certificate is not accepted, or the server does not accept labrun's. No session was opened.
     #[error("{address}: {why}")]
@@ -84,7 +84,7 @@ pub enum SqlError {
         /// The server.
         address: SocketAddr,
         /// Which certificate, and why.
-        why: String,
+        why: Text,
     },
     /// There was no answer in time. The outcome of a write is unknown.
     #[error("{}", localized!("{address}: нет ответа за {ms} мс", "{address}: no answer within {ms} ms"))]
@@ -293,10 +293,8 @@ async fn encrypted(
     let wanted = known.and_then(|known| known.server.is_encrypted);
     if wanted == Some(false) || !greeting::offers_tls(&mut stream).await.map_err(unreachable)? {
         if wanted == Some(true) {
-            let why = localized!(
-                "нужен TLS, но сервер его не предлагает",
-                "TLS is required, but the server does not offer it"
-            );
+            let why =
+                text!("нужен TLS, но сервер его не предлагает", "TLS is required, but the server does not offer it");
             return Err(SqlError::Certificate { address, why });
         }
         return Ok(Box::new(stream));
@@ -311,7 +309,7 @@ async fn encrypted(
 fn not_connected(address: SocketAddr, known: Option<&Known>, error: &std::io::Error) -> SqlError {
     of_certificate(address, known, error).unwrap_or_else(|| SqlError::Broken {
         address,
-        why: localized!(
+        why: text!(
             "ошибка подключения к серверу: {}",
             "error connecting to server: {}",
             certificate::describe(error, &address.ip().to_string())
@@ -345,13 +343,13 @@ fn explain(address: SocketAddr, error: &tokio_postgres::Error) -> SqlError {
     let Some(refusal) = error.as_db_error() else {
         if error.is_closed() {
             return SqlError::Broken {
-                address, why: localized!("соединение закрыто", "connection closed")
+                address, why: text!("соединение закрыто", "connection closed")
             };
         }
         let cause = std::error::Error::source(error)
             .map(|cause| format!(": {}", certificate::describe(cause, &address.ip().to_string())))
             .unwrap_or_default();
-        return SqlError::Broken { address, why: format!("{error}{cause}") };
+        return SqlError::Broken { address, why: text!("{error}{cause}") };
     };
     SqlError::Refused { sqlstate: refusal.code().code().to_owned(), message: whole_message(refusal) }
 }

@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::{ClusterFacts, MemberFacts, ReplicationMode};
 use crate::outage::limits::is_takeover_on;
-use crate::texts::both;
 use labrun_lab::model::Text;
 
 /// Something that can make a real failure worse than the drill.
@@ -29,11 +28,11 @@ pub fn risks(cluster: &ClusterFacts) -> Vec<Risk> {
 }
 
 fn known(id: &'static str, ru: impl Into<String>, en: impl Into<String>) -> Option<Risk> {
-    Some(Risk { id, is_known: true, text: both(ru, en) })
+    Some(Risk { id, is_known: true, text: Text::new(ru, en) })
 }
 
 fn unknown(id: &'static str, ru: impl Into<String>, en: impl Into<String>) -> Option<Risk> {
-    Some(Risk { id, is_known: false, text: both(ru, en) })
+    Some(Risk { id, is_known: false, text: Text::new(ru, en) })
 }
 
 /// A boolean as Patroni and PostgreSQL read it.

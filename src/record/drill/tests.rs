@@ -4,6 +4,7 @@ use super::*;
 use crate::outage::testing::{outage, timing};
 use crate::run::Outage;
 use labrun_lab::model::Lang;
+use labrun_lab::text;
 use labrun_topology::Timing;
 
 fn safe() -> ClusterFacts {
@@ -136,7 +137,7 @@ fn nothing_is_promised_that_the_observations_do_not_show() {
 
 #[test]
 fn an_entry_point_has_its_observed_cause_and_its_delay() {
-    let causes = [("first_ack".to_owned(), crate::texts::both("", "reduce server_login_retry"))].into();
+    let causes = [("first_ack".to_owned(), text!("", "reduce server_login_retry"))].into();
     let entry = Outage { causes, ..of("restart", 16_300, &[]) };
     let text = |direct_end| english(&entry, Some(&of("restart", direct_end, &[])), &timing());
     assert_eq!(

@@ -7,9 +7,9 @@ use super::cause::{Cause, Evidence};
 use super::clients::Clients;
 use super::limits::NOTICED_MS;
 use super::phases::phases;
-use crate::texts::{each, exact_seconds, time, with_local_times};
+use crate::texts::{exact_seconds, time, with_local_times};
+use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
-use labrun_lab::{locale, localized};
 
 /// The texts for the longest phase and for all others of a second or more, by their names. A phase without an observed
 /// cause is missing, and so is one with the same cause as a longer one.
@@ -20,7 +20,7 @@ pub fn causes(evidence: &Evidence<'_>) -> BTreeMap<String, Text> {
     let mut texts = BTreeMap::new();
     for phase in phases {
         let Some(cause) = evidence.cause(&phase) else { continue };
-        let text = each(|lang| locale::within(lang, || words(&cause, evidence, lang)));
+        let text = Text::each(|lang| words(&cause, evidence, lang));
         if texts.values().all(|other| *other != text) {
             texts.insert(phase.name, text);
         }

@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::texts::both;
 use labrun_lab::model::{DcsKind, Lang, Text};
+use labrun_lab::text;
 use labrun_observe::DcsView;
 
 /// Patroni's default `maximum_lag_on_failover`, in bytes.
@@ -46,9 +46,9 @@ pub struct Candidate {
 pub fn why(field: &Field, kind: DcsKind, leader: Option<&str>, hit: &str) -> Option<NoElection> {
     let Some(dcs) = &field.dcs else {
         let name = kind.name();
-        let away = both(
-            format!("{name} не отвечает: без него выборы невозможны"),
-            format!("{name} does not answer; without it no election is possible"),
+        let away = text!(
+            "{name} не отвечает: без него выборы невозможны",
+            "{name} does not answer; without it no election is possible"
         );
         return Some(NoElection { because: vec![away], candidates: Vec::new() });
     };
@@ -62,9 +62,9 @@ pub fn why(field: &Field, kind: DcsKind, leader: Option<&str>, hit: &str) -> Opt
     }
     let paused = dcs.config.as_ref().and_then(|config| config.get("pause")).is_some_and(is_true);
     if paused {
-        because.push(both(
+        because.push(text!(
             "кластер на паузе: агенты не повышают реплики",
-            "the cluster is paused: agents do not promote standbys",
+            "the cluster is paused: agents do not promote standbys"
         ));
     }
     let candidates = field.nodes.iter().filter(|(node, ..)| Some(node) != holder.as_ref());
@@ -77,18 +77,18 @@ pub fn why(field: &Field, kind: DcsKind, leader: Option<&str>, hit: &str) -> Opt
 
 fn held(holder: &str, leader: Option<&str>, dcs: DcsKind) -> Text {
     match Some(holder) == leader {
-        true => both(
+        true => Text::new(
             format!("ключ лидера всё ещё держит {holder}: его {} активна", dcs.session(Lang::Ru)),
             format!("{holder} still holds the leader key: its {} is active", dcs.session(Lang::En)),
         ),
-        false => both(format!("ключ лидера держит {holder}"), format!("{holder} holds the leader key")),
+        false => text!("ключ лидера держит {holder}", "{holder} holds the leader key"),
     }
 }
 
 fn reasons(field: &Field, (kind, dcs): (DcsKind, &DcsView), member: &str, rest: Option<&Value>) -> Vec<Text> {
     let key = dcs.members.iter().find(|(name, _)| name == member).map(|(_, value)| value);
     let mut reasons = Vec::new();
-    let mut add = |ru: String, en: String| reasons.push(both(ru, en));
+    let mut add = |ru: String, en: String| reasons.push(Text::new(ru, en));
     if rest.is_none() {
         add("агент не отвечает".to_owned(), "its agent does not answer".to_owned());
     }

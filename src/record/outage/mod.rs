@@ -1,6 +1,6 @@
 //! Explains an outage: its phases, and why there was no election. All functions are pure.
 //!
-//! [`marks`] finds the events between a fault and the first acknowledged write. [`phases`] divides the clients' gap at
+//! `marks` finds the events between a fault and the first acknowledged write. `phases` divides the clients' gap at
 //! these events. [`clients`] finds what the clients did in the last phase. [`limits`] calculates the limits from the
 //! settings. [`cause`] finds why a phase took its time, and [`advice`] says it in words.
 //! [`election`] explains for each candidate why it did not take over. [`words`] describes all this on the terminal.

@@ -135,7 +135,7 @@ mod tests {
     use super::super::testing::outage;
     use super::super::{election, phases};
     use super::*;
-    use crate::texts::both;
+    use labrun_lab::text;
 
     #[test]
     fn an_entry_point_is_called_by_its_name() {
@@ -148,8 +148,8 @@ mod tests {
         let mut seen = outage((100, 7_300), Some(150), &[("detected", 400), ("lock_taken", 900), ("proxy_up", 7_200)]);
         seen.phases = phases(&seen);
         seen.dominant = Some("proxy_up".to_owned());
-        seen.advice = Some(both("уменьшите inter", "reduce inter"));
-        seen.causes.insert("first_ack".to_owned(), both("слишком коротко", "too short to show"));
+        seen.advice = Some(text!("уменьшите inter", "reduce inter"));
+        seen.causes.insert("first_ack".to_owned(), text!("слишком коротко", "too short to show"));
         insta::assert_snapshot!(lines(&seen, Lang::En).join("\n"), @r"
         writes through HAProxy were unavailable for 7.2 s
            0.3 s  waiting for the old leader to stop
@@ -210,9 +210,9 @@ mod tests {
         seen.closed = false;
         let candidate = |node: &str, reasons| election::Candidate { node: node.to_owned(), reasons };
         seen.no_election = Some(election::NoElection {
-            because: vec![both("кластер на паузе", "the cluster is paused")],
+            because: vec![text!("кластер на паузе", "the cluster is paused")],
             candidates: vec![
-                candidate("a", vec![both("тег nofailover", "the tag nofailover")]),
+                candidate("a", vec![text!("тег nofailover", "the tag nofailover")]),
                 candidate("b", vec![]),
             ],
         });

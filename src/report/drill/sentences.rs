@@ -4,7 +4,7 @@ use super::faults::{Rehearsal, severity};
 use crate::format::{millis, number};
 use crate::words::Words;
 use labrun_lab::model::Lang;
-use labrun_lab::{locale, localized};
+use labrun_lab::{locale, localized, text};
 use labrun_record::Verdict;
 use labrun_record::drill::{ClusterFacts, ReplicationMode, explanations};
 use labrun_record::run::Outage;
@@ -140,5 +140,5 @@ pub fn causes(part: &Rehearsal<'_>, outage: &Outage, timing: &Timing, lang: Lang
 
 /// The note after a value that exceeds its limit.
 pub(super) fn over_limit(lang: Lang) -> String {
-    labrun_record::texts::both(" (выше предела)", " (over the limit)").get(lang).to_owned()
+    text!(" (выше предела)", " (over the limit)").get(lang).to_owned()
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::deadlines::millis;
+use labrun_lab::Text;
 use labrun_lab::model::{ChaosStep, FaultKind};
 
 /// The longest duration of a fault, by default.
@@ -38,7 +39,7 @@ pub struct Planned {
 }
 
 /// The schedule.
-pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<Planned>, String> {
+pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<Planned>, Text> {
     let mix = step.faults()?;
     let mut random = Random(seed);
     let end = millis(step.duration.0);
@@ -130,7 +131,7 @@ mod tests {
 
     #[test]
     fn an_invalid_mix_is_rejected() {
-        assert!(plan(1, &step(serde_json::json!({"explode": 1}))).unwrap_err().contains("`explode`"));
+        assert!(plan(1, &step(serde_json::json!({"explode": 1}))).unwrap_err().en().contains("`explode`"));
         assert!(plan(1, &step(serde_json::json!({"heal": 1}))).is_err());
         assert!(plan(1, &step(serde_json::json!({"stop": 0}))).is_err());
     }

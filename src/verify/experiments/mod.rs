@@ -19,6 +19,7 @@ use super::{Cancel, Recorder};
 use labrun_deploy::trial::{Steps, Trial, TrialContainer};
 use labrun_deploy::{DeployError, NodeLocation};
 use labrun_lab::model::{Experiment, Question, Text};
+use labrun_lab::text;
 use labrun_record::run::{QUESTIONS, Tried};
 use labrun_record::{Event, StepResult, Verdict, texts};
 
@@ -70,7 +71,7 @@ impl Experiments<'_> {
         if let (Some(Ok(copy)), Some(last)) = (copy, tried.last_mut())
             && let Err(error) = copy.remove().await
         {
-            conclude(last, Verdict::InfraError, texts::infra(&error.to_string()));
+            conclude(last, Verdict::InfraError, texts::infra(error));
         }
         tried
     }
@@ -124,7 +125,7 @@ impl Experiments<'_> {
             let done = perform(trial, act, edit.as_ref()).await;
             let (now, steps) = match done {
                 Ok(done) => done,
-                Err(error) => return self.end(tried, act.id(), scope, began_ms, Err(error.to_string())),
+                Err(error) => return self.end(tried, act.id(), scope, began_ms, Err(Text::of(error))),
             };
             let seen = rebuild::seen(act, trial.subject(), edit.as_ref(), before.as_ref(), &now, steps);
             self.end(tried, act.id(), scope, began_ms, Ok(seen));
@@ -156,14 +157,14 @@ impl Experiments<'_> {
                     answers.push(ports::answer(port.kind, output.stdout.as_bytes()))
                 }
                 Ok(_) => {
-                    let why = labrun_lab::localized!(
+                    let why = labrun_lab::text!(
                         "программа не завершилась за {} с",
                         "the program did not end within {} s",
                         ASK_LIMIT.as_secs()
                     );
                     return self.end(tried, "container", scope, began_ms, Err(why));
                 }
-                Err(error) => return self.end(tried, "container", scope, began_ms, Err(error.to_string())),
+                Err(error) => return self.end(tried, "container", scope, began_ms, Err(Text::of(error))),
             }
         }
         self.end(tried, "container", scope, began_ms, Ok(plan.seen_from_container(&answers)));
@@ -176,7 +177,7 @@ impl Experiments<'_> {
     }
 
     /// Records the result of a step, or the error, which ends the experiment.
-    fn end(&self, tried: &mut Tried, id: &str, step: Step, began_ms: u64, seen: Result<Observation, String>) {
+    fn end(&self, tried: &mut Tried, id: &str, step: Step, began_ms: u64, seen: Result<Observation, Text>) {
         let (verdict, reason, facts) = match seen {
             Ok(seen) => (Verdict::Pass, None, vec![self.recorder.observed(&step.scope, began_ms, seen)]),
             Err(why) => (Verdict::InfraError, Some(texts::infra(&why)), Vec::new()),
@@ -224,12 +225,12 @@ fn conclude(tried: &mut Tried, verdict: Verdict, reason: Text) {
 }
 
 fn title() -> Text {
-    texts::both(
+    text!(
         "Контрольные вопросы: эксперименты на копии проекта",
-        "Control questions: experiments on a copy of the project",
+        "Control questions: experiments on a copy of the project"
     )
 }
 
 fn not_in_containers() -> Text {
-    texts::both("узлы работают не в контейнерах", "the nodes do not run in containers")
+    text!("узлы работают не в контейнерах", "the nodes do not run in containers")
 }

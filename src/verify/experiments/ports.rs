@@ -11,7 +11,8 @@ use tokio::net::TcpStream;
 use crate::recorder::Observation;
 use labrun_deploy::{DeployedNode, Deployment, NodeLocation};
 use labrun_lab::model::Text;
-use labrun_record::{Source, texts};
+use labrun_lab::text;
+use labrun_record::Source;
 use labrun_topology::Service;
 
 /// The maximum length that is read of an answer.
@@ -194,20 +195,17 @@ impl Plan {
 
 /// The title of the step on the host.
 pub fn from_host() -> Text {
-    texts::both("Запросы к портам узла с хоста", "Requests to the node's ports from the host")
+    text!("Запросы к портам узла с хоста", "Requests to the node's ports from the host")
 }
 
 /// The title of the step in a container.
 pub fn from_container(asker: &str) -> Text {
-    texts::both(
-        format!("Запросы к тем же портам из контейнера {asker}"),
-        format!("Requests to the same ports from the container of {asker}"),
-    )
+    text!("Запросы к тем же портам из контейнера {asker}", "Requests to the same ports from the container of {asker}")
 }
 
 /// The reason if there are fewer than two containers.
 pub fn nobody() -> Text {
-    texts::both("нужны два узла в контейнерах", "two nodes in containers are required")
+    text!("нужны два узла в контейнерах", "two nodes in containers are required")
 }
 
 #[cfg(test)]

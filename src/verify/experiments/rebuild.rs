@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use crate::recorder::Observation;
 use labrun_deploy::trial::{Steps, Subject, TrialContainer};
 use labrun_lab::model::{Experiment, Text};
-use labrun_record::{Source, texts};
+use labrun_lab::text;
+use labrun_record::Source;
 
 /// The line that is added to a node's configuration: a comment, which changes nothing.
 const CONFIG_LINE: &str = "# labrun: an edit";
@@ -44,9 +45,10 @@ pub struct Edit {
 pub fn edit(experiment: Experiment, subject: &Subject) -> Result<Option<Edit>, Text> {
     match (experiment, &subject.config) {
         (Experiment::EditConfig, Some((file, _))) => Ok(Some(Edit { file: file.clone(), line: CONFIG_LINE })),
-        (Experiment::EditConfig, None) => Err(texts::both(
-            format!("образ {} не содержит конфигурации узла", subject.image),
-            format!("image {} does not contain the node's configuration", subject.image),
+        (Experiment::EditConfig, None) => Err(text!(
+            "образ {} не содержит конфигурации узла",
+            "image {} does not contain the node's configuration",
+            subject.image
         )),
         (Experiment::EditDockerfile, _) => Ok(Some(Edit { file: subject.dockerfile.clone(), line: DOCKERFILE_LINE })),
         (Experiment::Restart | Experiment::Ports, _) => Ok(None),
@@ -76,17 +78,15 @@ impl Act {
     /// Its title as a step.
     pub fn title(self, edit: Option<&Edit>) -> Text {
         match (self, edit) {
-            (Act::Begin, _) => texts::both("Копия собрана и запущена", "A copy is built and started"),
-            (Act::Restart, None) => texts::both("Контейнер перезапущен", "The container is restarted"),
-            (Act::Restart, Some(edit)) => texts::both(
-                format!("{} изменён, контейнер перезапущен", edit.file),
-                format!("{} is edited and the container restarted", edit.file),
-            ),
-            (Act::Up, _) => texts::both("Контейнер создан заново", "The container is recreated"),
-            (Act::Build, _) => texts::both(
-                "Образ пересобран, контейнер создан заново",
-                "The image is rebuilt and the container recreated",
-            ),
+            (Act::Begin, _) => text!("Копия собрана и запущена", "A copy is built and started"),
+            (Act::Restart, None) => text!("Контейнер перезапущен", "The container is restarted"),
+            (Act::Restart, Some(edit)) => {
+                text!("{} изменён, контейнер перезапущен", "{} is edited and the container restarted", edit.file)
+            }
+            (Act::Up, _) => text!("Контейнер создан заново", "The container is recreated"),
+            (Act::Build, _) => {
+                text!("Образ пересобран, контейнер создан заново", "The image is rebuilt and the container recreated")
+            }
         }
     }
 

@@ -6,11 +6,9 @@ use super::journal::{Entry, FaultSpec};
 use super::rules::rules;
 use crate::world::World;
 use labrun_deploy::{DeployError, NetworkRule, NodeStatus, ProcessGroup, ProcessSignal};
-use labrun_lab::locale;
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
+use labrun_lab::text;
 use labrun_operation::wait::{Answer, Unmet, until};
-use labrun_record::texts::{both, displayed};
 
 /// How long a fault, or its undoing, may take to have an effect.
 const EFFECT_LIMIT: Duration = Duration::from_secs(60);
@@ -43,17 +41,16 @@ pub enum Failed {
     /// The target does not exist: the system under test is not in the expected state.
     NotThere(Text),
     /// It was injected, but its effect was not observed.
-    NotSeen(String),
+    NotSeen(Text),
     /// Injecting it failed.
-    NotDone(String),
+    NotDone(Text),
 }
 
 impl Failed {
     /// The message.
-    pub fn words(self) -> String {
+    pub fn words(self) -> Text {
         match self {
-            Failed::NotThere(words) => words.get(locale::lang()).to_owned(),
-            Failed::NotSeen(words) | Failed::NotDone(words) => words,
+            Failed::NotThere(words) | Failed::NotSeen(words) | Failed::NotDone(words) => words,
         }
     }
 }
@@ -62,8 +59,8 @@ impl From<DeployError> for Failed {
     fn from(error: DeployError) -> Failed {
         match error {
             // The cluster lacks this possibility; nothing failed.
-            DeployError::NoCommand { .. } => Failed::NotThere(displayed(error)),
-            _ => Failed::NotDone(error.to_string()),
+            DeployError::NoCommand { .. } => Failed::NotThere(Text::of(error)),
+            _ => Failed::NotDone(Text::of(&error)),
         }
     }
 }
@@ -87,23 +84,20 @@ async fn inject_one(kind: FaultKind, node: &str, world: &dyn World) -> Result<()
 }
 
 /// Waits until the node runs, or until it is stopped.
-async fn runs(node: &str, wanted: bool, world: &dyn World) -> Result<(), String> {
+async fn runs(node: &str, wanted: bool, world: &dyn World) -> Result<(), Text> {
     seen(|| async {
         match world.status(node).await {
             Ok(NodeStatus::Running { .. }) if wanted => Answer::Done(()),
             Ok(NodeStatus::Stopped) if !wanted => Answer::Done(()),
             Ok(NodeStatus::Running { pid, .. }) => {
-                Answer::NotYet(localized!("{node} ещё работает (pid {pid})", "{node} is still running (pid {pid})"))
+                Answer::NotYet(text!("{node} ещё работает (pid {pid})", "{node} is still running (pid {pid})"))
             }
-            Ok(NodeStatus::Stopped) => {
-                Answer::NotYet(localized!("{node} ещё не работает", "{node} is not running yet"))
+            Ok(NodeStatus::Stopped) => Answer::NotYet(text!("{node} ещё не работает", "{node} is not running yet")),
+            Ok(NodeStatus::Frozen) => Answer::NotYet(text!("{node} приостановлен", "{node} is suspended")),
+            Ok(NodeStatus::Failing { last_exit, .. }) => {
+                Answer::NotYet(text!("{node} не может запуститься: {last_exit}", "{node} keeps failing: {last_exit}"))
             }
-            Ok(NodeStatus::Frozen) => Answer::NotYet(localized!("{node} приостановлен", "{node} is suspended")),
-            Ok(NodeStatus::Failing { last_exit, .. }) => Answer::NotYet(localized!(
-                "{node} не может запуститься: {last_exit}",
-                "{node} keeps failing: {last_exit}"
-            )),
-            Err(error) => Answer::Never(error.to_string()),
+            Err(error) => Answer::Never(Text::of(error)),
         }
     })
     .await
@@ -115,7 +109,7 @@ fn not_running(node: &str, group: ProcessGroup) -> Failed {
         ProcessGroup::Agent => ("не работает агент", "the agent is not running"),
         ProcessGroup::Node => ("ничего не работает", "nothing is running"),
     };
-    Failed::NotThere(both(format!("на {node} {ru}"), format!("{en} on {node}")))
+    Failed::NotThere(text!("на {node} {ru}", "{en} on {node}"))
 }
 
 async fn crash(node: &str, world: &dyn World) -> Result<(), Failed> {
@@ -128,8 +122,8 @@ async fn crash(node: &str, world: &dyn World) -> Result<(), Failed> {
     let gone = seen(|| async {
         match world.processes(node, ProcessGroup::Postmaster).await {
             Ok(now) if !now.pids.iter().any(|pid| before.contains(pid)) => Answer::Done(()),
-            Ok(_) => Answer::NotYet(localized!("postmaster ещё работает", "the postmaster is still running")),
-            Err(error) => Answer::Never(error.to_string()),
+            Ok(_) => Answer::NotYet(text!("postmaster ещё работает", "the postmaster is still running")),
+            Err(error) => Answer::Never(Text::of(error)),
         }
     });
     gone.await.map_err(Failed::NotSeen)
@@ -142,37 +136,37 @@ async fn hold(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(), 
     }
     let held = seen(|| async {
         if let Err(error) = world.signal_processes(node, group, ProcessSignal::Stop).await {
-            return Answer::Never(error.to_string());
+            return Answer::Never(Text::of(error));
         }
         match world.processes(node, group).await {
             Ok(now) if now.stopped == now.pids.len() => Answer::Done(()),
-            Ok(now) => Answer::NotYet(localized!(
+            Ok(now) => Answer::NotYet(text!(
                 "приостановлено процессов: {} из {}",
                 "{} of {} processes are suspended",
                 now.stopped,
                 now.pids.len()
             )),
-            Err(error) => Answer::Never(error.to_string()),
+            Err(error) => Answer::Never(Text::of(error)),
         }
     });
     held.await.map_err(Failed::NotSeen)
 }
 
 /// Resumes all processes of a group.
-async fn release(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(), String> {
+async fn release(node: &str, group: ProcessGroup, world: &dyn World) -> Result<(), Text> {
     seen(|| async {
         if let Err(error) = world.signal_processes(node, group, ProcessSignal::Continue).await {
-            return Answer::Never(error.to_string());
+            return Answer::Never(Text::of(error));
         }
         match world.processes(node, group).await {
             Ok(now) if now.stopped == 0 => Answer::Done(()),
-            Ok(now) => Answer::NotYet(localized!(
+            Ok(now) => Answer::NotYet(text!(
                 "ещё приостановлено процессов: {} из {}",
                 "{} of {} processes are still suspended",
                 now.stopped,
                 now.pids.len()
             )),
-            Err(error) => Answer::Never(error.to_string()),
+            Err(error) => Answer::Never(Text::of(error)),
         }
     })
     .await
@@ -187,20 +181,20 @@ async fn set_network_rules<'a>(specs: impl Iterator<Item = &'a FaultSpec>, world
     let in_force = seen(|| async {
         match world.network_rules().await {
             Ok(now) if now == wanted => Answer::Done(()),
-            Ok(now) => Answer::NotYet(localized!(
+            Ok(now) => Answer::NotYet(text!(
                 "правил в сети: {} вместо {}",
                 "the network has {} rules instead of {}",
                 now.len(),
                 wanted.len()
             )),
-            Err(error) => Answer::Never(error.to_string()),
+            Err(error) => Answer::Never(Text::of(error)),
         }
     });
     in_force.await.map_err(Failed::NotSeen)
 }
 
 /// Undoes a fault and verifies this. `others` are the faults that stay active. Undoing a fault twice has no effect.
-pub async fn undo(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Result<(), String> {
+pub async fn undo(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Result<(), Text> {
     if spec.kind.is_of_network() {
         return set_network_rules(others.iter().map(|entry| &entry.spec), world).await.map_err(Failed::words);
     }
@@ -210,7 +204,7 @@ pub async fn undo(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Resu
             FaultKind::Freeze => release(node, ProcessGroup::Agent, world).await?,
             FaultKind::Pause => release(node, ProcessGroup::Node, world).await?,
             kind if kind.starts_what_it_hit() => {
-                world.start(node).await.map_err(|error| error.to_string())?;
+                world.start(node).await.map_err(Text::of)?;
                 runs(node, true, world).await?;
             }
             _ => {}
@@ -223,12 +217,12 @@ pub async fn undo(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Resu
 }
 
 /// Polls until the condition is met, within the limit.
-async fn seen<Fut>(look: impl FnMut() -> Fut) -> Result<(), String>
+async fn seen<Fut>(look: impl FnMut() -> Fut) -> Result<(), Text>
 where
-    Fut: Future<Output = Answer<(), String>>,
+    Fut: Future<Output = Answer<(), Text>>,
 {
     until(EFFECT_LIMIT, |_, _| (), look).await.map_err(|unmet| match unmet {
-        Unmet::TimedOut { last, .. } => localized!(
+        Unmet::TimedOut { last, .. } => text!(
             "нет результата за {} с: {last}",
             "it did not take effect within {} s: {last}",
             EFFECT_LIMIT.as_secs()

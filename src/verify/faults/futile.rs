@@ -5,7 +5,6 @@ use super::journal::{Entry, FaultSpec};
 use crate::world::World;
 use labrun_deploy::{BackendKind, NodeStatus};
 use labrun_lab::model::{FaultKind, Text};
-use labrun_record::texts::both;
 
 /// Why the fault would change nothing, if so. `pending` are the active faults, and `injected` those of this run.
 pub(super) async fn why(spec: &FaultSpec, pending: &[Entry], injected: &[Injected], world: &dyn World) -> Option<Text> {
@@ -34,7 +33,7 @@ pub(super) async fn why(spec: &FaultSpec, pending: &[Entry], injected: &[Injecte
     let step = injected.iter().rfind(|fault| !fault.undone && is_cause(fault.spec())).map(|fault| &fault.step);
     let (since_ru, since) = step.map(|step| (format!(" после шага {step}"), format!(" after the step {step}"))).unzip();
     let words = spec.words();
-    Some(both(
+    Some(Text::new(
         format!("сбой `{words}` ничего не изменил: {ru}{}", since_ru.unwrap_or_default()),
         format!("the fault `{words}` changed nothing: {en}{}", since.unwrap_or_default()),
     ))

@@ -25,8 +25,8 @@ use super::world::World;
 use labrun_deploy::NodeStatus;
 use labrun_lab::expr;
 use labrun_lab::model::{FaultKind, FaultStep, Text};
+use labrun_lab::text;
 use labrun_observe::ClusterView;
-use labrun_record::texts::{and, both, displayed};
 
 /// The faults of one run.
 pub struct Faults {
@@ -78,7 +78,7 @@ impl Faults {
         let (spec, target) = resolve_targets(step, env).await?;
         let words = spec.words();
         if let Some(why) = env.world.lacks(step.kind) {
-            return Err(Trouble::Infra(format!("{words}: {why}")));
+            return Err(Trouble::Infra(text!("{words}: {why}")));
         }
         let at_us = env.recorder.now_us();
         if step.kind == FaultKind::Heal {
@@ -93,24 +93,27 @@ impl Faults {
         let is_running = |status: &NodeStatus| matches!(status, NodeStatus::Running { .. });
         let was_running = step.kind == FaultKind::Start && futile::all_have(&spec, is_running, env.world).await;
         let fault = self.plan(spec, target, env).map_err(|error| {
-            Trouble::Infra(format!(
+            Trouble::Infra(text!(
                 "the fault was not injected, because it could not be recorded in the journal: {error}"
             ))
         })?;
         let done = act::inject(fault.spec(), &others, env.world).await;
-        self.settle(&fault).map_err(|error| Trouble::Infra(format!("{words}: {error}")))?;
+        self.settle(&fault).map_err(|error| Trouble::Infra(text!("{words}: {error}")))?;
         let unmet = match done {
             Ok(()) => None,
             // If a started node fails, the system under test is at fault; if a node cannot be stopped, it is the
             // infrastructure.
             Err(Failed::NotSeen(why)) if step.kind.is_start() => Some(why),
-            Err(Failed::NotThere(why)) => return Err(Trouble::NotThere(and(displayed(words), ": ", &why))),
-            Err(failed) => return Err(Trouble::Infra(format!("{words}: {}", failed.words()))),
+            Err(Failed::NotThere(why)) => return Err(Trouble::NotThere(text!("{words}: {why}"))),
+            Err(Failed::NotSeen(why) | Failed::NotDone(why)) => return Err(Trouble::Infra(text!("{words}: {why}"))),
         };
         let took_ms = (env.recorder.now_us() - fault.at_us) / 1000;
-        let observation =
-            shown::observation(&fault, took_ms, unmet.as_deref().or(was_running.then_some("it was already running")));
-        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(|why| displayed(why).into()) })
+        let observation = shown::observation(
+            &fault,
+            took_ms,
+            unmet.as_ref().map(Text::en).or(was_running.then_some("it was already running")),
+        );
+        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(Into::into) })
     }
 
     /// Undoes all active faults that affect one of the nodes.
@@ -125,16 +128,16 @@ impl Faults {
         for entry in pending.iter().rev().filter(|entry| touches(&entry.spec)) {
             let words = entry.spec.words();
             let done = self.undo(entry, env.world).await;
-            done.map_err(|why| Trouble::Infra(format!("fault `{words}` could not be undone: {why}")))?;
+            done.map_err(|why| Trouble::Infra(text!("fault `{words}` could not be undone: {why}")))?;
             undone.push(words);
         }
         // `on: all` is a cleanup and may find nothing to undo; for a single node this is a mistake.
         let everything = spec.nodes.len() == env.world.deployment().nodes.len();
         if undone.is_empty() && !everything {
             let nodes = spec.nodes.join(", ");
-            return Err(Trouble::NotThere(both(
-                format!("на {nodes} нет активных сбоев, отменять нечего"),
-                format!("there is no active fault on {nodes} to undo"),
+            return Err(Trouble::NotThere(text!(
+                "на {nodes} нет активных сбоев, отменять нечего",
+                "there is no active fault on {nodes} to undo"
             )));
         }
         let took_ms = (env.recorder.now_us() - at_us) / 1000;
@@ -163,8 +166,10 @@ impl Faults {
     }
 
     /// All other active faults, including those of an earlier run that could not be undone.
-    fn pending_beside(&self, id: &str) -> Result<Vec<Entry>, String> {
-        let pending = self.journal.pending().map_err(|error| format!("the fault journal cannot be read: {error}"))?;
+    fn pending_beside(&self, id: &str) -> Result<Vec<Entry>, Text> {
+        let pending = self.journal.pending().map_err(|error| {
+            text!("не удалось прочитать журнал сбоев: {error}", "the fault journal cannot be read: {error}")
+        })?;
         Ok(pending.into_iter().filter(|entry| entry.id != id).collect())
     }
 
@@ -225,7 +230,7 @@ impl Faults {
     }
 
     /// Undoes all active faults, the newest first, and returns the result for each.
-    pub async fn undo_all(&self, world: &dyn World) -> Vec<(Injected, Result<(), String>)> {
+    pub async fn undo_all(&self, world: &dyn World) -> Vec<(Injected, Result<(), Text>)> {
         let mut undone = Vec::new();
         for fault in self.in_effect() {
             let result = self.undo(&fault.entry, world).await;
@@ -234,7 +239,7 @@ impl Faults {
         undone
     }
 
-    async fn undo(&self, entry: &Entry, world: &dyn World) -> Result<(), String> {
+    async fn undo(&self, entry: &Entry, world: &dyn World) -> Result<(), Text> {
         let others = self.pending_beside(&entry.id)?;
         heal::undo(&self.journal, entry, &others, world).await?;
         self.mark_undone(&entry.id);
@@ -254,9 +259,9 @@ impl Faults {
         };
         let (node, fault) = (&fault.target.node, fault.spec().kind.word());
         unchanged.then(|| {
-            both(
-                format!("выборов не было: {node} был {was_ru}, когда на нём произошёл сбой `{fault}`"),
-                format!("there was no election: {node} was {was} when the fault `{fault}` was injected"),
+            text!(
+                "выборов не было: {node} был {was_ru}, когда на нём произошёл сбой `{fault}`",
+                "there was no election: {node} was {was} when the fault `{fault}` was injected"
             )
         })
     }
@@ -284,12 +289,13 @@ async fn resolve_targets(step: &FaultStep, env: &StepEnv<'_>) -> Result<(FaultSp
         loss: step.loss.unwrap_or(0),
     };
     if step.kind.is_of_edge() && spec.nodes == spec.to {
-        return Err(Trouble::NotThere(both(
-            format!("оба конца связи сейчас — один и тот же узел: {}", spec.nodes.join(", ")),
-            format!("both ends of the connection are currently the same node: {}", spec.nodes.join(", ")),
+        return Err(Trouble::NotThere(text!(
+            "оба конца связи сейчас — один и тот же узел: {}",
+            "both ends of the connection are currently the same node: {}",
+            spec.nodes.join(", ")
         )));
     }
-    let first = on.into_iter().next().ok_or_else(|| Trouble::NoValue("the step has no target".to_owned()))?;
+    let first = on.into_iter().next().ok_or_else(|| Trouble::NoValue("the step has no target".into()))?;
     Ok((spec, first))
 }
 
@@ -298,7 +304,7 @@ async fn resolve_targets(step: &FaultStep, env: &StepEnv<'_>) -> Result<(FaultSp
 async fn resolve_all(selector: &str, world: &dyn World) -> Result<Vec<Target>, Trouble> {
     let deployment = world.deployment();
     if let Some(members) = deployment.whole_cluster(selector) {
-        let members = members.map_err(|error| Trouble::NotThere(displayed(error)))?;
+        let members = members.map_err(|error| Trouble::NotThere(Text::of(error)))?;
         return Ok(members.into_iter().map(Target::without_role).collect());
     }
     let names: Vec<String> = match selector {

@@ -7,23 +7,22 @@ use regex::Regex;
 use crate::steps::Trouble;
 use crate::steps::limit::shown;
 use labrun_deploy::Reply;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::RoleGroup;
+use labrun_lab::{Text, text};
 
 /// What was observed of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     /// It has this role, as the text shows.
-    Role(String, String),
+    Role(String, Text),
     /// It does not run, or cannot be reached, as this text shows.
-    Down(String),
+    Down(Text),
     /// The command failed with this message. The service can have any role.
-    Failed(String),
+    Failed(Text),
     /// Its output matches no pattern.
-    Unmatched(String),
+    Unmatched(Text),
     /// Why it could not be asked. This says nothing about the service.
-    Unasked(String),
+    Unasked(Text),
 }
 
 impl Answer {
@@ -32,19 +31,19 @@ impl Answer {
             Reply::Exited { code: 0, output } => {
                 let found =
                     patterns.iter().find_map(|(role, it)| Some((role.clone(), it.find(&output)?.as_str().to_owned())));
-                found.map_or(Answer::Unmatched(output), |(role, text)| Answer::Role(role, text))
+                found.map_or(Answer::Unmatched(Text::Same(output)), |(role, text)| Answer::Role(role, Text::Same(text)))
             }
             Reply::Exited { code, output } if output.is_empty() => {
-                Answer::Failed(localized!("код завершения {code}", "exit code {code}"))
+                Answer::Failed(text!("код завершения {code}", "exit code {code}"))
             }
-            Reply::Exited { output, .. } => Answer::Failed(output),
-            Reply::TimedOut => Answer::Failed(localized!(
+            Reply::Exited { output, .. } => Answer::Failed(Text::Same(output)),
+            Reply::TimedOut => Answer::Failed(text!(
                 "нет ответа за {}; этот срок задаёт `within` в `topology.roles`",
                 "no answer within {}; `within` in `topology.roles` sets this limit",
                 shown(limit)
             )),
             Reply::Lost => {
-                Answer::Unasked(localized!("результат команды не получен", "the command's result was not received"))
+                Answer::Unasked(text!("результат команды не получен", "the command's result was not received"))
             }
         }
     }
@@ -59,31 +58,31 @@ impl Answer {
     }
 
     /// The start of the text behind it, in one line. No word is cut, so that a secret in it is still found.
-    pub fn evidence(&self) -> String {
+    pub fn evidence(&self) -> Text {
         let (Answer::Role(_, text)
         | Answer::Down(text)
         | Answer::Failed(text)
         | Answer::Unmatched(text)
         | Answer::Unasked(text)) = self;
-        let words = text.lines().take(3).flat_map(|line| line.split(char::is_control));
-        words.collect::<Vec<_>>().join(" ")
+        let lines = |lang| text.get(lang).lines().take(3);
+        Text::each(|lang| Vec::from_iter(lines(lang).flat_map(|line| line.split(char::is_control))).join(" "))
     }
 
     /// Why the role of `node` is unknown, if it is.
-    pub fn doubt(&self, node: &str) -> Option<String> {
+    pub fn doubt(&self, node: &str) -> Option<Text> {
         let text = self.evidence();
         match self {
             Answer::Role(..) | Answer::Down(_) => None,
-            Answer::Failed(_) => Some(localized!(
+            Answer::Failed(_) => Some(text!(
                 "узел {node} работает, но команда для его роли не сработала: {text}",
                 "{node} is running, but the command for its role failed: {text}"
             )),
-            Answer::Unmatched(_) => Some(localized!(
+            Answer::Unmatched(_) => Some(text!(
                 "ответ {node} не соответствует ни одной роли: `{text}`",
                 "the answer of {node} matches no role: `{text}`"
             )),
             Answer::Unasked(_) => {
-                Some(localized!("роль {node} неизвестна: {text}", "the role of {node} is unknown: {text}"))
+                Some(text!("роль {node} неизвестна: {text}", "the role of {node} is unknown: {text}"))
             }
         }
     }
@@ -98,21 +97,17 @@ pub(super) fn holder(role: &str, is_single: bool, answers: &[(&str, Answer)]) ->
         [] => {
             let all: Vec<String> = answers.iter().map(|(node, answer)| format!("{node}: {}", answer.role())).collect();
             let all = all.join(", ");
-            let nobody = in_each(|| {
-                localized!("ни у одного узла нет роли {role} ({all})", "no node has the role {role} ({all})")
-            });
+            let nobody = text!("ни у одного узла нет роли {role} ({all})", "no node has the role {role} ({all})");
             Err(answers
                 .iter()
                 .find_map(|(node, it)| it.doubt(node))
                 .map_or(Trouble::NotThere(nobody), Trouble::NoValue))
         }
-        _ => Err(Trouble::NotThere(in_each(|| {
-            localized!(
-                "роль {role} у нескольких узлов: {}",
-                "several nodes have the role {role}: {}",
-                holders.join(", ")
-            )
-        }))),
+        _ => Err(Trouble::NotThere(text!(
+            "роль {role} у нескольких узлов: {}",
+            "several nodes have the role {role}: {}",
+            holders.join(", ")
+        ))),
     }
 }
 
@@ -142,9 +137,9 @@ mod tests {
         let two = [("a", answer(0, "master")), ("b", answer(0, "master"))];
         assert_eq!(holder("master", false, &two), Ok("a".to_owned()));
         assert!(matches!(holder("master", true, &two), Err(Trouble::NotThere(_))));
-        assert!(matches!(holder("master", true, &[("a", Answer::Down(String::new()))]), Err(Trouble::NotThere(_))));
+        assert!(matches!(holder("master", true, &[("a", Answer::Down(Text::default()))]), Err(Trouble::NotThere(_))));
         assert!(matches!(holder("master", true, &[("a", answer(1, ""))]), Err(Trouble::NoValue(_))));
         let unknown = holder("master", true, &[("a", answer(0, "NOAUTH"))]);
-        assert!(matches!(unknown, Err(Trouble::NoValue(why)) if why.contains("NOAUTH")));
+        assert!(matches!(unknown, Err(Trouble::NoValue(why)) if why.en().contains("NOAUTH")));
     }
 }

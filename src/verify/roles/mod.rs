@@ -18,8 +18,9 @@ use crate::deadlines::millis;
 use crate::faults::journal::Journal;
 use crate::steps::Trouble;
 use labrun_deploy::{Backend, Deployment, NodeStatus, Reply, Shell, accepts_connections};
+use labrun_lab::localized;
 use labrun_lab::model::{RoleGroup, output_pattern};
-use labrun_lab::{expr, locale, localized};
+use labrun_lab::{Text, expr, text};
 use labrun_record::run::RoleChange;
 
 /// The services of a deployment that have roles.
@@ -31,7 +32,7 @@ pub(crate) struct Member {
     node: String,
     group: RoleGroup,
     /// The command, or the error in its templates.
-    argv: Result<Vec<String>, String>,
+    argv: Result<Vec<String>, Text>,
     patterns: Vec<(String, Regex)>,
     backend: Arc<dyn Backend>,
     shell: tokio::sync::Mutex<Shell>,
@@ -49,7 +50,7 @@ impl ServiceRoles {
         let members = plan.groups.iter().flat_map(|group| group.of.iter().map(move |node| (group, node)));
         let members = members.map(|(group, node)| {
             let context = json!({"to": deployment.addressee(node), "nodes": nodes, "vars": plan.vars});
-            let argv = group.argv.iter().map(|word| expr::render(word, &context).map_err(|error| error.to_string()));
+            let argv = group.argv.iter().map(|word| expr::render(word, &context).map_err(Text::of));
             let patterns = group.matches.iter().filter_map(|(role, it)| Some((role.clone(), output_pattern(it).ok()?)));
             Arc::new(Member {
                 node: node.clone(),
@@ -95,13 +96,12 @@ impl ServiceRoles {
     }
 
     /// The same with the error as a sentence; none if the lab does not define the role.
-    pub async fn find(&self, role: &str) -> Option<Result<String, String>> {
+    pub async fn find(&self, role: &str) -> Option<Result<String, Text>> {
         if !self.defines(role) {
             return None;
         }
         Some(self.holder(role).await.map_err(|trouble| match trouble {
-            Trouble::NotThere(why) => why.get(locale::lang()).to_owned(),
-            Trouble::NoValue(why) | Trouble::Infra(why) => why,
+            Trouble::NotThere(why) | Trouble::NoValue(why) | Trouble::Infra(why) => why,
         }))
     }
 
@@ -177,7 +177,7 @@ impl Member {
         if self.group.on.is_none() {
             shell.close();
         }
-        Some(Answer::Down(localized!("узел не работает", "the node is not running")))
+        Some(Answer::Down(text!("узел не работает", "the node is not running")))
     }
 
     fn had(&self, role: &str) -> bool {
@@ -188,7 +188,9 @@ impl Member {
 /// The answers as a table.
 pub fn print(answers: &[(&str, Answer)]) -> String {
     let header = [localized!("узел", "node"), localized!("роль", "role"), localized!("ответ", "answer")];
-    let rows: Vec<_> =
-        answers.iter().map(|(node, it)| vec![(*node).to_owned(), it.role().to_owned(), it.evidence()]).collect();
+    let rows: Vec<_> = answers
+        .iter()
+        .map(|(node, it)| vec![(*node).to_owned(), it.role().to_owned(), it.evidence().to_string()])
+        .collect();
     labrun_observe::table::table(&header.each_ref().map(String::as_str), &rows).trim_end().to_owned()
 }

@@ -3,8 +3,8 @@
 use super::{ActiveRun, At, collect, unrun};
 use labrun_deploy::{Deployment, Unready};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_record::texts;
-use labrun_record::texts::both;
 use labrun_record::{CheckResult, Event, StepResult, Verdict};
 
 /// The id of the step that reports the reason.
@@ -31,8 +31,8 @@ impl ActiveRun<'_> {
         let (part, id, title) = (at.part.id.clone(), check.id.clone(), check.title());
         let (name, began_ms) = (format!("{part}/{id}"), self.recorder.now_ms());
         let step = match self.world.deployment().has_postgres() {
-            true => both("Кластер запускается", "The cluster starts"),
-            false => both("Узлы запускаются", "The nodes start"),
+            true => text!("Кластер запускается", "The cluster starts"),
+            false => text!("Узлы запускаются", "The nodes start"),
         };
         self.recorder.publish(Event::CheckStarted { part: part.clone(), check: id.clone(), title });
         self.recorder.publish(Event::StepStarted { scope: format!("{name}/{START}"), title: step.clone() });
@@ -66,8 +66,8 @@ impl ActiveRun<'_> {
 /// Why all other checks are skipped.
 pub(super) fn skipped(deployment: &Deployment) -> Text {
     match deployment.has_postgres() {
-        true => both("пропущено, потому что кластер не готов", "skipped, because the cluster is not ready"),
-        false => both("пропущено, потому что узлы не готовы", "skipped, because the nodes are not ready"),
+        true => text!("пропущено, потому что кластер не готов", "skipped, because the cluster is not ready"),
+        false => text!("пропущено, потому что узлы не готовы", "skipped, because the nodes are not ready"),
     }
 }
 
@@ -81,7 +81,7 @@ mod tests {
     async fn the_first_check_reports_the_reason_with_evidence_and_no_step_runs() {
         let (loaded, folder) = (reference(), tempfile::tempdir().unwrap());
         let world = Simulated::new(&loaded, folder.path(), &[]);
-        let reason = both("ошибка", "a mistake");
+        let reason = text!("ошибка", "a mistake");
         let run = verify_blocked(&world, &loaded, Blocked { verdict: Verdict::Fail, reason: reason.clone() }).await;
         assert_eq!((run.verdict, run.points), (Verdict::Fail, (0, 5)));
         let setup = &run.parts[0];

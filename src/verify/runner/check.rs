@@ -20,6 +20,7 @@ use labrun_diagnosis::Diagnosis;
 use labrun_lab::Check;
 use labrun_lab::expr;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep, named_steps};
+use labrun_lab::text;
 use labrun_record::run::Earlier;
 use labrun_record::{CheckResult, Event, Verdict, texts};
 
@@ -183,7 +184,7 @@ fn prepare<'a>(
     let context = scope.context(&run.workloads.counts());
     for (name, value) in &check.params {
         let value = expr::eval_all(value, &context);
-        let value = value.map_err(|error| (Verdict::Inconclusive, texts::no_value(&error.to_string())))?;
+        let value = value.map_err(|error| (Verdict::Inconclusive, texts::no_value(error)))?;
         scope.params.insert(name.clone(), value);
     }
     let name = format!("{part}/{}", check.id);
@@ -277,7 +278,7 @@ impl CheckRun<'_> {
             Some(mistake) => texts::and(mistake, ": ", &reason),
             None => match unread(&self.run.lab.get().lab.file).first() {
                 Some(unread) => {
-                    let caveat = texts::both("возможно, с этим не связано", "possibly unrelated");
+                    let caveat = text!("возможно, с этим не связано", "possibly unrelated");
                     texts::and(reason, "; ", &texts::and(caveat, ": ", unread))
                 }
                 None => reason,
@@ -346,7 +347,7 @@ impl CheckRun<'_> {
     fn add_proved(&self, step: &Step, result: &mut CheckResult) {
         let Some(template) = &step.proves else { return };
         let context = self.scope.context(&self.run.workloads.counts());
-        result.proves = texts::each(|lang| {
+        result.proves = Text::each(|lang| {
             let sentence = expr::statement(template.get(lang), &context).unwrap_or_default();
             format!("{} {}", result.proves.get(lang).trim(), sentence.trim()).trim().to_owned()
         });

@@ -14,7 +14,7 @@ use labrun_deploy::{BackendKind, Concern, DeployedNode, locate};
 use labrun_diagnosis::{Diagnosis, Origin, SourceFile, Sources, plain};
 use labrun_lab::model::{ClusterStep, DcsStep, HaproxyStep, LogsStep, SqlStep, Step, StepAction, Text};
 use labrun_lab::pooler::CONSOLE;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use labrun_record::{Fact, StepResult, Verdict};
 use labrun_topology::Service;
 
@@ -107,7 +107,7 @@ pub(super) async fn diagnose(
     }
     let shows_output = failed.is_some_and(|step| step.verdict == Verdict::Fail && step.action != "wait");
     let fact = fact.filter(|_| shows_output && found.as_ref().is_none_or(|found| found.origin == Origin::Unknown));
-    let no_error = both("в журналах узлов причина не найдена", "no cause was found in the logs of the nodes");
+    let no_error = text!("в журналах узлов причина не найдена", "no cause was found in the logs of the nodes");
     let mut found = found.or_else(|| fact.map(|_| Diagnosis::new(no_error, Origin::Unknown)))?;
     let lines = fact.iter().flat_map(|fact| fact.output.lines()).filter(|line| !line.trim().is_empty());
     // A request without a response has only labrun's own words, which are the reason already.

@@ -12,11 +12,11 @@ use crate::stepping::{Explained, ExplainedTarget, Limit};
 use crate::steps;
 use crate::steps::{Trouble, target};
 use crate::world::World;
+use labrun_lab::Text;
 use labrun_lab::expr;
 use labrun_lab::model::{Step, named_steps};
 use labrun_lab::{Check, Loaded};
 use labrun_record::secrets::{Mask, Secrets, mask_text, mask_value};
-use labrun_record::texts::displayed;
 
 /// Describes a step of a running check.
 pub(super) struct Explainer<'a> {
@@ -131,7 +131,7 @@ async fn explained_targets(selector: &str, world: &dyn World) -> Vec<ExplainedTa
     match target::resolve_session(selector, world).await {
         Ok((target, _)) => vec![ExplainedTarget::at(selector, &target.node, target.role)],
         Err(Trouble::NotThere(why)) => vec![ExplainedTarget::missing(selector, why)],
-        Err(Trouble::NoValue(why) | Trouble::Infra(why)) => vec![ExplainedTarget::missing(selector, displayed(why))],
+        Err(Trouble::NoValue(why) | Trouble::Infra(why)) => vec![ExplainedTarget::missing(selector, Text::of(why))],
     }
 }
 

@@ -7,6 +7,7 @@ use super::ActiveRun;
 use crate::capabilities;
 use crate::workload::Judged;
 use crate::world::{World, entries};
+use labrun_lab::Text;
 use labrun_lab::pooler::{self, CONSOLE};
 use labrun_lab::{Lab, expr};
 use labrun_observe::dcs::server;
@@ -17,7 +18,6 @@ use labrun_record::outage::cause::Evidence;
 use labrun_record::outage::election;
 use labrun_record::outage::marks::Observed;
 use labrun_record::run::{Outage, RoleChange};
-use labrun_record::texts::each;
 use labrun_record::{Fact, Run, Source, Verdict};
 use labrun_topology::{Service, Timing};
 
@@ -163,7 +163,7 @@ fn explained(
     outage.causes = causes(&Evidence { outage: &outage, writes, observed: &observed, timing: &timing });
     // A cause can quote the error of a server.
     for text in outage.causes.values_mut() {
-        *text = each(|lang| active_run.recorder.masked(text.get(lang).to_owned()));
+        *text = Text::each(|lang| active_run.recorder.masked(text.get(lang).to_owned()));
     }
     outage.advice = outage.dominant.as_ref().and_then(|phase| outage.causes.remove(phase));
     if !["lock_taken", "promoted"].iter().any(|mark| outage.seen_by.contains_key(*mark))

@@ -83,7 +83,7 @@ fn weigh(
     let if_unmet = if is_precondition { Verdict::Inconclusive } else { Verdict::Fail };
     let seen = attempt.as_ref().map_err(|trouble| match trouble {
         Trouble::NotThere(words) => Objection::new(if_unmet, words.clone()),
-        Trouble::NoValue(words) => Objection::new(Verdict::Inconclusive, texts::displayed(words)),
+        Trouble::NoValue(words) => Objection::new(Verdict::Inconclusive, Text::of(words)),
         Trouble::Infra(words) => Objection::new(Verdict::InfraError, texts::infra(words)),
     })?;
     let not_captured = capture(step, &seen.observation.value, scope, workload, captures);
@@ -167,7 +167,7 @@ fn hint(
     let result = attempt.as_ref().ok().filter(|_| !lacks_statistics).map_or(&nothing, |seen| &seen.observation.value);
     let context = context(scope, captures, workload, result);
     let rendered = |lang| expr::message(hint.get(lang), &context).ok().filter(|text| !text.trim().is_empty());
-    Some(texts::both(rendered(Lang::Ru)?, rendered(Lang::En)?))
+    Some(Text::new(rendered(Lang::Ru)?, rendered(Lang::En)?))
 }
 
 /// The name of the workload that the step evaluates, if any.
@@ -195,12 +195,7 @@ mod tests {
 
     fn seen(value: Value, unmet: Option<&str>) -> Attempt {
         let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
-        Ok(ActionResult {
-            answer: None,
-            caveat: None,
-            observation,
-            unmet: unmet.map(|words| texts::displayed(words).into()),
-        })
+        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(|words| Text::of(words).into()) })
     }
 
     fn ruled(step: &Step, attempt: &Attempt) -> (Verdict, String) {
@@ -292,7 +287,7 @@ mod tests {
     #[test]
     fn each_kind_of_error_has_its_verdict() {
         let step = step(json!({"expect": ["true"]}));
-        let not_there = Err(Trouble::NotThere(texts::displayed("no node holds the leader key")));
+        let not_there = Err(Trouble::NotThere(Text::of("no node holds the leader key")));
         assert_eq!(ruled(&step, &not_there), (Verdict::Fail, "no node holds the leader key".to_owned()));
         assert_eq!(ruled(&step, &Err(Trouble::Infra("disk full".into()))).0, Verdict::InfraError);
         assert_eq!(ruled(&step, &Err(Trouble::NoValue("`x`".into()))).0, Verdict::Inconclusive);

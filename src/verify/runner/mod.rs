@@ -47,6 +47,7 @@ use super::workload::Workloads;
 use super::world::World;
 use labrun_compose::project::facts;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::{Lab, Part, answers};
 use labrun_record::{CheckResult, Event, PartResult, Run, Verdict, texts};
 
@@ -254,9 +255,9 @@ impl ActiveRun<'_> {
         for (fault, undone) in self.faults.undo_all(self.world).await {
             if let Err(why) = undone {
                 let words = fault.spec().words();
-                run.notes.push(texts::both(
-                    format!("сбой `{words}` не удалось отменить: {why}"),
-                    format!("fault `{words}` could not be undone: {why}"),
+                run.notes.push(text!(
+                    "сбой `{words}` не удалось отменить: {why}",
+                    "fault `{words}` could not be undone: {why}"
                 ));
             }
         }
@@ -296,9 +297,9 @@ impl ActiveRun<'_> {
         let needs: Vec<&str> = part.needs.iter().map(|need| parts[*need].id.as_str()).collect();
         let (id, needs) = (&part.id, needs.join("`, `"));
         (!needs.is_empty()).then(|| {
-            texts::both(
-                format!("проверена только часть `{id}`; части, от которых она зависит, не проверялись: `{needs}`"),
-                format!("only part `{id}` was verified, without the parts that it depends on: `{needs}`"),
+            text!(
+                "проверена только часть `{id}`; части, от которых она зависит, не проверялись: `{needs}`",
+                "only part `{id}` was verified, without the parts that it depends on: `{needs}`"
             )
         })
     }
@@ -306,7 +307,7 @@ impl ActiveRun<'_> {
     /// Saves the run. An error ends the run.
     pub fn save(&self, run: &Run, save: &mut Save<'_>) {
         if let Err(error) = save(run) {
-            self.recorder.fail(&format!("the run could not be stored: {error}"));
+            self.recorder.fail(&text!("не удалось сохранить прогон: {error}", "the run could not be stored: {error}"));
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::steps::evidence::{has_word, mentions};
 use crate::steps::{ActionResult, Unmet};
 use labrun_lab::expr;
 use labrun_lab::model::Step;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 /// The limit for the texts in `answers` and `results` together.
 const MOST_MIB: usize = 1;
@@ -69,13 +69,9 @@ impl Repetitions {
         }
         let is_truncated = result.get("partial").is_some() && (self.answers.is_some() || self.results.is_some());
         if self.bytes > MOST_MIB << 20 || is_truncated {
-            let words = both(
-                format!(
-                    "результаты слишком велики (не больше {MOST_MIB} МиБ на все повторы); считайте `answers` с `expect_body` или выводите меньше"
-                ),
-                format!(
-                    "the results are too large (at most {MOST_MIB} MiB for all repetitions); count `answers` with `expect_body`, or print less"
-                ),
+            let words = text!(
+                "результаты слишком велики (не больше {MOST_MIB} МиБ на все повторы); считайте `answers` с `expect_body` или выводите меньше",
+                "the results are too large (at most {MOST_MIB} MiB for all repetitions); count `answers` with `expect_body`, or print less"
             );
             seen.unmet.get_or_insert(Unmet { is_undefined: true, ..words.into() });
         }

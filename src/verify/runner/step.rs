@@ -20,6 +20,7 @@ use crate::{Cancel, Observation, cancellation, transcripts};
 use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
 use labrun_lab::model::{Budget, Deadline, FaultKind, Lang, Span, Step, StepAction, Text};
+use labrun_lab::text;
 use labrun_operation::wait::{Answer, Unmet, until};
 use labrun_record::{Event, StepResult, Transcript, Verdict, definition, texts};
 
@@ -118,7 +119,7 @@ impl CheckRun<'_> {
         let Some(when) = &step.when else { return Ok(true) };
         let context = self.scope.context(&self.run.workloads.counts());
         let truth = expr::holds(when, &context, expr::Purpose::When);
-        truth.map(|truth| truth.holds).map_err(|error| texts::no_value(&with_remedy(&error)))
+        truth.map(|truth| truth.holds).map_err(|error| texts::no_value(with_remedy(&error)))
     }
 
     async fn carry_out(
@@ -141,9 +142,9 @@ impl CheckRun<'_> {
         let is_unanswered_write = last.has(Caveat::UnansweredWrite);
         let Try { began_ms, attempt, mut ruling, unanswered, .. } = last;
         if is_unanswered_write && matches!(end, End::Decided) {
-            let note = texts::both(
+            let note = text!(
                 "запись могла выполниться, поэтому она не повторяется",
-                "the write may have taken effect, so it is not repeated",
+                "the write may have taken effect, so it is not repeated"
             );
             ruling.reason = ruling.reason.map(|reason| texts::and(reason, "; ", &note));
         }
@@ -155,9 +156,9 @@ impl CheckRun<'_> {
             && !is_unanswered_write
         {
             let method = http.method.word();
-            let note = texts::both(
-                format!("запрос {method} не повторялся, потому что у шага нет `once: false`"),
-                format!("the {method} request was not sent again, because the step lacks `once: false`"),
+            let note = text!(
+                "запрос {method} не повторялся, потому что у шага нет `once: false`",
+                "the {method} request was not sent again, because the step lacks `once: false`"
             );
             ruling.reason = ruling.reason.map(|reason| texts::and(reason, "; ", &note));
         }
@@ -385,9 +386,9 @@ fn words_of(last: &Mutex<Option<Try>>) -> Text {
     let last = last.lock().unwrap_or_else(PoisonError::into_inner);
     match last.as_ref().map(|tried| &tried.ruling) {
         // Only `stable_for` keeps a step waiting after it has passed.
-        Some(ruling) if ruling.verdict == Verdict::Pass => texts::both(
+        Some(ruling) if ruling.verdict == Verdict::Pass => text!(
             "условие выполняется, но пока недостаточно долго",
-            "the condition is true, but not yet for long enough",
+            "the condition is true, but not yet for long enough"
         ),
         ruling => ruling.map(|ruling| ruling.words.clone()).unwrap_or_default(),
     }
@@ -412,7 +413,7 @@ fn answer(step: &Step, tried: &Try) -> Answer<(), ()> {
         (Err(Trouble::Infra(_)), _) => Answer::Never(()),
         _ if tried.has(Caveat::UnansweredWrite) => Answer::Never(()),
         _ if changed => Answer::Done(()),
-        _ => Answer::NotYet(tried.ruling.words.get(Lang::En).to_owned()),
+        _ => Answer::NotYet(tried.ruling.words.clone()),
     }
 }
 

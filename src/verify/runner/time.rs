@@ -15,6 +15,7 @@ use crate::Cancel;
 use crate::deadlines::{Allowed, millis};
 use crate::steps::limit::TRY_LIMIT;
 use labrun_lab::model::{Step, Text};
+use labrun_lab::text;
 use labrun_operation::wait::Answer;
 use labrun_record::texts::exact_seconds;
 use labrun_record::{Event, Verdict, texts};
@@ -77,7 +78,7 @@ impl Stability {
         if since.elapsed() >= self.time && self.count >= FEWEST {
             return Answer::Done(());
         }
-        Answer::NotYet(format!("it has been true for {}", exact_seconds(millis(since.elapsed()))))
+        Answer::NotYet(text!("it has been true for {}", exact_seconds(millis(since.elapsed()))))
     }
 }
 
@@ -121,7 +122,7 @@ impl CheckRun<'_> {
                 last_message = Some(Instant::now());
                 self.run.recorder.publish(Event::Waiting {
                     scope: name.to_owned(),
-                    not_yet: texts::both("условие пока выполняется", "the condition is still true"),
+                    not_yet: text!("условие пока выполняется", "the condition is still true"),
                     waited_ms: millis(began.elapsed()),
                     deadline_ms: millis(allowed.time),
                 });

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::steps::evidence::{conditions, mentions};
 use crate::steps::{ActionResult, Caveat};
 use labrun_lab::model::{HttpMethod, Step, StepAction, Text, WorkloadStep};
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 /// The SQLSTATE of a server that is starting or shutting down.
 const NOT_READY: &str = "57P03";
@@ -27,39 +27,34 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 && sql.expect_error.is_none()
                 && passes(with(&with(result, "sqlstate", json!("XX000")), "error", json!("?"))) =>
         {
-            Some(both(
-                format!("запрос не отправлен: сервер сейчас не принимает сеансы (SQLSTATE {NOT_READY})"),
-                format!(
-                    "the statement was not sent: the server accepts no sessions at the moment (SQLSTATE {NOT_READY})"
-                ),
+            Some(text!(
+                "запрос не отправлен: сервер сейчас не принимает сеансы (SQLSTATE {NOT_READY})",
+                "the statement was not sent: the server accepts no sessions at the moment (SQLSTATE {NOT_READY})"
             ))
         }
         StepAction::Sql(_) => {
             let error = result["error"].as_str().filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
-            Some(both(
-                format!("шаг читает строки результата, но запрос завершился ошибкой: {error}"),
-                format!("the step reads the rows of the result, but the statement failed: {error}"),
+            Some(text!(
+                "шаг читает строки результата, но запрос завершился ошибкой: {error}",
+                "the step reads the rows of the result, but the statement failed: {error}"
             ))
         }
         StepAction::Http(http) if http.method == HttpMethod::Head && needs(&["/body", "/json"]) => {
-            Some(both("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
+            Some(text!("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
         }
         StepAction::Http(_) | StepAction::Operate(_) if !result["body"].is_object() && !result["body"].is_array() => {
             let reads_field = |name: &&str| reads_field_of(step, name) && needs(&[&format!("/{name}")]);
             ["json", "body"].into_iter().find(reads_field).map(|name| {
-                both(
-                    format!("шаг читает поле из `{name}`, но в ответе нет объекта JSON; сначала проверьте `json is not none`"),
-                    format!("the step reads a field of `{name}`, but the response has no JSON object; first expect `json is not none`"),
-                )
+                text!("шаг читает поле из `{name}`, но в ответе нет объекта JSON; сначала проверьте `json is not none`", "the step reads a field of `{name}`, but the response has no JSON object; first expect `json is not none`")
             })
         }
         StepAction::Dcs(dcs) if result["exists"] == false && !tests(&["exists"]) => {
             let is_hollow =
                 dcs.delete || needs(&["/children"]) || (reads_field_of(step, "value") && needs(&["/value"]));
             is_hollow.then(|| {
-                both(
+                text!(
                     "такого ключа нет; если это допустимо, добавьте условие на `exists`",
-                    "there is no such key; if that is allowed, add a condition about `exists`",
+                    "there is no such key; if that is allowed, add a condition about `exists`"
                 )
             })
         }
@@ -70,31 +65,31 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
             let unrelated = stderr.replace(|c: char| c != '\n', "\u{1}");
             (passes_after(&unrelated) && !passes_after(stderr) && conditions(step).any(searches_for_absence)).then(
                 || {
-                    both(
+                    text!(
                         "текст, которого не должно быть в `stdout`, есть в `stderr`; добавьте условие на `stderr`",
-                        "a text that must not be in `stdout` is in `stderr`; add a condition about `stderr`",
+                        "a text that must not be in `stdout` is in `stderr`; add a condition about `stderr`"
                     )
                 },
             )
         }
         StepAction::Haproxy(_) if is_empty(&result["servers"]) && !tests(&["servers"]) && needs(&["/up", "/down"]) => {
-            Some(both("в статистике HAProxy нет ни одного сервера", "HAProxy's statistics list no server"))
+            Some(text!("в статистике HAProxy нет ни одного сервера", "HAProxy's statistics list no server"))
         }
         StepAction::Cluster(_) | StepAction::Wait(_) if !tests(&["troubles"]) => {
             let of_store = ["leader", "sync_standbys", "synchronous", "timeline", "disagreements"]
                 .map(|name| format!("/cluster/{name}"));
             let is_silent = has_store && result["cluster"]["dcs_seen"] == false;
             if is_silent && !tests(&["dcs_seen"]) && needs(&of_store.each_ref().map(String::as_str)) {
-                return Some(both(
+                return Some(text!(
                     "хранилище не отвечает, поэтому роли узлов неизвестны",
-                    "the store does not answer, so the roles of the nodes are unknown",
+                    "the store does not answer, so the roles of the nodes are unknown"
                 ));
             }
             let of_proxy = ["/proxy/up", "/proxy/down", "/proxy/servers", "/cluster/proxy"];
             (is_empty(&result["proxy"]["servers"]) && !tests(&["proxy_troubles"]) && needs(&of_proxy)).then(|| {
-                both(
+                text!(
                     "нет статистики HAProxy, поэтому состояние его серверов неизвестно",
-                    "there are no statistics from HAProxy, so the state of its servers is unknown",
+                    "there are no statistics from HAProxy, so the state of its servers is unknown"
                 )
             })
         }
@@ -105,39 +100,36 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
             let no_lines = with(result, "lines", json!([]));
             let is_about_absence = || needs(&["/lines", "/count"]) && passes(with(&no_lines, "count", json!(0)));
             if seen.caveat == Some(Caveat::StoppedLog) && is_about_absence() {
-                return Some(both(
-                    format!("узел {node} остановлен и за это время ничего не записал в журнал"),
-                    format!("{node} is stopped, and has logged nothing in this time"),
+                return Some(text!(
+                    "узел {node} остановлен и за это время ничего не записал в журнал",
+                    "{node} is stopped, and has logged nothing in this time"
                 ));
             }
             if seen.caveat == Some(Caveat::MissingLog) && is_about_absence() {
-                return Some(both(
-                    format!("журнал {node} или его часть недоступны"),
-                    format!("the log of {node}, or a part of it, is not available"),
+                return Some(text!(
+                    "журнал {node} или его часть недоступны",
+                    "the log of {node}, or a part of it, is not available"
                 ));
             }
             (logs.last.is_none() && kept < count && !tests(&["count"]) && needs(&["/lines"]) && passes(no_lines)).then(|| {
-                both(
-                    format!("в `lines` только последние {kept} строк из {count}; ищите с помощью `matches` и проверяйте `count`"),
-                    format!("`lines` has only the last {kept} of {count} lines; search with `matches` and test `count`"),
-                )
+                text!("в `lines` только последние {kept} строк из {count}; ищите с помощью `matches` и проверяйте `count`", "`lines` has only the last {kept} of {count} lines; search with `matches` and test `count`")
             })
         }
         StepAction::Chaos(_) if result["count"] == 0 && !tests(&["count"]) => {
-            Some(both("не внесён ни один сбой", "no fault was injected"))
+            Some(text!("не внесён ни один сбой", "no fault was injected"))
         }
         StepAction::Workload(WorkloadStep::Stop(_)) => {
             let lacks = |count: &str, fields: &[&str]| result[count] == 0 && !tests(&[count]) && needs(fields);
             if lacks("acked", &["/lost", "/lost_count", "/duplicated", "/overlap"]) {
-                Some(both("ни одна запись не была подтверждена", "no write was acknowledged"))
+                Some(text!("ни одна запись не была подтверждена", "no write was acknowledged"))
             } else if lacks("reads", &["/stale_reads", "/reads_that_went_back", "/phantom_reads"]) {
-                Some(both("ни одно чтение не получило ответа", "no read was answered"))
+                Some(text!("ни одно чтение не получило ответа", "no read was answered"))
             } else if lacks("standby_reads", &["/standby_stale", "/standby_stale_ms"]) {
-                Some(both("реплики не ответили ни на одно чтение", "no standby answered a read"))
+                Some(text!("реплики не ответили ни на одно чтение", "no standby answered a read"))
             } else if lacks("requests", &["/failed"]) {
-                Some(both("не отправлен ни один запрос", "no request was sent"))
+                Some(text!("не отправлен ни один запрос", "no request was sent"))
             } else if lacks("acked", &["/answers"]) && !tests(&["failed"]) {
-                Some(both("ни один запрос не был успешным", "no request has succeeded"))
+                Some(text!("ни один запрос не был успешным", "no request has succeeded"))
             } else if let Some(words) = ongoing_gap(result, &passes).filter(|_| !tests(&["gap_closed", "gap_ongoing"]))
             {
                 Some(words)
@@ -145,9 +137,10 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 let (lost, count) = (result["lost"].as_array()?, usize::try_from(result["lost_count"].as_u64()?).ok()?);
                 let all = || with(result, "lost", lost.iter().cycle().take(count).cloned().collect());
                 (lost.len() < count && !passes(all())).then(|| {
-                    both(
-                        format!("в `lost` только {} записей из {count}; используйте `lost_count`", lost.len()),
-                        format!("`lost` has only {} of {count} writes; use `lost_count`", lost.len()),
+                    text!(
+                        "в `lost` только {} записей из {count}; используйте `lost_count`",
+                        "`lost` has only {} of {count} writes; use `lost_count`",
+                        lost.len()
                     )
                 })
             }
@@ -169,15 +162,11 @@ fn ongoing_gap(result: &Value, passes: impl Fn(Value) -> bool) -> Option<Text> {
         }
         !passes(longer)
     })?;
-    Some(both(
-        format!(
-            "перерыв на пути `{name}` не закончился до остановки нагрузки, поэтому его длина неизвестна; сначала \
-             дождитесь `acked_after_fault > 0` или добавьте в `expect` условие `gap_closed`"
-        ),
-        format!(
-            "the gap on the path `{name}` had not ended when the workload stopped, so its length is unknown; first \
+    Some(text!(
+        "перерыв на пути `{name}` не закончился до остановки нагрузки, поэтому его длина неизвестна; сначала \
+             дождитесь `acked_after_fault > 0` или добавьте в `expect` условие `gap_closed`",
+        "the gap on the path `{name}` had not ended when the workload stopped, so its length is unknown; first \
              wait for `acked_after_fault > 0`, or also expect `gap_closed`"
-        ),
     ))
 }
 

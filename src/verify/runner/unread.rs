@@ -2,9 +2,8 @@
 
 use serde_json::Value;
 
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::{Text, WorkloadStart};
+use labrun_lab::text;
 use labrun_record::history::judge::WRONG_BODY;
 
 const LOSS: [&str; 3] = ["lost", "lost_count", "stored"];
@@ -21,55 +20,52 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
     let expects_split_brain = has("overlap") && reads("overlap");
     // A step that tests the stored rows for all other errors allows the loss of some, as asynchronous replication does.
     let allows_loss = lost < acked && (expects_split_brain || (reads("unexpected") && reads("duplicated")));
-    let unread = |field: &str, words: &dyn Fn() -> String| {
-        Some(in_each(|| {
-            localized!(
-                "{}; если это ожидаемо, добавьте условие на `{field}`",
-                "{}; if that is expected, add a condition about `{field}`",
-                words()
-            )
-        }))
+    let unread = |field: &str, words: Text| {
+        Some(text!(
+            "{}; если это ожидаемо, добавьте условие на `{field}`",
+            "{}; if that is expected, add a condition about `{field}`",
+            words
+        ))
     };
     if lost > 0 && !allows_loss && !reads_any(&LOSS) {
-        return unread("lost_count", &|| {
-            localized!(
-                "потеряно подтверждённых записей: {lost} из {acked}",
-                "acknowledged writes lost: {lost} of {acked}"
-            )
-        });
+        return unread(
+            "lost_count",
+            text!("потеряно подтверждённых записей: {lost} из {acked}", "acknowledged writes lost: {lost} of {acked}"),
+        );
     }
     if has("overlap") && !reads("overlap") {
-        return unread("overlap", &|| {
-            localized!("записи одновременно подтверждали два узла", "two nodes acknowledged writes at the same time")
-        });
+        return unread(
+            "overlap",
+            text!("записи одновременно подтверждали два узла", "two nodes acknowledged writes at the same time"),
+        );
     }
     if has("unexpected") && !reads("unexpected") {
-        return unread("unexpected", &|| {
-            localized!(
+        return unread(
+            "unexpected",
+            text!(
                 "сохранена запись, которая была отклонена или не отправлялась",
                 "a write is stored although it was rejected or never sent"
-            )
-        });
+            ),
+        );
     }
     if has("duplicated") && !reads("duplicated") {
-        return unread("duplicated", &|| localized!("запись сохранена дважды", "a write is stored twice"));
+        return unread("duplicated", text!("запись сохранена дважды", "a write is stored twice"));
     }
     let wrong_bodies = result["paths"][WorkloadStart::HTTP_PATH]["rejected_by"][WRONG_BODY].as_u64();
     if let Some(count) = wrong_bodies.filter(|_| !reads_any(&["failed", "requests", "rejected", "rejected_by"])) {
-        return unread("failed", &|| {
-            localized!(
+        return unread(
+            "failed",
+            text!(
                 "ответов, не подходящих под `expect_body`: {count}",
                 "responses that do not match `expect_body`: {count}"
-            )
-        });
+            ),
+        );
     }
     // Wrong reads follow from lost writes and from two writers, and one wrong read is usually of several kinds.
     let occurred = Vec::from_iter(WRONG_READS.into_iter().filter(|field| has(field)));
     let is_explained = lost > 0 || expects_split_brain || reads("linearizable") || reads_any(&occurred);
     let field = occurred.first().copied().or((result["linearizable"] == false).then_some("linearizable"));
-    unread(field.filter(|_| !is_explained)?, &|| {
-        localized!("чтение вернуло неверное значение", "a read returned a wrong value")
-    })
+    unread(field.filter(|_| !is_explained)?, text!("чтение вернуло неверное значение", "a read returned a wrong value"))
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@
 //! never ran.
 
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::{Check, Loaded};
-use labrun_record::texts::both;
 
 use super::listing::steps_of;
 
@@ -88,54 +88,38 @@ fn alike(one: &Check, other: &Check) -> bool {
 }
 
 fn moved(check: &str) -> Text {
-    both(
-        format!(
-            "проверка `{check}` уже начата, но после правки она удалена или перемещена; \
-             завершите сессию (labrun step --quit) и начните новую"
-        ),
-        format!(
-            "check `{check}` was already started, but the edit moved or removed it; \
+    text!(
+        "проверка `{check}` уже начата, но после правки она удалена или перемещена; \
+             завершите сессию (labrun step --quit) и начните новую",
+        "check `{check}` was already started, but the edit moved or removed it; \
              end the session (labrun step --quit) and start a new one"
-        ),
     )
 }
 
 fn edited_check_note(check: &str) -> Text {
-    both(
-        format!(
-            "проверка `{check}` изменена после выполнения; её результат относится к прежнему тексту \
-             (повторить: labrun step --again {check})"
-        ),
-        format!(
-            "check `{check}` was edited after it ran; its result is that of the old text \
+    text!(
+        "проверка `{check}` изменена после выполнения; её результат относится к прежнему тексту \
+             (повторить: labrun step --again {check})",
+        "check `{check}` was edited after it ran; its result is that of the old text \
              (to repeat it: labrun step --again {check})"
-        ),
     )
 }
 
 fn edited_step_note(check: &str, step: &str) -> Text {
-    both(
-        format!(
-            "шаг `{check}/{step}` изменён после выполнения; его результат относится к прежнему тексту \
-             (повторить всю проверку: labrun step --again {check})"
-        ),
-        format!(
-            "step `{check}/{step}` was edited after it ran; its result is that of the old text \
+    text!(
+        "шаг `{check}/{step}` изменён после выполнения; его результат относится к прежнему тексту \
+             (повторить всю проверку: labrun step --again {check})",
+        "step `{check}/{step}` was edited after it ran; its result is that of the old text \
              (to repeat the whole check: labrun step --again {check})"
-        ),
     )
 }
 
 fn later_note(check: &str) -> Text {
-    both(
-        format!(
-            "правка проверки `{check}` меняет её параметры или набор уже выполненных шагов; она подействует, \
-             когда проверка начнётся заново: labrun step --again {check}"
-        ),
-        format!(
-            "the edit of check `{check}` changes its parameters or the steps that already ran; it takes effect when the \
+    text!(
+        "правка проверки `{check}` меняет её параметры или набор уже выполненных шагов; она подействует, \
+             когда проверка начнётся заново: labrun step --again {check}",
+        "the edit of check `{check}` changes its parameters or the steps that already ran; it takes effect when the \
              check restarts: labrun step --again {check}"
-        ),
     )
 }
 
@@ -170,7 +154,7 @@ mod tests {
     }
 
     fn retitle(step: &mut Step) {
-        step.title = both("иначе", "otherwise");
+        step.title = text!("иначе", "otherwise");
     }
 
     #[test]

@@ -206,10 +206,10 @@ mod tests {
     }
 
     fn step(id: &str, verdict: Verdict) -> StepResult {
-        let reason = (verdict != Verdict::Pass).then(|| texts::displayed("why"));
+        let reason = (verdict != Verdict::Pass).then(|| Text::of("why"));
         StepResult {
             id: id.to_owned(),
-            title: texts::displayed(format!("{id} done")),
+            title: Text::of(format!("{id} done")),
             action: "sql".to_owned(),
             definition: None,
             verdict,
@@ -281,7 +281,7 @@ mod tests {
         let lab = lab();
         let ids: Vec<String> = named_steps(&lab.parts[1].checks[0].check.steps, "").map(|(_, id)| id).collect();
         let results =
-            results(&lab, Verdict::Pass, texts::displayed("expected `count == 3`"), vec![step(&ids[0], Verdict::Fail)]);
+            results(&lab, Verdict::Pass, Text::of("expected `count == 3`"), vec![step(&ids[0], Verdict::Fail)]);
         let listed = listing(&lab, &results, None);
         let states: Vec<State> = listed[1].checks[0].steps.iter().map(|step| step.state).collect();
         assert_eq!(states[0], State::Done(Verdict::Fail));

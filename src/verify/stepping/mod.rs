@@ -19,13 +19,14 @@ pub mod show;
 pub use explained::{Explained, ExplainedTarget, Limit};
 
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::text;
 use labrun_record::{Run, texts};
 
 /// The notes about a run in step-by-step mode.
 fn notes(run: &Run) -> Vec<Text> {
-    let mut notes = vec![texts::both(
+    let mut notes = vec![text!(
         "пошаговый прогон: длительность пауз между шагами выбирал пользователь",
-        "this run was controlled step by step; the time between two steps depended on the user",
+        "this run was controlled step by step; the time between two steps depended on the user"
     )];
     let checks = run.parts.iter().flat_map(|part| &part.checks);
     let open = [texts::not_reached(), texts::unfinished(), texts::interrupted()];
@@ -36,15 +37,15 @@ fn notes(run: &Run) -> Vec<Text> {
         .collect();
     if !unverified.is_empty() {
         let unverified = unverified.join("`, `");
-        notes.push(texts::both(
-            format!("эти проверки не завершены и ничего не доказывают: `{unverified}`"),
-            format!("these checks were not completed and prove nothing: `{unverified}`"),
+        notes.push(text!(
+            "эти проверки не завершены и ничего не доказывают: `{unverified}`",
+            "these checks were not completed and prove nothing: `{unverified}`"
         ));
     }
     for (check, step) in checks.flat_map(|check| check.steps.iter().map(move |step| (check, step))) {
         for try_ in &step.earlier {
             let name = format!("{}/{}", check.id, step.id);
-            notes.push(texts::each(|lang| {
+            notes.push(Text::each(|lang| {
                 let why = try_.reason.as_ref().map(|reason| reason.get(lang)).unwrap_or_default();
                 match lang {
                     Lang::Ru => {

@@ -17,8 +17,8 @@ use labrun_attach::Interpreter;
 use labrun_deploy::Deployment;
 use labrun_lab as lab;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::{Check, Loaded};
-use labrun_record::texts::{both, displayed};
 use labrun_record::{Event, Run, StepResult};
 
 /// The deployment of a session.
@@ -34,7 +34,7 @@ impl SessionTarget {
     fn read(&self, old: &Loaded) -> Result<Loaded, Text> {
         let loaded = lab::load(&old.source).map_err(|error| invalid_lab(&error))?;
         let loaded = match &self.interpreter {
-            Some(interpreter) => interpreter.interpret(&loaded).map_err(displayed)?.0,
+            Some(interpreter) => interpreter.interpret(&loaded).map_err(Text::of)?.0,
             None => loaded,
         };
         match &old.checks_from {
@@ -141,21 +141,21 @@ impl Session {
 
     /// Whether the edited lab is compatible with this deployment.
     fn fits(&self, new: &Loaded) -> Result<(), Text> {
-        let differences = self.on.deployment.differs_from(new).map_err(displayed)?;
+        let differences = self.on.deployment.differs_from(new).map_err(Text::of)?;
         if !differences.is_empty() {
-            let differences = differences.join("; ");
-            return Err(both(
-                format!("правка требует нового развёртывания: {differences}"),
-                format!("the edit needs a new deployment: {differences}"),
+            let differences = Text::join(&differences, "; ");
+            return Err(text!(
+                "правка требует нового развёртывания: {differences}",
+                "the edit needs a new deployment: {differences}"
             ));
         }
         let backend = self.on.deployment.backend();
         let lacking = new.lab.faults().find_map(|fault| Some((fault, backend.lacks(fault)?)));
         lacking.map_or(Ok(()), |(fault, why)| {
             let fault = fault.word();
-            Err(both(
-                format!("развёртывание не поддерживает сбой `{fault}`: {why}"),
-                format!("this deployment does not support the fault `{fault}`: {why}"),
+            Err(text!(
+                "развёртывание не поддерживает сбой `{fault}`: {why}",
+                "this deployment does not support the fault `{fault}`: {why}"
             ))
         })
     }
@@ -167,9 +167,9 @@ impl Session {
             Request::All => Ok(Goal::All),
             Request::To(target) => match last_of(&self.shared.lab.get().lab, target) {
                 Some(_) => Ok(Goal::To(target.clone())),
-                None => Err(both(
-                    format!("нет части, проверки или шага `{target}`; список: labrun steps"),
-                    format!("there is no part, check or step `{target}`; `labrun steps` lists them"),
+                None => Err(text!(
+                    "нет части, проверки или шага `{target}`; список: labrun steps",
+                    "there is no part, check or step `{target}`; `labrun steps` lists them"
                 )),
             },
             _ => Ok(Goal::Stay),
@@ -183,13 +183,10 @@ impl Session {
         let at = |id: &str| checks.iter().position(|other| other.id == id);
         match (at(check), at(&place.check.id)) {
             (Some(to), Some(here)) if to <= here => Ok(()),
-            (Some(_), _) => Err(both(
-                format!("проверка `{check}` ещё не начата"),
-                format!("check `{check}` has not been started yet"),
-            )),
-            (None, _) => Err(both(
-                format!("проверки `{check}` нет; список: labrun steps"),
-                format!("there is no check `{check}`; `labrun steps` lists them"),
+            (Some(_), _) => Err(text!("проверка `{check}` ещё не начата", "check `{check}` has not been started yet")),
+            (None, _) => Err(text!(
+                "проверки `{check}` нет; список: labrun steps",
+                "there is no check `{check}`; `labrun steps` lists them"
             )),
         }
     }
@@ -242,9 +239,9 @@ impl StepControl for Session {
                     Ok(()) => return BeforeStep::Restart(self.restart_from(check.clone())),
                     Err(why) => Some(why),
                 },
-                Request::Again(None) => Some(both(
+                Request::Again(None) => Some(text!(
                     "повторять нечего: последний шаг пройден; перезапустить проверку: labrun step --again ПРОВЕРКА",
-                    "there is nothing to repeat, because the last step passed; to restart a check: labrun step --again CHECK",
+                    "there is nothing to repeat, because the last step passed; to restart a check: labrun step --again CHECK"
                 )),
                 other => self.goal_for(other).map(|goal| self.shared.lock().goal = goal).err(),
             };
@@ -313,9 +310,9 @@ fn invalid_lab(error: &lab::LabError) -> Text {
     let first = error.diagnostics.iter().find(|finding| !finding.warning);
     let place = |finding: &lab::Diagnostic| finding.place().map(|place| format!("{place}: ")).unwrap_or_default();
     let words = first.map(|finding| format!("{}{}", place(finding), finding.message)).unwrap_or_default();
-    both(
-        format!("в изменённой лаборатории есть ошибки, запрос не выполнен: {words} (все ошибки: labrun validate)"),
-        format!("the edited lab has errors, so the request was rejected: {words} (all errors: labrun validate)"),
+    text!(
+        "в изменённой лаборатории есть ошибки, запрос не выполнен: {words} (все ошибки: labrun validate)",
+        "the edited lab has errors, so the request was rejected: {words} (all errors: labrun validate)"
     )
 }
 
@@ -324,8 +321,8 @@ fn idle_note(patience: Duration) -> Text {
         short @ 0..60 => (format!("{short} с"), format!("{short} s")),
         long => (format!("{} мин", long / 60), format!("{} min", long / 60)),
     };
-    both(
-        format!("сессия завершилась, потому что {ru} не было команд"),
-        format!("the session ended because there was no command for {en}"),
+    text!(
+        "сессия завершилась, потому что {ru} не было команд",
+        "the session ended because there was no command for {en}"
     )
 }

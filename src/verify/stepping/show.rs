@@ -69,8 +69,9 @@ fn limit(limit: Option<&Limit>, lang: Lang) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use labrun_lab::Text;
     use labrun_lab::model::{Preview, StepAction};
-    use labrun_record::texts::{both, displayed};
+    use labrun_lab::text;
     use serde_json::{Value, json};
 
     fn preview(action: Value) -> Preview {
@@ -82,9 +83,9 @@ mod tests {
         Explained {
             scope: "failover/failover/stop".into(),
             place: (5, 13),
-            check: both("Лидер остановлен под нагрузкой", "The leader is stopped under load"),
-            proves: both("Кластер переживает остановку", "The cluster survives the stop"),
-            title: both("Лидер остановлен", "The leader is stopped"),
+            check: text!("Лидер остановлен под нагрузкой", "The leader is stopped under load"),
+            proves: text!("Кластер переживает остановку", "The cluster survives the stop"),
+            title: text!("Лидер остановлен", "The leader is stopped"),
             kind: "fault".into(),
             action: data,
             summary,
@@ -107,12 +108,12 @@ mod tests {
         Explained {
             scope: "replication/replication/sql-2".into(),
             place: (1, 4),
-            title: both("", ""),
+            title: text!("", ""),
             kind: "sql".into(),
             action: data,
             summary,
             code,
-            targets: vec![ExplainedTarget::missing("leader", displayed("no node holds the leader key"))],
+            targets: vec![ExplainedTarget::missing("leader", Text::of("no node holds the leader key"))],
             known: vec![("rows_before".into(), "3".into())],
             require: vec![],
             expect: vec!["count == 1".into(), "rows_before == 3".into()],

@@ -74,7 +74,7 @@ fn print(view: &ClusterView) -> String {
     }
     for (what, lines) in [("disagreement", &view.disagreements), ("error", &view.troubles)] {
         for line in lines {
-            text.push_str(&format!("{what}: {line}\n"));
+            text.push_str(&format!("{what}: {}\n", line.en()));
         }
     }
     text.trim_end().to_owned()

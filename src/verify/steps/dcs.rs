@@ -5,13 +5,13 @@ use serde_json::{Value, json};
 use super::http::{admitted, url};
 use super::{ActionResult, Attempt, StepEnv, Trouble, bounded, cluster, target};
 use crate::Observation;
+use labrun_lab::locale::english;
 use labrun_lab::model::DcsStep;
-use labrun_lab::{expr, localized};
+use labrun_lab::{Text, expr, text};
 use labrun_observe::dcs::is_shown_by_rest;
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{DcsKey, ObserveError};
 use labrun_record::Source;
-use labrun_record::texts::displayed;
 
 /// The longest text that a fact shows, in characters.
 const MAX_OUTPUT: usize = 20_000;
@@ -53,7 +53,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult {
         answer: None,
         caveat: None,
-        unmet: answer.as_ref().err().map(|error| displayed(error).into()),
+        unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
             value,
@@ -67,7 +67,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
 /// The same for an attached cluster whose store is not known.
 async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
     if step.delete || step.server.is_some() || !is_shown_by_rest(key) {
-        return Err(Trouble::NoValue(localized!(
+        return Err(Trouble::NoValue(text!(
             "для этого шага с ключом `{key}` нужен доступ к хранилищу, а его серверы не указаны",
             "this step with the key `{key}` needs access to the store, but its servers are not named"
         )));
@@ -88,7 +88,7 @@ async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult {
         answer: None,
         caveat: None,
-        unmet: answer.as_ref().err().map(|error| displayed(error).into()),
+        unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
             value,
@@ -106,7 +106,7 @@ fn output(answer: &Answer) -> String {
         Ok((None, _)) => "(no such key)".to_owned(),
         Ok((Some(key), children)) if key.data.is_empty() => children.join("\n"),
         Ok((Some(key), _)) => key.data.clone(),
-        Err(error) => error.to_string(),
+        Err(error) => english(error),
     }
 }
 
@@ -120,7 +120,7 @@ fn value(answer: &Answer) -> Value {
             "role": null,
         }),
         Err(error) => {
-            json!({ "exists": false, "value": null, "owner": 0, "children": [], "role": null, "error": error.to_string() })
+            json!({ "exists": false, "value": null, "owner": 0, "children": [], "role": null, "error": english(error) })
         }
     }
 }

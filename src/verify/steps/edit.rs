@@ -6,7 +6,7 @@ use super::{ActionResult, Attempt, StepEnv, Trouble, target};
 use crate::Observation;
 use labrun_deploy::BackendKind;
 use labrun_lab::model::EditStep;
-use labrun_lab::{expr, localized};
+use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 use labrun_topology::edit;
 
@@ -18,16 +18,16 @@ pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
     let plan =
         deployment.plan.nodes.iter().find(|plan| plan.name == node && deployment.kind() != BackendKind::Attached);
     let Some(file) = plan.and_then(|plan| Some(plan.config()?.path.clone())) else {
-        return Err(Trouble::NoValue(localized!(
+        return Err(Trouble::NoValue(text!(
             "`edit` меняет только файлы агентов и etcd, которые создал labrun; у {node} такого файла нет",
             "`edit` changes only the files that labrun created for agents and etcd; {node} has no such file"
         )));
     };
-    let failed = |why: String| Trouble::Infra(format!("{file} on {node}: {why}"));
-    let old = env.world.read_config(&node, &file).await.map_err(|error| failed(error.to_string()))?;
+    let failed = |why: Text| Trouble::Infra(text!("{file} on {node}: {why}"));
+    let old = env.world.read_config(&node, &file).await.map_err(|error| failed(Text::of(&error)))?;
     let new = edit::apply(&old, &set).map_err(failed)?;
     if let Some(new) = &new {
-        env.world.write_config(&node, &file, new).await.map_err(|error| failed(error.to_string()))?;
+        env.world.write_config(&node, &file, new).await.map_err(|error| failed(Text::of(&error)))?;
     }
     let observation = Observation {
         output: EditStep::masked_yaml(&set),

@@ -10,11 +10,10 @@ use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded, target};
 use crate::Observation;
 use labrun_deploy::{ExecOutput, ProgramEnd};
-use labrun_lab::locale::in_each;
 use labrun_lab::model::{ExecStep, Step, Text};
-use labrun_lab::{expr, localized};
+use labrun_lab::{expr, localized, text};
 use labrun_record::Source;
-use labrun_record::texts::{and, both};
+use labrun_record::texts::and;
 
 /// The longest output in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
@@ -37,26 +36,25 @@ pub(super) async fn run(
         waited = limit.elapsed().min(limit.time);
     });
     let end = env.world.exec(&target.node, &argv, give_up).await;
-    let end = end.map_err(|error| Trouble::Infra(format!("{} on {}: {error}", argv.join(" "), target.node)))?;
+    let end = end.map_err(|error| Trouble::Infra(text!("{} on {}: {error}", argv.join(" "), target.node)))?;
     let (program, node) = (argv.first().map_or("", String::as_str), &target.node);
     let late = |then: Text| {
-        let words = in_each(|| {
-            localized!("программа `{program}` не завершилась за {}", "`{program}` did not end within {}", shown(waited))
-        });
+        let words =
+            text!("программа `{program}` не завершилась за {}", "`{program}` did not end within {}", shown(waited));
         Some(Unmet::from(and(words, " ", &then)))
     };
     let (unmet, ran) = match end {
         ProgramEnd::Killed(ran) => {
-            (late(both("и была остановлена", "and was killed")), ExecOutput { code: None, ..ran })
+            (late(text!("и была остановлена", "and was killed")), ExecOutput { code: None, ..ran })
         }
         ProgramEnd::Lost => {
-            (late(both("и, возможно, ещё работает", "and may still be running")), ExecOutput::default())
+            (late(text!("и, возможно, ещё работает", "and may still be running")), ExecOutput::default())
         }
         // With `code == 127`, a step tests that a program is missing.
         ProgramEnd::Exited(ran)
             if ran.start_error().is_some() && !mentions(whole, "127") && !mentions(whole, "126") =>
         {
-            let words = in_each(|| {
+            let words = Text::each(|_| {
                 let why = ran.start_error().unwrap_or_default();
                 localized!(
                     "команду `{program}` не удалось выполнить на {node}: {why}",
@@ -92,8 +90,8 @@ pub(crate) fn failure(ran: &ExecOutput) -> Option<Text> {
     let last = ran.stderr.trim_end().lines().last().map(|line| format!(": {}", line.trim())).unwrap_or_default();
     match ran.code {
         Some(0) => None,
-        Some(code) => Some(both(format!("код завершения {code}{last}"), format!("exit code {code}{last}"))),
-        None => Some(both(format!("завершён сигналом{last}"), format!("terminated by a signal{last}"))),
+        Some(code) => Some(text!("код завершения {code}{last}", "exit code {code}{last}")),
+        None => Some(text!("завершён сигналом{last}", "terminated by a signal{last}")),
     }
 }
 

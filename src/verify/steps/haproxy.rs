@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use super::{ActionResult, Attempt, StepEnv, target};
 use crate::Observation;
+use labrun_lab::Text;
 use labrun_lab::expr;
+use labrun_lab::locale::english;
 use labrun_lab::model::HaproxyStep;
 use labrun_observe::table;
 use labrun_observe::{ObserveError, ProxyView, ServerView};
 use labrun_record::Source;
-use labrun_record::texts::displayed;
 
 pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
     let selector = expr::render(&step.on, &env.context())?;
@@ -19,7 +20,7 @@ pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult {
         answer: None,
         caveat: None,
-        unmet: answer.as_ref().err().map(|error| displayed(error).into()),
+        unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
         observation: observation(&target.node, answer, env),
     })
 }
@@ -28,7 +29,7 @@ pub(crate) fn observation(node: &str, answer: Result<ProxyView, ObserveError>, e
     let deployment = env.world.deployment();
     let path = deployment.statistics_page().csv();
     let url = super::http::url(node, &path, env);
-    let output = answer.as_ref().map_or_else(ToString::to_string, print);
+    let output = answer.as_ref().map_or_else(english, print);
     let view = answer.unwrap_or_default();
     Observation {
         node: Some(node.to_owned()),

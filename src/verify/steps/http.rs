@@ -11,14 +11,14 @@ use super::limit::{Limit, TRY_LIMIT};
 use super::target::{self, Target};
 use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded};
 use crate::Observation;
-use labrun_lab::localized;
+use labrun_lab::locale::english;
 use labrun_lab::model::Text;
 use labrun_lab::steps::{HttpStep, HttpTls, secrets_in};
+use labrun_lab::text;
 use labrun_observe::http::{Answer, Call, Failure, Transport, basic_credentials};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ObserveError, tls};
 use labrun_record::Source;
-use labrun_record::texts::{both, displayed};
 
 /// The longest body in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
@@ -39,7 +39,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     // HTTP has no other way to cancel a request than to close its connection.
     let answer = limit.unless_stopped(send(&call, is_safe, &target.node, env, limit.time)).await.unwrap_or_else(|_| {
         let (what, ms) = (format!("{} {}", call.method, call.url()), limit.elapsed().min(limit.time).as_millis());
-        Err(Failure { error: ObserveError::TimedOut { what, ms }, was_connected: true })
+        Err(Failure { error: ObserveError::TimedOut { what: Text::Same(what), ms }, was_connected: true })
     });
     let is_unanswered = answer.as_ref().is_err_and(|failure| failure.was_connected);
     let caveat = (is_unanswered && !is_safe).then_some(Caveat::UnansweredWrite);
@@ -55,8 +55,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
         None => Some(answer.body.clone()),
     });
     let missing = pattern.filter(|pattern| response.is_some_and(|answer| !pattern.is_match(&answer.body)));
-    let missing = missing
-        .map(|pattern| both(format!("в ответе нет `{pattern}`"), format!("the body does not match `{pattern}`")));
+    let missing = missing.map(|pattern| text!("в ответе нет `{pattern}`", "the body does not match `{pattern}`"));
     Ok(ActionResult {
         answer: counted,
         caveat,
@@ -101,7 +100,7 @@ pub(crate) async fn prepare(step: &HttpStep, env: &StepEnv<'_>) -> Result<Prepar
     headers.extend(credentials.iter().map(|credentials| ("Authorization".to_owned(), format!("Basic {credentials}"))));
     env.recorder.hide(shown.take_secrets().into_iter().chain(credentials));
     let pattern = request.expect_body.as_deref().map(Regex::new).transpose();
-    let pattern = pattern.map_err(|error| Trouble::NoValue(format!("`expect_body`: {error}")))?;
+    let pattern = pattern.map_err(|error| Trouble::NoValue(text!("`expect_body`: {error}")))?;
     let target = target::resolve(&request.on, env.world).await?;
     let (address, is_side) = port(&target.node, request.port.as_deref(), env)?;
     let mut curl = shown.curl_arguments();
@@ -123,9 +122,7 @@ fn port(node: &str, name: Option<&str>, env: &StepEnv<'_>) -> Result<(SocketAddr
         Some((address, node.side == Some(address)))
     });
     let name = name.unwrap_or_default();
-    found.ok_or_else(|| {
-        Trouble::NotThere(both(format!("у {node} нет порта `{name}`"), format!("{node} has no port `{name}`")))
-    })
+    found.ok_or_else(|| Trouble::NotThere(text!("у {node} нет порта `{name}`", "{node} has no port `{name}`")))
 }
 
 /// The transport for `tls`. Adds the arguments with which `curl` does the same.
@@ -141,20 +138,20 @@ fn encrypted(
         return Ok(Transport::Tls(host, tls::config().map_err(Trouble::Infra)?));
     }
     if options.any_issuer {
-        return Ok(Transport::Tls(host, tls::with_any_issuer().map_err(Trouble::Infra)?));
+        return Ok(Transport::Tls(host, tls::with_any_issuer().map_err(|why| Trouble::Infra(Text::Same(why)))?));
     }
     let (path, pem) = match &options.ca {
         Some(path) => {
-            let file = env.library.map(|library| library.file(path)).transpose().map_err(|finding| finding.to_string());
-            let missing = || localized!("в папке лабораторной нет такого файла", "the lab's folder has no such file");
+            let file = env.library.map(|library| library.file(path)).transpose().map_err(Text::of);
+            let missing = || text!("в папке лабораторной нет такого файла", "the lab's folder has no such file");
             (path.clone(), file.and_then(|file| Ok(file.flatten().ok_or_else(missing)?.text.clone())))
         }
         None => {
             let path = env.world.deployment().authority_file();
-            (path.display().to_string(), std::fs::read_to_string(&path).map_err(|error| error.to_string()))
+            (path.display().to_string(), std::fs::read_to_string(&path).map_err(Text::of))
         }
     };
-    let config = pem.and_then(|pem| tls::trusting(&pem)).map_err(|why| Trouble::NoValue(format!("{path}: {why}")))?;
+    let config = pem.and_then(|pem| tls::trusting(&pem)).map_err(|why| Trouble::NoValue(text!("{path}: {why}")))?;
     curl.extend(["--cacert".to_owned(), path]);
     Ok(Transport::Tls(host, config))
 }
@@ -168,7 +165,7 @@ pub(super) fn url(node: &str, path: &str, env: &StepEnv<'_>) -> String {
 /// A rejected login or certificate says nothing about the cluster, so it ends the step without a verdict about it.
 pub(super) fn admitted<T>(answer: &Result<T, ObserveError>) -> Result<(), Trouble> {
     match answer {
-        Err(error) if error.is_about_access() => Err(Trouble::Infra(error.to_string())),
+        Err(error) if error.is_about_access() => Err(Trouble::Infra(Text::of(error))),
         _ => Ok(()),
     }
 }
@@ -179,15 +176,14 @@ pub(super) fn unmet(
     answer: &Result<Answer, ObserveError>,
 ) -> Option<Text> {
     match (wanted, answer) {
-        (Some(wanted), Ok(answer)) if answer.status != wanted => Some(both(
-            format!("ожидался код ответа {wanted}, получен {}", answer.status),
-            format!("expected status {wanted}, got {}", answer.status),
-        )),
+        (Some(wanted), Ok(answer)) if answer.status != wanted => {
+            Some(text!("ожидался код ответа {wanted}, получен {}", "expected status {wanted}, got {}", answer.status))
+        }
         (None, Ok(answer)) if answer.status >= 400 && !asked.contains("status") => {
-            Some(both(format!("код ответа {}", answer.status), format!("status {}", answer.status)))
+            Some(text!("код ответа {}", "status {}", answer.status))
         }
         (_, Ok(_)) => None,
-        (_, Err(error)) => Some(displayed(error)),
+        (_, Err(error)) => Some(Text::of(error)),
     }
 }
 
@@ -197,7 +193,7 @@ pub(super) fn output(answer: &Result<Answer, ObserveError>) -> String {
             let pretty = answer.json().and_then(|json| serde_json::to_string_pretty(&json).ok());
             format!("HTTP {}\n{}", answer.status, pretty.as_deref().unwrap_or(answer.body.trim_end()))
         }
-        Err(error) => error.to_string(),
+        Err(error) => english(error),
     }
 }
 
@@ -207,7 +203,7 @@ pub(super) fn value(node: &str, answer: &Result<Answer, ObserveError>) -> Value 
             let body = answer.json().unwrap_or_else(|| json!(answer.body));
             json!({ "status": answer.status, "body": body, "node": node, "error": null })
         }
-        Err(error) => json!({ "status": null, "body": null, "node": node, "error": error.to_string() }),
+        Err(error) => json!({ "status": null, "body": null, "node": node, "error": english(error) }),
     }
 }
 

@@ -9,6 +9,7 @@ use crate::Cancel;
 use crate::deadlines::millis;
 use labrun_lab::locale;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_record::texts;
 
 /// The time of an attempt in a step without `within`. In other steps, a server that is silent for this time may be gone.
@@ -55,5 +56,5 @@ pub(crate) fn shown(time: Duration) -> String {
 
 /// The reason of a step that has observed nothing.
 pub fn no_answer() -> Text {
-    texts::both("ответа в срок не было", "there was no answer within the time limit")
+    text!("ответа в срок не было", "there was no answer within the time limit")
 }

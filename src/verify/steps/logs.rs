@@ -10,8 +10,9 @@ use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, bounded, target};
 use crate::Observation;
 use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
+use labrun_lab::locale::english;
 use labrun_lab::model::LogsStep;
-use labrun_lab::{expr, localized};
+use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 
 /// The default for the maximum number of lines in a fact.
@@ -44,7 +45,7 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
     };
     let read = env.world.logs(&target.node, part, &mut take).await;
     let end = read.map_err(|error| {
-        Trouble::Infra(localized!(
+        Trouble::Infra(text!(
             "не удалось прочитать журнал {}: {error}",
             "cannot read the log of {}: {error}",
             target.node
@@ -52,7 +53,7 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
     })?;
     let found = lines.end();
     let node = env.world.deployment().node(&target.node);
-    let path = node.map(|node| node.log()).unwrap_or_default();
+    let path = node.map(|node| english(node.log())).unwrap_or_default();
     let is_missing = match node.map(|node| &node.location) {
         // Rotation drops old lines.
         Some(NodeLocation::Dir(_)) => bytes < end || (end == 0 && !std::path::Path::new(&path).exists()),
@@ -110,10 +111,15 @@ struct Found {
 }
 
 impl Lines {
-    fn new(pattern: Option<&str>, last: usize) -> Result<Lines, String> {
+    fn new(pattern: Option<&str>, last: usize) -> Result<Lines, Text> {
         let built = pattern.map(|pattern| {
             let built = RegexBuilder::new(pattern).size_limit(PATTERN_SIZE).build();
-            built.map_err(|error| format!("`{pattern}` is not a valid regular expression: {error}"))
+            built.map_err(|error| {
+                text!(
+                    "`{pattern}` — неверное регулярное выражение: {error}",
+                    "`{pattern}` is not a valid regular expression: {error}"
+                )
+            })
         });
         let pattern = built.transpose()?;
         let (line, kept) = (Vec::new(), VecDeque::new());
@@ -205,7 +211,7 @@ mod tests {
 
     #[test]
     fn an_invalid_or_too_large_pattern_is_rejected() {
-        assert!(Lines::new(Some("("), 1).err().unwrap().contains("not a valid regular expression"));
+        assert!(Lines::new(Some("("), 1).err().unwrap().en().contains("not a valid regular expression"));
         assert!(Lines::new(Some("(a{1000}){1000}"), 1).is_err(), "the memory of a pattern is limited");
     }
 }

@@ -32,7 +32,6 @@ use super::{Observation, chaos};
 use labrun_lab::expr::ExprError;
 use labrun_lab::model::{Step, StepAction, Text, WorkloadStep};
 use labrun_lab::{Library, expr};
-use labrun_record::texts;
 use limit::Limit;
 use sessions::KeptSessions;
 
@@ -90,7 +89,7 @@ impl Unmet {
     pub fn text(&self) -> Text {
         let words = self.condition.as_ref().map_or(&self.words, |condition| &condition.reason);
         match &self.detail {
-            Some(detail) => texts::each(|lang| format!("{} ({})", words.get(lang), detail.get(lang))),
+            Some(detail) => Text::each(|lang| format!("{} ({})", words.get(lang), detail.get(lang))),
             None => words.clone(),
         }
     }
@@ -102,9 +101,9 @@ pub enum Trouble {
     /// The target does not exist (yet): the system under test is not in the expected state.
     NotThere(Text),
     /// An expression of the step has no value.
-    NoValue(String),
+    NoValue(Text),
     /// An infrastructure error.
-    Infra(String),
+    Infra(Text),
 }
 
 /// The result of one attempt.
@@ -112,7 +111,7 @@ pub type Attempt = Result<ActionResult, Trouble>;
 
 impl From<ExprError> for Trouble {
     fn from(error: ExprError) -> Trouble {
-        Trouble::NoValue(error.to_string())
+        Trouble::NoValue(Text::of(&error))
     }
 }
 

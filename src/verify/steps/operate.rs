@@ -12,9 +12,10 @@ use crate::Observation;
 use crate::terminal::one_line;
 use labrun_lab::expr;
 use labrun_lab::model::{OperateStep, Operation, Text};
+use labrun_lab::text;
 use labrun_observe::http::{Answer, rejection};
 use labrun_record::Source;
-use labrun_record::texts::{and, both};
+use labrun_record::texts::and;
 
 /// The longest body in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
@@ -34,9 +35,10 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
         None => None,
     };
     if to.as_ref().is_some_and(|to| to.node == target.node) {
-        return Err(Trouble::NotThere(both(
-            format!("переключение с {0} на {0} невозможно", target.node),
-            format!("a switchover from {} to itself is impossible", target.node),
+        return Err(Trouble::NotThere(text!(
+            "переключение с {0} на {0} невозможно",
+            "a switchover from {} to itself is impossible",
+            target.node
         )));
     }
     let set = step.set.as_ref().map(|set| expr::eval_all(&Value::Object(set.clone()), &context)).transpose()?;

@@ -9,8 +9,9 @@ use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::roles::{self, Answer};
 use labrun_lab::expr;
-use labrun_lab::locale::in_each;
+use labrun_lab::locale::{self, Lang};
 use labrun_lab::model::{RoleGroup, Step};
+use labrun_lab::text;
 use labrun_record::Source;
 
 pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
@@ -23,7 +24,10 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
         }
     }
     if answers.is_empty() {
-        return Err(Trouble::NoValue("the deployment has no roles of services; deploy the lab again".to_owned()));
+        return Err(Trouble::NoValue(text!(
+            "в развёртывании нет ролей сервисов; разверните лабораторную заново",
+            "the deployment has no roles of services; deploy the lab again"
+        )));
     }
     let names = env.world.deployment().role_groups().flat_map(|group| group.matches.keys()).map(String::as_str);
     let holders =
@@ -37,14 +41,12 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
         Answer::Failed(_) | Answer::Unmatched(_) => !mentions(step, RoleGroup::UNKNOWN),
         other => matches!(other, Answer::Unasked(_)),
     });
-    let unmet = in_doubt.map(|(node, answer)| Unmet {
-        is_undefined: true,
-        ..in_each(|| answer.doubt(node).unwrap_or_default()).into()
-    });
+    let unmet =
+        in_doubt.map(|(node, answer)| Unmet { is_undefined: true, ..answer.doubt(node).unwrap_or_default().into() });
     let caveat = matches!(in_doubt, Some((_, Answer::Failed(_)))).then_some(Caveat::UnknownRole);
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
-    let observation =
-        Observation { node: None, role: None, source, output: roles::print(&answers) + &counts(step, env), value };
+    let output = locale::within(Lang::En, || roles::print(&answers) + &counts(step, env));
+    let observation = Observation { node: None, role: None, source, output, value };
     Ok(ActionResult { answer: None, observation, caveat, unmet })
 }
 

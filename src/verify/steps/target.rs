@@ -7,10 +7,10 @@ use crate::world::World;
 use labrun_lab::clusters::{self, STANDBY_LEADER};
 use labrun_lab::entry_points::{self, MAIN};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::{ROLES, pooler};
 use labrun_observe::ClusterView;
 use labrun_observe::plain::PRIMARY;
-use labrun_record::texts::{both, displayed};
 use labrun_topology::Service;
 
 /// The target node of a step, with its state at that time.
@@ -34,9 +34,9 @@ pub fn scope<'w>(cluster: Option<&str>, world: &'w dyn World) -> Result<&'w str,
     match cluster {
         Some(cluster) => deployment.clusters().into_iter().find(|known| *known == cluster).ok_or_else(|| {
             let known = deployment.clusters().join(", ");
-            Trouble::NotThere(both(
-                format!("в развёртывании нет кластера `{cluster}` (есть: {known})"),
-                format!("the deployment has no cluster `{cluster}` (its clusters: {known})"),
+            Trouble::NotThere(text!(
+                "в развёртывании нет кластера `{cluster}` (есть: {known})",
+                "the deployment has no cluster `{cluster}` (its clusters: {known})"
             ))
         }),
         None => Ok(&deployment.plan.scope),
@@ -76,10 +76,7 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
     let first = |node: Option<&labrun_deploy::DeployedNode>, what: &str| {
         let name = node.map(|node| node.name.clone());
         name.map(Target::without_role).ok_or_else(|| {
-            Trouble::NotThere(both(
-                format!("в развёртывании нет узла {what}"),
-                format!("the deployment has no {what} node"),
-            ))
+            Trouble::NotThere(text!("в развёртывании нет узла {what}", "the deployment has no {what} node"))
         })
     };
     match selector {
@@ -89,7 +86,7 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
         "dcs" | "dcs_leader" | "dcs_follower"
             if deployment.kind() == labrun_deploy::BackendKind::Attached && deployment.dcs_nodes().next().is_none() =>
         {
-            return Err(Trouble::NoValue(labrun_lab::localized!(
+            return Err(Trouble::NoValue(labrun_lab::text!(
                 "у labrun нет доступа к серверам хранилища",
                 "labrun has no access to the store's servers"
             )));
@@ -110,9 +107,9 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
             let known: Vec<&str> = deployment.nodes.iter().map(|node| node.name.as_str()).collect();
             if !deployment.has_postgres() {
                 let known = known.join(", ");
-                return Err(Trouble::NotThere(both(
-                    format!("нет узла `{selector}` (есть: {known})"),
-                    format!("there is no node `{selector}` (the nodes: {known})"),
+                return Err(Trouble::NotThere(text!(
+                    "нет узла `{selector}` (есть: {known})",
+                    "there is no node `{selector}` (the nodes: {known})"
                 )));
             }
             let others = deployment.roles_in_clusters();
@@ -121,9 +118,9 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
                 false => ROLES.into_iter().chain(others.iter().map(String::as_str)).collect(),
             };
             let (known, roles) = (known.join(", "), roles.join(", "));
-            Err(Trouble::NotThere(both(
-                format!("`{selector}` не роль и не узел (роли: {roles}; узлы: {known})"),
-                format!("`{selector}` is neither a role nor a node (roles: {roles}; nodes: {known})"),
+            Err(Trouble::NotThere(text!(
+                "`{selector}` не роль и не узел (роли: {roles}; узлы: {known})",
+                "`{selector}` is neither a role nor a node (roles: {roles}; nodes: {known})"
             )))
         }
     }
@@ -145,7 +142,7 @@ pub async fn resolve_session(selector: &str, world: &dyn World) -> Result<(Targe
         let name = target.node.clone();
         return Ok((target, name));
     }
-    let found = world.deployment().entry_point(selector).map_err(|error| Trouble::NotThere(displayed(error)))?;
+    let found = world.deployment().entry_point(selector).map_err(|error| Trouble::NotThere(Text::of(error)))?;
     let (node, name) = (found.0.name.clone(), entry_points::split(selector).map_or(MAIN, |(_, name)| name));
     let at = if name == MAIN { node.clone() } else { format!("{node}:{name}") };
     Ok((Target::without_role(node), at))
@@ -153,11 +150,9 @@ pub async fn resolve_session(selector: &str, world: &dyn World) -> Result<(Targe
 
 /// Explains that clients cannot write through an entry point of HAProxy, because its health check selects standbys.
 pub fn accepts_no_writes(entry_point: &str, check: &str) -> Text {
-    both(
-        format!("точка входа `{entry_point}` не принимает запись: её проверка `{check}` выбирает реплики"),
-        format!(
-            "the entry point `{entry_point}` accepts no writes, because its health check `{check}` selects standbys"
-        ),
+    text!(
+        "точка входа `{entry_point}` не принимает запись: её проверка `{check}` выбирает реплики",
+        "the entry point `{entry_point}` accepts no writes, because its health check `{check}` selects standbys"
     )
 }
 
@@ -170,67 +165,62 @@ async fn in_ensemble(roles: &[&str], world: &dyn World) -> Result<Target, Troubl
         }
     }
     let (what, dcs) = (roles[0], world.deployment().dcs().name());
-    Err(Trouble::NotThere(both(
-        format!("ни один сервер {dcs} не сообщает роль {what}"),
-        format!("no {dcs} server reports the role {what}"),
+    Err(Trouble::NotThere(text!(
+        "ни один сервер {dcs} не сообщает роль {what}",
+        "no {dcs} server reports the role {what}"
     )))
 }
 
 /// The node with the role, according to both the DCS and the node, or why there is none.
 pub fn node_of_role(role: &str, view: &ClusterView) -> Result<String, Text> {
-    let trouble = || view.troubles.first().map(|trouble| format!(" ({trouble})")).unwrap_or_default();
+    let trouble = || view.troubles.first().map(|trouble| text!(" ({trouble})")).unwrap_or_default();
     match role {
         "leader" if view.is_plain => view.leader.clone().ok_or_else(|| match view.primaries().join(", ") {
-            none if none.is_empty() => both(
-                format!("ни один сервер не принимает записи{}", trouble()),
-                format!("no server is a primary{}", trouble()),
-            ),
-            several => both(
-                format!("лидера нет: записи принимают несколько серверов ({several})"),
-                format!("there is no leader, but several primaries ({several})"),
+            none if none.is_empty() => {
+                text!("ни один сервер не принимает записи{}", "no server is a primary{}", trouble())
+            }
+            several => text!(
+                "лидера нет: записи принимают несколько серверов ({several})",
+                "there is no leader, but several primaries ({several})"
             ),
         }),
-        "sync_standby" if view.is_plain => view.sync_standbys.first().cloned().ok_or_else(|| {
-            both(
-                format!("нет ни одной синхронной реплики{}", trouble()),
-                format!("no standby is synchronous{}", trouble()),
-            )
-        }),
+        "sync_standby" if view.is_plain => view
+            .sync_standbys
+            .first()
+            .cloned()
+            .ok_or_else(|| text!("нет ни одной синхронной реплики{}", "no standby is synchronous{}", trouble())),
         "leader" => {
-            let leader = view.leader.clone().ok_or_else(|| {
-                both(
-                    format!("ключ лидера никем не занят{}", trouble()),
-                    format!("no node holds the leader key{}", trouble()),
-                )
-            })?;
+            let leader = view
+                .leader
+                .clone()
+                .ok_or_else(|| text!("ключ лидера никем не занят{}", "no node holds the leader key{}", trouble()))?;
             match view.member(&leader) {
                 Some(member) if member.primary => Ok(leader),
-                Some(member) => Err(both(
-                    format!("{leader} держит ключ лидера, но не действует как primary: он {}", member.state),
-                    format!("{leader} holds the leader key, but does not act as primary: it is {}", member.state),
+                Some(member) => Err(text!(
+                    "{leader} держит ключ лидера, но не действует как primary: он {}",
+                    "{leader} holds the leader key, but does not act as primary: it is {}",
+                    member.state
                 )),
-                None => Err(both(
-                    format!("в ключе лидера указан {leader}, но такого узла в развёртывании нет"),
-                    format!("the leader key contains {leader}, which is not a node of this deployment"),
+                None => Err(text!(
+                    "в ключе лидера указан {leader}, но такого узла в развёртывании нет",
+                    "the leader key contains {leader}, which is not a node of this deployment"
                 )),
             }
         }
         STANDBY_LEADER => {
             let leader = view.members.iter().find(|member| member.role == STANDBY_LEADER);
             leader.map(|member| member.node.clone()).ok_or_else(|| {
-                both(
-                    format!("ни один узел не лидер резервного кластера{}", trouble()),
-                    format!("no node is the leader of a standby cluster{}", trouble()),
+                text!(
+                    "ни один узел не лидер резервного кластера{}",
+                    "no node is the leader of a standby cluster{}",
+                    trouble()
                 )
             })
         }
         "sync_standby" => {
             let named = view.sync_standbys.first().cloned();
             named.ok_or_else(|| {
-                both(
-                    format!("в ключе sync нет ни одной реплики{}", trouble()),
-                    format!("the sync key lists no standby{}", trouble()),
-                )
+                text!("в ключе sync нет ни одной реплики{}", "the sync key lists no standby{}", trouble())
             })
         }
         _ => {
@@ -246,15 +236,15 @@ pub fn node_of_role(role: &str, view: &ClusterView) -> Result<String, Text> {
 }
 
 /// Says that no node is a replica, and which nodes are down.
-fn no_replica(view: &ClusterView, trouble: &str) -> Text {
+fn no_replica(view: &ClusterView, trouble: &Text) -> Text {
     let down = view.members.iter().filter(|member| member.role == "down").map(|member| member.node.as_str());
     let down: Vec<&str> = down.collect();
-    let (ru, en) = match down.as_slice() {
-        [] => (trouble.to_owned(), trouble.to_owned()),
-        [one] => (format!(": {one} не работает"), format!(": {one} is down")),
-        several => (format!(": {} не работают", several.join(", ")), format!(": {} are down", several.join(", "))),
+    let why = match down.as_slice() {
+        [] => trouble.clone(),
+        [one] => text!(": {one} не работает", ": {one} is down"),
+        several => text!(": {} не работают", ": {} are down", several.join(", ")),
     };
-    both(format!("сейчас нет ни одной реплики{ru}"), format!("no node is a replica at the moment{en}"))
+    text!("сейчас нет ни одной реплики{why}", "no node is a replica at the moment{why}")
 }
 
 impl Target {
@@ -348,7 +338,7 @@ mod tests {
 
     #[test]
     fn a_rejected_login_does_not_hide_a_known_role() {
-        let mut rejected = ClusterView { access_trouble: Some("HTTP 401".to_owned()), ..healthy() };
+        let mut rejected = ClusterView { access_trouble: Some("HTTP 401".into()), ..healthy() };
         assert!(with_role("leader", &rejected).is_ok_and(|target| target.node == "a"));
         rejected.leader = None;
         assert!(matches!(with_role("leader", &rejected), Err(Trouble::Infra(_))));

@@ -11,7 +11,7 @@ use regex::{Captures, Regex};
 use serde_json::{Map, Value, json};
 
 use labrun_lab::expr::{self, ExprError};
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// The field of a result that describes its truncated fields.
 const PARTIAL: &str = "partial";
@@ -57,12 +57,8 @@ pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, E
         None => Ok(judged),
         Some((field, note)) => {
             let (kept, all, unit) = (&note["kept"], &note["of"], note["unit"].as_str().unwrap_or_default());
-            let unit = if unit == "items" {
-                localized!("элементов", "items")
-            } else {
-                localized!("байт", "bytes")
-            };
-            let message = localized!(
+            let unit = if unit == "items" { text!("элементов", "items") } else { text!("байт", "bytes") };
+            let message = text!(
                 "поле `{field}` обрезано ({unit}: {kept} из {all})",
                 "`{field}` is truncated ({kept} of {all} {unit})"
             );

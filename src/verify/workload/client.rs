@@ -11,6 +11,7 @@ use super::record::Record;
 use super::statement::{self, Addresses};
 use crate::Cancel;
 use crate::world::Dial;
+use labrun_lab::Text;
 use labrun_observe::SqlError;
 use labrun_record::history::{Action, Op, Outcome};
 use labrun_record::outage::clients::NO_ANSWER;
@@ -84,7 +85,7 @@ impl Schedule {
 
 impl Client {
     /// Runs until it is cancelled, and completes an operation in progress. The error is that of the history file.
-    pub async fn run(self, stop: Cancel) -> Result<(), String> {
+    pub async fn run(self, stop: Cancel) -> Result<(), Text> {
         let mut links: Vec<Link> = self.nodes.iter().map(|_| Link::Closed).collect();
         let mut current = 0;
         let mut count = u64::from(self.number);
@@ -102,7 +103,7 @@ impl Client {
 
     /// Sends one operation to `node`, on the existing or a new session. While the session is being opened, the client
     /// moves on if it has other nodes.
-    async fn once(&self, node: &str, link: &mut Link, count: u64) -> Result<NextNode, String> {
+    async fn once(&self, node: &str, link: &mut Link, count: u64) -> Result<NextNode, Text> {
         let patience = if self.nodes.len() > 1 { NEXT_NODE_AFTER } else { Duration::MAX };
         let session = match link.session(|| self.open(node), patience).await {
             Some(Ok(session)) => session,
@@ -155,13 +156,13 @@ impl Client {
     }
 
     /// Records that an operation is about to be sent; its outcome is still unknown.
-    fn invoke(&self, count: u64) -> Result<Op, String> {
+    fn invoke(&self, count: u64) -> Result<Op, Text> {
         let registers = u64::from(self.shared.registers);
         let key = (registers > 0).then(|| u32::try_from(count % registers).unwrap_or(0) + 1);
         self.shared.record.invoke(&self.path, self.number, self.action, key)
     }
 
-    fn end(&self, op: Op, outcome: Outcome) -> Result<(), String> {
+    fn end(&self, op: Op, outcome: Outcome) -> Result<(), Text> {
         self.shared.record.end(Op { done_us: self.shared.record.now_us(), outcome, ..op })
     }
 }

@@ -10,6 +10,8 @@ use std::thread::JoinHandle;
 
 use tokio::sync::oneshot;
 
+use labrun_lab::Text;
+use labrun_lab::text;
 use labrun_record::history::Line;
 
 /// How many lines may wait for the disk: a few seconds at 2,000 operations per second. If there are more, the clients wait.
@@ -29,7 +31,7 @@ enum Entry {
 /// Appends lines. After the first error, all later calls fail, which ends the workloads.
 pub struct HistoryLog {
     mode: WriteMode,
-    failed: Arc<Mutex<Option<String>>>,
+    failed: Arc<Mutex<Option<Text>>>,
 }
 
 /// How lines are written.
@@ -63,17 +65,17 @@ impl HistoryLog {
     }
 
     /// Appends a line. It is written soon, after all earlier lines.
-    pub fn write(&self, line: Line) -> Result<(), String> {
+    pub fn write(&self, line: Line) -> Result<(), Text> {
         self.hand_in(Entry::Line(line, None))
     }
 
     /// Appends a line and calls `then` when it is written; never, if writing fails.
-    pub fn write_then(&self, line: Line, then: impl FnOnce(Line) + Send + 'static) -> Result<(), String> {
+    pub fn write_then(&self, line: Line, then: impl FnOnce(Line) + Send + 'static) -> Result<(), Text> {
         self.hand_in(Entry::Line(line, Some(Box::new(then))))
     }
 
     /// Waits until all lines are written and their callbacks have run.
-    pub async fn settle(&self) -> Result<(), String> {
+    pub async fn settle(&self) -> Result<(), Text> {
         let (settled, wait) = oneshot::channel();
         self.hand_in(Entry::Settled(settled))?;
         // If the writer has ended, it has stored the reason.
@@ -81,7 +83,7 @@ impl HistoryLog {
         self.failed().map_or(Ok(()), Err)
     }
 
-    fn hand_in(&self, entry: Entry) -> Result<(), String> {
+    fn hand_in(&self, entry: Entry) -> Result<(), Text> {
         if let Some(why) = self.failed() {
             return Err(why);
         }
@@ -92,12 +94,16 @@ impl HistoryLog {
                 write(vec![entry], &mut **out, &self.failed)
             }
         };
-        let gone = || self.failed().unwrap_or_else(|| "the thread that writes the history has ended".to_owned());
+        let gone = || {
+            self.failed().unwrap_or_else(|| {
+                text!("поток, который пишет историю, завершился", "the thread that writes the history has ended")
+            })
+        };
         if handed_in { Ok(()) } else { Err(gone()) }
     }
 
     /// The first error, if there was one.
-    pub fn failed(&self) -> Option<String> {
+    pub fn failed(&self) -> Option<Text> {
         self.failed.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
@@ -113,13 +119,13 @@ impl Drop for HistoryLog {
     }
 }
 
-fn keep(failed: &Mutex<Option<String>>, error: &io::Error) {
-    let why = format!("the history could not be written: {error}");
+fn keep(failed: &Mutex<Option<Text>>, error: &io::Error) {
+    let why = text!("не удалось записать историю: {error}", "the history could not be written: {error}");
     failed.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(why);
 }
 
 /// Writes until the queue is closed or an error occurs; then the remaining entries are dropped.
-fn write_all(entries: &Receiver<Entry>, out: &mut dyn Write, failed: &Mutex<Option<String>>) {
+fn write_all(entries: &Receiver<Entry>, out: &mut dyn Write, failed: &Mutex<Option<Text>>) {
     while let Ok(first) = entries.recv() {
         let more: Vec<Entry> = entries.try_iter().take(BATCH - 1).collect();
         if !write(std::iter::once(first).chain(more).collect(), out, failed) {
@@ -130,7 +136,7 @@ fn write_all(entries: &Receiver<Entry>, out: &mut dyn Write, failed: &Mutex<Opti
 
 /// Writes `entries`. An error is stored before the entries are dropped, because dropping them wakes those who wait for
 /// them.
-fn write(entries: Vec<Entry>, out: &mut dyn Write, failed: &Mutex<Option<String>>) -> bool {
+fn write(entries: Vec<Entry>, out: &mut dyn Write, failed: &Mutex<Option<Text>>) -> bool {
     if let Err(error) = lines(&entries).and_then(|text| out.write_all(&text)) {
         keep(failed, &error);
         return false;
@@ -212,7 +218,7 @@ mod tests {
     }
 
     /// Sends the stored error when it is dropped.
-    struct Dropped(Arc<Mutex<Option<String>>>, std::sync::mpsc::Sender<Option<String>>);
+    struct Dropped(Arc<Mutex<Option<Text>>>, std::sync::mpsc::Sender<Option<Text>>);
 
     impl Drop for Dropped {
         fn drop(&mut self) {

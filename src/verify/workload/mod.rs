@@ -40,10 +40,10 @@ use super::world::World;
 use super::{Cancel, Canceller, Observation, cancellation};
 use labrun_lab::expr;
 use labrun_lab::model::{HttpStep, WorkloadStart};
+use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
 use labrun_record::history::{Action, Judgement, Kind, Line, Outcome};
-use labrun_record::texts::{both, displayed};
 
 pub use self::shown::{print, value_of as value};
 
@@ -69,7 +69,7 @@ pub struct Workloads {
 /// Running clients; each ends with the error of the history file, if there was one.
 struct Running {
     stop: Canceller,
-    clients: Vec<JoinHandle<Result<(), String>>>,
+    clients: Vec<JoinHandle<Result<(), Text>>>,
 }
 
 struct Workload {
@@ -113,7 +113,7 @@ impl Workloads {
     /// Recreates the table on the leader and starts the clients.
     pub async fn start(&self, start: &WorkloadStart, env: &StepEnv<'_>) -> Attempt {
         if self.running().contains(&start.name) {
-            return Err(Trouble::NoValue(format!("workload `{}` is already running", start.name)));
+            return Err(Trouble::NoValue(text!("workload `{}` is already running", start.name)));
         }
         if let Some(commands) = &start.commands {
             return Box::pin(self.start_commands(start, commands, env)).await;
@@ -124,7 +124,7 @@ impl Workloads {
         let table = expr::render(&start.table, &env.context())?;
         if !statement::is_table_name(&table) {
             let words = "is not a valid table name (at most 53 lower-case letters, digits and `_`)";
-            return Err(Trouble::NoValue(format!("`{table}` {words}")));
+            return Err(Trouble::NoValue(text!("`{table}` {words}")));
         }
         let resolved = resolve(start, env.world.deployment())?;
         let leader = match start.clusters.first() {
@@ -132,12 +132,13 @@ impl Workloads {
             None => writable(env.world).await?,
         };
         let session = env.world.dial().open(&leader.node, TABLE_LIMIT).await;
-        let session = session.map_err(|error| Trouble::NotThere(displayed(error)))?;
+        let session = session.map_err(|error| Trouble::NotThere(Text::of(error)))?;
         let made = session.run(&statement::prepare(&table, start.registers())).await;
         made.map_err(|error| {
-            Trouble::NotThere(both(
-                format!("таблицу {table} на {} создать не удалось: {error}", leader.node),
-                format!("table {table} could not be created on {}: {error}", leader.node),
+            Trouble::NotThere(text!(
+                "таблицу {table} на {} создать не удалось: {error}",
+                "table {table} could not be created on {}: {error}",
+                leader.node
             ))
         })?;
         let output = shown::started(start, &table, &resolved, (start.interval(), give_up(start)));
@@ -231,7 +232,7 @@ impl Workloads {
         table: &str,
         paths: Vec<String>,
         env: &StepEnv<'_>,
-        spawn: impl FnOnce(Arc<Record>, Cancel) -> Vec<JoinHandle<Result<(), String>>>,
+        spawn: impl FnOnce(Arc<Record>, Cancel) -> Vec<JoinHandle<Result<(), Text>>>,
     ) -> Result<(), Trouble> {
         let (began_us, table) = (self.recorder.now_us(), table.to_owned());
         let begin =
@@ -292,7 +293,7 @@ impl Workloads {
             let mut all = self.lock();
             let known = all.keys().cloned().collect::<Vec<_>>().join("`, `");
             let workload = all.get_mut(name);
-            let missing = || Trouble::NoValue(format!("workload `{name}` was not started (started: `{known}`)"));
+            let missing = || Trouble::NoValue(text!("workload `{name}` was not started (started: `{known}`)"));
             workload.ok_or_else(missing)?.running.take()
         };
         let Some(Running { stop, clients }) = running else { return Ok(()) };
@@ -303,7 +304,7 @@ impl Workloads {
             match client.await {
                 Ok(Ok(())) => {}
                 Ok(Err(why)) => trouble = Some(why),
-                Err(panicked) => trouble = Some(format!("a client failed: {panicked}")),
+                Err(panicked) => trouble = Some(text!("a client failed: {panicked}")),
             }
         }
         let at_us = self.recorder.now_us();
@@ -346,17 +347,18 @@ impl Workloads {
         let read =
             async { world.dial().open(&leader.node, TABLE_LIMIT).await?.run(&statement::read_back(&table)).await };
         let output = read.await.map_err(|error| {
-            Trouble::NotThere(both(
-                format!("{table} не удалось прочитать с {}: {error}", leader.node),
-                format!("{table} could not be read on {}: {error}", leader.node),
+            Trouble::NotThere(text!(
+                "{table} не удалось прочитать с {}: {error}",
+                "{table} could not be read on {}: {error}",
+                leader.node
             ))
         })?;
         let ids: Option<Vec<u64>> =
             output.rows.iter().map(|row| row.first().and_then(Option::as_deref)?.parse().ok()).collect();
         let ids = ids.ok_or_else(|| {
-            Trouble::NotThere(both(
-                format!("в {table} есть строки, записанные не нагрузкой"),
-                format!("{table} contains rows that no workload wrote"),
+            Trouble::NotThere(text!(
+                "в {table} есть строки, записанные не нагрузкой",
+                "{table} contains rows that no workload wrote"
             ))
         })?;
         Ok((leader.node, ids))
@@ -389,7 +391,7 @@ impl Workloads {
     fn judge(&self, name: &str, stored: Option<&[u64]>) -> Attempt {
         let mut all = self.lock();
         let Some(workload) = all.get_mut(name) else {
-            return Err(Trouble::NoValue(format!("workload `{name}` was not started")));
+            return Err(Trouble::NoValue(text!("workload `{name}` was not started")));
         };
         let record = &workload.record;
         let (ops, fault) = (record.ops(), record.fault());

@@ -7,7 +7,8 @@ use labrun_deploy::Deployment;
 use labrun_lab::entry_points::{MAIN, split};
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::pooler;
-use labrun_record::texts::{and, both, displayed};
+use labrun_lab::{Text, text};
+use labrun_record::texts::and;
 
 /// A path: its name, and the nodes that a client on it may use, in the order in which it tries them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,44 +48,44 @@ pub(super) fn resolve(start: &WorkloadStart, deployment: &Deployment) -> Result<
                 let proxy = &deployment.proxy().ok_or_else(no_proxy)?.name;
                 let at = match split(path) {
                     Some((_, name)) if name != MAIN => {
-                        deployment.entry_point(path).map_err(|error| Trouble::NotThere(displayed(error)))?;
+                        deployment.entry_point(path).map_err(|error| Trouble::NotThere(Text::of(error)))?;
                         format!("{proxy}:{name}")
                     }
                     _ => proxy.clone(),
                 };
                 let check = deployment.reads_only(path);
                 if let Some(check) = check.as_ref().filter(|_| start.readers == 0) {
-                    let no_readers = both("читателей у нагрузки нет", "the workload has no readers");
+                    let no_readers = text!("читателей у нагрузки нет", "the workload has no readers");
                     return Err(Trouble::NotThere(and(accepts_no_writes(path, check), "; ", &no_readers)));
                 }
                 resolved.push(WorkloadPath { name: path.clone(), nodes: vec![at], is_read_only: check.is_some() });
             }
             (other, _) => {
-                return Err(Trouble::NoValue(format!(
+                return Err(Trouble::NoValue(text!(
                     "`{other}` is not a path of a workload (`proxy`, `proxy:NAME`, `pooler`, `direct`, `each`, `entries`)"
                 )));
             }
         }
     }
     match resolved.is_empty() {
-        true => Err(Trouble::NoValue(format!("workload `{}` has no paths", start.name))),
+        true => Err(Trouble::NoValue(text!("workload `{}` has no paths", start.name))),
         false => Ok(resolved),
     }
 }
 
 fn no_pooler() -> Trouble {
-    Trouble::NotThere(both("в развёртывании нет узла pgbouncer", "the deployment has no pgbouncer node"))
+    Trouble::NotThere(text!("в развёртывании нет узла pgbouncer", "the deployment has no pgbouncer node"))
 }
 
 fn no_pooler_named(name: &str) -> Trouble {
-    Trouble::NotThere(both(
-        format!("в развёртывании нет узла pgbouncer `{name}`"),
-        format!("the deployment has no pgbouncer node `{name}`"),
+    Trouble::NotThere(text!(
+        "в развёртывании нет узла pgbouncer `{name}`",
+        "the deployment has no pgbouncer node `{name}`"
     ))
 }
 
 fn no_proxy() -> Trouble {
-    Trouble::NotThere(both("в развёртывании нет узла haproxy", "the deployment has no haproxy node"))
+    Trouble::NotThere(text!("в развёртывании нет узла haproxy", "the deployment has no haproxy node"))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::journal::HistoryLog;
 use crate::recorder::Recorder;
+use labrun_lab::Text;
 use labrun_lab::model::WorkloadStart;
 use labrun_record::history::{Action, Line, Op, Outcome};
 
@@ -70,7 +71,7 @@ impl Record {
     }
 
     /// Records that an operation is about to be sent, and returns it with an unknown outcome.
-    pub fn invoke(&self, path: &str, client: u32, action: Action, key: Option<u32>) -> Result<Op, String> {
+    pub fn invoke(&self, path: &str, client: u32, action: Action, key: Option<u32>) -> Result<Op, Text> {
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let (path, sent_us) = (path.to_owned(), self.now_us());
         let (workload, way) = (self.workload.clone(), path.clone());
@@ -80,7 +81,7 @@ impl Record {
     }
 
     /// Records the outcome of an operation, and counts it when the line is written.
-    pub fn end(&self, op: Op) -> Result<(), String> {
+    pub fn end(&self, op: Op) -> Result<(), Text> {
         let state = Arc::clone(&self.state);
         self.log.write_then(Line::End { workload: self.workload.clone(), op }, move |line| {
             let Line::End { op, .. } = line else { return };
@@ -103,7 +104,7 @@ impl Record {
     }
 
     /// Records that a fault is being injected into `node`. Only the first one divides the counts.
-    pub fn mark_fault(&self, at_us: u64, node: &str) -> Result<(), String> {
+    pub fn mark_fault(&self, at_us: u64, node: &str) -> Result<(), Text> {
         let is_first = {
             let mut state = self.lock();
             let is_first = state.fault.is_none();

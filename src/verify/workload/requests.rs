@@ -11,6 +11,8 @@ use super::client::Schedule;
 use super::record::Record;
 use super::shown::{self, About};
 use crate::{Cancel, Recorder};
+use labrun_lab::Text;
+use labrun_lab::locale::english;
 use labrun_lab::model::WorkloadStart;
 use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::table;
@@ -45,7 +47,7 @@ pub(super) struct Expected {
 
 impl Requests {
     /// Runs the client with this number until it is cancelled. The error is that of the history file.
-    pub async fn run(self: Arc<Self>, number: u32, stop: Cancel) -> Result<(), String> {
+    pub async fn run(self: Arc<Self>, number: u32, stop: Cancel) -> Result<(), Text> {
         let mut next = self.schedule.first(number);
         while let Some(after) = self.schedule.wait(next, &self.record, &stop).await {
             next = after;
@@ -64,9 +66,9 @@ impl Expected {
         let Answer { status, body, .. } = match answer {
             Ok(answer) => answer,
             Err(Failure { error, was_connected: true }) => {
-                return Outcome::Indeterminate { why: mask(error.to_string()) };
+                return Outcome::Indeterminate { why: mask(english(error)) };
             }
-            Err(Failure { error, .. }) => return rejected("connect", mask(error.to_string())),
+            Err(Failure { error, .. }) => return rejected("connect", mask(english(error))),
         };
         if self.status.map_or(status >= 400, |wanted| status != wanted) {
             return rejected(&status.to_string(), format!("status {status}"));
@@ -147,7 +149,7 @@ mod tests {
     use super::*;
 
     fn outcome(expected: &Expected, answer: Result<(u16, &str), bool>) -> String {
-        let error = ObserveError::TimedOut { what: String::new(), ms: 1 };
+        let error = ObserveError::TimedOut { what: Text::default(), ms: 1 };
         let answer = answer.map(|(status, body)| Answer { status, body: body.to_owned(), ..Answer::default() });
         match expected.outcome(answer.map_err(|was_connected| Failure { error, was_connected }), &|text| text) {
             Outcome::Acked { by, .. } => format!("acked {}", by.node),

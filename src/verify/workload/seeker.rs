@@ -16,6 +16,7 @@ use super::identity::Identities;
 use super::statement;
 use crate::Cancel;
 use crate::world::Session;
+use labrun_lab::Text;
 use labrun_observe::{SqlError, SqlOutput};
 use labrun_record::history::{Action, Op, Outcome, Server};
 use labrun_record::outage::clients::NO_ANSWER;
@@ -52,7 +53,7 @@ struct Found {
 
 impl Seeker {
     /// Runs until it is cancelled, and completes a write in progress. The error is that of the history file.
-    pub async fn run(self, stop: Cancel) -> Result<(), String> {
+    pub async fn run(self, stop: Cancel) -> Result<(), Text> {
         let mut current: Option<Found> = None;
         let mut spacing = None;
         let mut next = self.shared.schedule.first(self.number);
@@ -92,7 +93,7 @@ impl Seeker {
     }
 
     /// Sends one write, and returns the session for the next one.
-    async fn write(&self, found: Found, spacing: Option<Duration>) -> Result<Option<Found>, String> {
+    async fn write(&self, found: Found, spacing: Option<Duration>) -> Result<Option<Found>, Text> {
         let op = self.invoke()?;
         let statement = statement::identified_write(&self.shared.table, op.id, &self.path);
         let other = async {
@@ -136,7 +137,7 @@ impl Seeker {
 
     /// Waits for a primary other than `busy`, the node with a write in progress. Without one, every failed attempt is a write
     /// that could not be sent. Without a `spacing`, the attempts at one address do not overlap.
-    async fn find(&self, busy: Option<&str>, spacing: Option<Duration>) -> Result<Found, String> {
+    async fn find(&self, busy: Option<&str>, spacing: Option<Duration>) -> Result<Found, Text> {
         let mut idle: Vec<Option<Box<dyn Session>>> = self.targets.iter().map(|_| None).collect();
         let mut attempts = FuturesUnordered::new();
         let mut next = Instant::now();
@@ -198,11 +199,11 @@ impl Seeker {
         Ok(Found { place, session, node, is_primary: probed.is_primary, took: began.elapsed() })
     }
 
-    fn invoke(&self) -> Result<Op, String> {
+    fn invoke(&self) -> Result<Op, Text> {
         self.shared.record.invoke(&self.path, self.number, Action::Write, None)
     }
 
-    fn end(&self, op: Op, outcome: Outcome) -> Result<(), String> {
+    fn end(&self, op: Op, outcome: Outcome) -> Result<(), Text> {
         self.shared.record.end(Op { done_us: self.shared.record.now_us(), outcome, ..op })
     }
 }

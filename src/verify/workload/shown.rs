@@ -7,12 +7,12 @@ use serde_json::{Map, Value, json};
 use super::paths::WorkloadPath;
 use super::{Judged, requests};
 use labrun_lab::model::{Text, WorkloadCommands, WorkloadStart};
+use labrun_lab::text;
 use labrun_observe::table;
 use labrun_record::history::register::{Unknown, Violation};
 use labrun_record::history::resolution::Resolution;
 use labrun_record::history::stored::Recorded;
 use labrun_record::history::{Judgement, Kind, Linearizable, Losses, Op, Overlap, PathJudgement, Reads};
-use labrun_record::texts::both;
 
 /// The maximum number of ids in a list.
 const MOST_IDS: usize = 100;
@@ -188,15 +188,11 @@ pub(super) fn split_brain(judged: &Judged) -> Option<Text> {
     let Overlap { older, newer, from_us, to_us, .. } =
         overlaps.iter().max_by_key(|overlap| overlap.to_us - overlap.from_us)?;
     let ms = (to_us - from_us) / 1000;
-    Some(both(
-        format!(
-            "записи одновременно подтверждали два узла: {} ещё {ms} мс после первой записи на {}",
-            older.node, newer.node
-        ),
-        format!(
-            "two nodes acknowledged writes at the same time: {} continued for {ms} ms after the first write on {}",
-            older.node, newer.node
-        ),
+    Some(text!(
+        "записи одновременно подтверждали два узла: {} ещё {ms} мс после первой записи на {}",
+        "two nodes acknowledged writes at the same time: {} continued for {ms} ms after the first write on {}",
+        older.node,
+        newer.node
     ))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use labrun_deploy::Deployment;
+use labrun_lab::locale::english;
 use labrun_observe::{SqlError, SqlOutput};
 use labrun_record::history::{Outcome, Server};
 use labrun_topology::Service;
@@ -146,7 +147,7 @@ pub fn failed(error: SqlError) -> Outcome {
         SqlError::Refused { sqlstate, message } if is_certain(&sqlstate) => {
             Outcome::Rejected { sqlstate, error: message }
         }
-        error => Outcome::Indeterminate { why: error.to_string() },
+        error => Outcome::Indeterminate { why: english(error) },
     }
 }
 
@@ -156,7 +157,7 @@ pub fn never_sent(error: &SqlError) -> Outcome {
         SqlError::Refused { sqlstate, .. } => sqlstate.clone(),
         _ => "08001".to_owned(),
     };
-    Outcome::Rejected { sqlstate, error: error.to_string() }
+    Outcome::Rejected { sqlstate, error: english(error) }
 }
 
 /// Whether an error proves that the operation had no effect. This is not so for a terminated session (57P01 and

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use labrun_deploy::{Deployment, Entry};
+use labrun_lab::text;
 use labrun_observe::{Sql, SqlError, access};
 use labrun_topology::Credentials;
 
@@ -40,7 +41,7 @@ impl Host {
         let host = self.server.host.as_str();
         let unresolved = |why: &str| SqlError::Broken {
             address: SocketAddr::from(([0, 0, 0, 0], self.port)),
-            why: format!("{host}: {why}"),
+            why: text!("{host}: {why}"),
         };
         let found = tokio::net::lookup_host((host, self.port)).await.map_err(|error| unresolved(&error.to_string()))?;
         let addresses: Vec<SocketAddr> = found.collect();

@@ -19,6 +19,7 @@ use labrun_deploy::{
 use labrun_diagnosis::{Diagnosis, Listening};
 use labrun_lab::model::{FaultKind, Operation, Text};
 use labrun_lab::pooler::CONSOLE;
+use labrun_lab::text;
 use labrun_observe::dcs::server;
 use labrun_observe::http;
 use labrun_observe::http::Answer;
@@ -68,8 +69,8 @@ impl<'a> Live<'a> {
     fn side(&self, node: &str) -> Result<SocketAddr, ObserveError> {
         let side = self.deployment.node(node).and_then(|node| node.side);
         side.ok_or_else(|| ObserveError::Unreachable {
-            what: node.to_owned(),
-            why: labrun_lab::localized!("у него нет порта HTTP", "it has no HTTP port"),
+            what: node.into(),
+            why: labrun_lab::text!("у него нет порта HTTP", "it has no HTTP port"),
         })
     }
 }
@@ -101,8 +102,8 @@ impl World for Live<'_> {
 
     async fn statistics(&self, node: &str) -> Result<ProxyView, ObserveError> {
         let page = self.side(node).map_err(|_| ObserveError::Unreachable {
-            what: labrun_lab::localized!("статистика {node}", "the statistics page of {node}"),
-            why: labrun_lab::localized!("она не настроена (`stats uri`)", "it is not configured (`stats uri`)"),
+            what: labrun_lab::text!("статистика {node}", "the statistics page of {node}"),
+            why: labrun_lab::text!("она не настроена (`stats uri`)", "it is not configured (`stats uri`)"),
         })?;
         haproxy::statistics(page, &self.deployment.statistics_page(), QUESTION_LIMIT).await
     }
@@ -167,7 +168,7 @@ impl World for Live<'_> {
         self.backend.start(node).await
     }
 
-    fn lacks(&self, kind: FaultKind) -> Option<String> {
+    fn lacks(&self, kind: FaultKind) -> Option<Text> {
         self.backend.lacks(kind)
     }
 
@@ -264,7 +265,7 @@ impl Dial for Sessions {
             .addresses
             .get(node)
             .copied()
-            .ok_or_else(|| SqlError::Broken { address: unknown, why: format!("there is no node `{node}`") })?;
+            .ok_or_else(|| SqlError::Broken { address: unknown, why: text!("there is no node `{node}`") })?;
         Ok(Box::new(match database {
             Some(database) => Sql::connect_to((address, database), &credentials, limit).await?,
             None => Sql::connect(address, &credentials, limit).await?,

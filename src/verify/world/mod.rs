@@ -122,7 +122,7 @@ pub trait World: Send + Sync {
     /// Starts a node.
     async fn start(&self, node: &str) -> Result<(), DeployError>;
     /// Why this kind of fault is not supported here, if so.
-    fn lacks(&self, kind: FaultKind) -> Option<String>;
+    fn lacks(&self, kind: FaultKind) -> Option<Text>;
     /// The processes of one group on a node.
     async fn processes(&self, node: &str, group: ProcessGroup) -> Result<Processes, DeployError>;
     /// Sends a signal to the processes of one group on a node.

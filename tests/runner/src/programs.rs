@@ -48,7 +48,7 @@ pub fn list_tests(messages: impl BufRead) -> Result<Vec<Listed>, Error> {
         let (ignored, slow) = program.ignored_here()?;
         for path in program.list(&[])? {
             let (is_ignored, is_slow) = (ignored.contains(&path), slow.contains(&path));
- tests.push(Listed { program: Rc::clone(&program), is_ignored, is_slow, path });
+            tests.push(Listed { program: Rc::clone(&program), is_ignored, is_slow, path });
         }
     }
     Ok(tests)

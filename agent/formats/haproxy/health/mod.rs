@@ -71,7 +71,8 @@ impl HealthCheck {
     /// Whether it passes only on the node that holds the leader key, if it asks Patroni's REST API.
     pub fn is_for_leader(&self) -> bool {
         let path = self.request.split(' ').nth(1).unwrap_or_default();
-        crate::health_path::HealthPath::of_get(path).is_for_leader() && self.expected.iter().any(Expect::rejects_unavailable)
+        crate::health_path::HealthPath::of_get(path).is_for_leader()
+            && self.expected.iter().any(Expect::rejects_unavailable)
     }
 }
 

@@ -14,8 +14,8 @@ use crate::{
     Backend, DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeAction, NodeCommands, NodeStatus,
     ProcessGroup, ProcessSignal, Processes, Progress, whole_node,
 };
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
+use labrun_lab::text;
 
 /// The commands of each node. A node without commands cannot be controlled.
 #[derive(Debug)]
@@ -54,10 +54,10 @@ impl Backend for CommandBackend {
         commands::act(&self.commands, node, Act::Thaw).await
     }
 
-    fn lacks(&self, kind: FaultKind) -> Option<String> {
+    fn lacks(&self, kind: FaultKind) -> Option<Text> {
         let only_nodes = kind.is_of_network() || kind.is_of_postgres();
         only_nodes.then(|| {
-            localized!(
+            text!(
                 "команды управляют только целыми узлами, но не их процессами и не сетью между ними",
                 "commands can only control whole nodes, not their processes or the network between them"
             )
@@ -68,14 +68,14 @@ impl Backend for CommandBackend {
         true
     }
 
-    fn lacks_on(&self, node: &str, action: NodeAction) -> Option<String> {
+    fn lacks_on(&self, node: &str, action: NodeAction) -> Option<Text> {
         commands::lacks_on(&self.commands, node, action)
     }
 
     async fn processes(&self, node: &str, group: ProcessGroup) -> Result<Processes, DeployError> {
         match group {
             ProcessGroup::Node => Ok(whole_node(&self.status(node).await?)),
-            _ => Err(commands::only_ports(node, localized!("получить список процессов", "list the processes"))),
+            _ => Err(commands::only_ports(node, text!("получить список процессов", "list the processes"))),
         }
     }
 
@@ -89,13 +89,13 @@ impl Backend for CommandBackend {
             (ProcessGroup::Node, ProcessSignal::Stop) => self.freeze(node).await,
             (ProcessGroup::Node, ProcessSignal::Continue) => self.thaw(node).await,
             (ProcessGroup::Node, ProcessSignal::Kill) => self.kill(node).await,
-            _ => Err(commands::only_ports(node, localized!("послать сигнал процессам", "signal processes"))),
+            _ => Err(commands::only_ports(node, text!("послать сигнал процессам", "signal processes"))),
         }
     }
 
     async fn set_network_rules(&self, rules: &[NetworkRule]) -> Result<Vec<NetworkRule>, DeployError> {
         rules.first().map_or(Ok(Vec::new()), |rule| {
-            Err(commands::only_ports(&rule.from, localized!("разорвать связь", "cut the network")))
+            Err(commands::only_ports(&rule.from, text!("разорвать связь", "cut the network")))
         })
     }
 
@@ -113,7 +113,7 @@ impl Backend for CommandBackend {
     }
 
     async fn exec_marked(&self, node: &str, _: &[String], _: &str) -> Result<ExecOutput, DeployError> {
-        Err(commands::only_ports(node, localized!("запустить программу", "run a program")))
+        Err(commands::only_ports(node, text!("запустить программу", "run a program")))
     }
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {

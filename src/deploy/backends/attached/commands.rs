@@ -12,6 +12,7 @@ use crate::backends::log::LastLines;
 use crate::{DeployError, ExecOutput, LogPart, LogSink, NodeAction, NodeCommands};
 use labrun_lab::localized;
 use labrun_lab::model::FaultKind;
+use labrun_lab::{Text, text};
 use labrun_operation::output::LimitedOutput;
 use labrun_operation::wait::Patience;
 
@@ -67,12 +68,12 @@ pub async fn act(commands: &BTreeMap<String, NodeCommands>, node: &str, act: Act
         Some(0) => Ok(()),
         code => {
             let ended = code.map_or_else(
-                || localized!("программа завершена сигналом", "a signal"),
-                |code| localized!("код завершения {code}", "exit code {code}"),
+                || text!("программа завершена сигналом", "a signal"),
+                |code| text!("код завершения {code}", "exit code {code}"),
             );
             let output = if ran.stderr.trim().is_empty() { ran.stdout } else { ran.stderr };
             Err(DeployError::process(
-                localized!("выполнить `{}` для узла {node}", "{} {node}", act.name()),
+                text!("выполнить `{}` для узла {node}", "{} {node}", act.name()),
                 format!("{ended}: {}", output.trim()),
             ))
         }
@@ -80,17 +81,17 @@ pub async fn act(commands: &BTreeMap<String, NodeCommands>, node: &str, act: Act
 }
 
 async fn run(program: &str, words: &[String], limit: Duration) -> Result<ExecOutput, DeployError> {
-    let failed = |why: String| DeployError::process(localized!("запустить {program}", "run {program}"), why);
+    let failed = |why: Text| DeployError::process(text!("запустить {program}", "run {program}"), why);
     let mut command = Command::new(program);
     command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-    let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+    let mut child = command.spawn().map_err(|error| failed(Text::of(&error)))?;
     let (out, err) = (child.stdout.take(), child.stderr.take());
     let ended = async { tokio::join!(LimitedOutput::of(out), LimitedOutput::of(err), child.wait()) };
     let ended = tokio::time::timeout(limit, ended).await;
     let (out, err, status) = ended.map_err(|_| {
-        failed(localized!("программа не завершилась за {} с", "it did not end within {} s", limit.as_secs()))
+        failed(text!("программа не завершилась за {} с", "it did not end within {} s", limit.as_secs()))
     })?;
-    let status = status.map_err(|error| failed(error.to_string()))?;
+    let status = status.map_err(|error| failed(Text::of(&error)))?;
     let ((stdout, out), (stderr, err)) = (out.end(), err.end());
     Ok(ExecOutput { code: status.code(), stdout, stderr, left_out: (out, err) })
 }
@@ -127,17 +128,17 @@ pub async fn logs(
 
 /// Passes the program's output after the first `skipped` bytes to `take`, and returns the total length.
 async fn print(program: &str, words: &[String], skipped: u64, take: &mut LogSink<'_>) -> Result<u64, DeployError> {
-    let failed = |why: String| DeployError::process(localized!("запустить {program}", "run {program}"), why);
+    let failed = |why: Text| DeployError::process(text!("запустить {program}", "run {program}"), why);
     let mut command = Command::new(program);
     command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
-    let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+    let mut child = command.spawn().map_err(|error| failed(Text::of(&error)))?;
     let Some(mut out) = child.stdout.take() else { return Ok(0) };
     let mut patience = Patience::new(LIMIT);
-    let late = || failed(localized!("программа не завершилась за {} с", "it did not end within {} s", LIMIT.as_secs()));
+    let late = || failed(text!("программа не завершилась за {} с", "it did not end within {} s", LIMIT.as_secs()));
     let (mut length, mut piece) = (0, vec![0; 64 << 10]);
     loop {
         let read = patience.wait(out.read(&mut piece)).await.ok_or_else(late)?;
-        let read = read.map_err(|error| failed(error.to_string()))?;
+        let read = read.map_err(|error| failed(Text::of(&error)))?;
         if read == 0 {
             break;
         }
@@ -148,25 +149,25 @@ async fn print(program: &str, words: &[String], skipped: u64, take: &mut LogSink
         }
     }
     // The output is closed. Wait for the program to end, or kill it.
-    patience.wait(child.wait()).await.ok_or_else(late)?.map_err(|error| failed(error.to_string()))?;
+    patience.wait(child.wait()).await.ok_or_else(late)?.map_err(|error| failed(Text::of(&error)))?;
     Ok(length)
 }
 
 /// Why actions inside a node are not possible.
-fn ports_only() -> String {
-    localized!(
+fn ports_only() -> Text {
+    text!(
         "файл с адресами даёт доступ только к портам узлов",
         "a file of endpoints gives access only to the nodes' ports"
     )
 }
 
 /// The error for an action that needs access to the inside of a node.
-pub fn only_ports(node: &str, what: String) -> DeployError {
-    DeployError::process(localized!("{what} на {node}", "{what} on {node}"), ports_only())
+pub fn only_ports(node: &str, what: Text) -> DeployError {
+    DeployError::process(text!("{what} на {node}", "{what} on {node}"), ports_only())
 }
 
 /// Why the node does not support the action, if it does not: a command for it, or for undoing it, is missing.
-pub fn lacks_on(commands: &BTreeMap<String, NodeCommands>, node: &str, action: NodeAction) -> Option<String> {
+pub fn lacks_on(commands: &BTreeMap<String, NodeCommands>, node: &str, action: NodeAction) -> Option<Text> {
     let needed: &[Act] = match action {
         NodeAction::Exec => return Some(ports_only()),
         NodeAction::Fault(FaultKind::Stop | FaultKind::Restart) => &[Act::Stop, Act::Start],
@@ -179,7 +180,7 @@ pub fn lacks_on(commands: &BTreeMap<String, NodeCommands>, node: &str, action: N
     let own = commands.get(node).cloned().unwrap_or_default();
     let missing: Vec<&str> = needed.iter().filter(|act| act.words(&own).is_empty()).map(|act| act.name()).collect();
     let example = missing.first()?;
-    Some(localized!(
+    Some(text!(
         "в файле с адресами для узла {node} не хватает команд: {}; добавьте к узлу `commands: {{{example}: \
          [ПРОГРАММА, АРГУМЕНТ, …]}}`",
         "the file of endpoints has no command to {} {node}; add `commands: {{{example}: [PROGRAM, ARGUMENT, …]}}` to the node",
@@ -210,9 +211,9 @@ mod tests {
     fn a_missing_command_is_known_in_advance() {
         let commands = with(&["true"]);
         let lacks = |node: &str, kind| lacks_on(&commands, node, NodeAction::Fault(kind)).unwrap_or_default();
-        assert!(lacks("db1", FaultKind::Stop).contains("no command to start db1; add `commands: {start: "));
-        assert!(lacks("db2", FaultKind::Stop).contains("no command to stop and start db2"));
-        assert!(lacks("db1", FaultKind::Pause).contains("freeze and thaw"));
+        assert!(lacks("db1", FaultKind::Stop).en().contains("no command to start db1; add `commands: {start: "));
+        assert!(lacks("db2", FaultKind::Stop).en().contains("no command to stop and start db2"));
+        assert!(lacks("db1", FaultKind::Pause).en().contains("freeze and thaw"));
         assert_eq!(lacks("db1", FaultKind::Heal), "");
         assert!(lacks_on(&commands, "db1", NodeAction::Exec).is_some());
     }

@@ -27,7 +27,7 @@ pub fn backend(deployment: Deployment, control: &NodeControl) -> Box<dyn Backend
 /// Creates a copy of the student's project for testing a control question.
 pub async fn trial(containers: &Containers) -> Result<Box<dyn Trial>, Text> {
     let deployment = containers.deployment();
-    let as_text = |error: DeployError| Text::Same(error.to_string());
+    let as_text = |error: DeployError| Text::of(error);
     let (subject, build) = subject::of(deployment)?;
     let dir = build.dir;
     let unread = |error: std::io::Error| Text::Same(format!("{}: {error}", dir.display()));

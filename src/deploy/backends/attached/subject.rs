@@ -8,6 +8,7 @@ use crate::trial::Subject;
 use crate::{Deployment, Placement};
 use labrun_compose::project::{Project, Reach, Service};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_topology as topology;
 
 /// How the image is built.
@@ -79,36 +80,32 @@ fn config(project: &Project, service: &Service) -> Option<(String, String)> {
 
 /// The cluster does not run in containers.
 pub fn elsewhere() -> Text {
-    both("кластер работает не в контейнерах", "the cluster does not run in containers")
+    text!("кластер работает не в контейнерах", "the cluster does not run in containers")
 }
 
 fn no_folder() -> Text {
-    both(
+    text!(
         "папка проекта не найдена, поэтому копию сделать нельзя",
-        "the project's folder was not found, so it cannot be copied",
+        "the project's folder was not found, so it cannot be copied"
     )
 }
 
 fn nothing_built() -> Text {
-    both("проект не собирает образ с PostgreSQL", "the project does not build an image with PostgreSQL")
+    text!("проект не собирает образ с PostgreSQL", "the project does not build an image with PostgreSQL")
 }
 
 fn outside(context: &str) -> Text {
-    both(
-        format!("образ собирается из {context}, а эта папка находится вне проекта"),
-        format!("the image is built from {context}, which is outside the project's folder"),
+    text!(
+        "образ собирается из {context}, а эта папка находится вне проекта",
+        "the image is built from {context}, which is outside the project's folder"
     )
 }
 
 fn variable(name: &str) -> Text {
-    both(
-        format!("аргумент сборки {name} задан переменной, значение которой неизвестно"),
-        format!("the build argument {name} comes from a variable with an unknown value"),
+    text!(
+        "аргумент сборки {name} задан переменной, значение которой неизвестно",
+        "the build argument {name} comes from a variable with an unknown value"
     )
-}
-
-fn both(ru: impl Into<String>, en: impl Into<String>) -> Text {
-    Text::Each { ru: ru.into(), en: en.into() }
 }
 
 #[cfg(test)]

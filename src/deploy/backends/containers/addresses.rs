@@ -12,7 +12,7 @@ use super::{DockerError, names};
 use crate::backends::local::addresses::{Addresses, check_published, endpoints};
 use crate::{DeployError, DeployedNode, DockerPlacement, NodeLocation};
 use labrun_engine::{Address, Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::{NodePlan, Plan};
 
 /// The networks of deployments are between 10.192.0.0 and 10.255.255.255, with 256 addresses each.
@@ -38,7 +38,7 @@ pub async fn choose(
     let free = |block: &[u8; 3]| taken.iter().all(|net| !overlaps(net, *block));
     let none = || DockerError::SubnetTaken {
         subnet: "10.192.0.0/10".into(),
-        why: localized!("свободных адресов нет", "none is free"),
+        why: text!("свободных адресов нет", "none is free"),
     };
     let block = { blocks }.find(free).ok_or_else(none)?;
     let (engine, project) = (engine.address().clone(), name.to_owned());
@@ -52,7 +52,7 @@ pub async fn check(engine: &Engine, placement: &DockerPlacement, plan: &Plan) ->
         .docker()
         .list_containers(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список контейнеров", "list containers")))?;
+        .map_err(engine.failed(text!("получить список контейнеров", "list containers")))?;
     for node in &plan.nodes {
         let name = names::container(placement, &plan.lab, &node.name);
         let called = |names: &Vec<String>| names.iter().any(|other| other.trim_start_matches('/') == name);
@@ -60,9 +60,7 @@ pub async fn check(engine: &Engine, placement: &DockerPlacement, plan: &Plan) ->
         let labels = there.labels.clone().unwrap_or_default();
         if labels.get(names::OWNER) != Some(&placement.owner) {
             return Err(DockerError::NameTaken {
-                kind: localized!("контейнер", "container"),
-                name,
-                whose: whose(&labels),
+                kind: text!("контейнер", "container"), name, whose: whose(&labels)
             }
             .into());
         }
@@ -71,15 +69,15 @@ pub async fn check(engine: &Engine, placement: &DockerPlacement, plan: &Plan) ->
 }
 
 /// Describes the owner of an object by its labels.
-pub fn whose(labels: &names::Labels) -> String {
+pub fn whose(labels: &names::Labels) -> Text {
     match (labels.get(names::OWNER), labels.get("com.docker.compose.project")) {
         (Some(owner), _) => {
-            localized!("принадлежит развёртыванию labrun {owner}", "it belongs to labrun's deployment {owner}")
+            text!("принадлежит развёртыванию labrun {owner}", "it belongs to labrun's deployment {owner}")
         }
         (None, Some(project)) => {
-            localized!("принадлежит проекту compose {project}", "it belongs to the compose project {project}")
+            text!("принадлежит проекту compose {project}", "it belongs to the compose project {project}")
         }
-        (None, None) => localized!("метки с владельцем нет", "it has no label with its owner"),
+        (None, None) => text!("метки с владельцем нет", "it has no label with its owner"),
     }
 }
 
@@ -123,7 +121,7 @@ async fn networks_are_here(engine: &Engine) -> Result<bool, EngineError> {
         return Ok(false);
     }
     let all = engine.docker().list_networks(None::<ListNetworksOptions>).await;
-    let all = all.map_err(engine.failed(localized!("получить список сетей", "list networks")))?;
+    let all = all.map_err(engine.failed(text!("получить список сетей", "list networks")))?;
     let bridges = all.iter().filter_map(|network| network.options.as_ref()?.get("com.docker.network.bridge.name"));
     Ok({ bridges }.any(|bridge| Path::new("/sys/class/net").join(bridge).exists()))
 }
@@ -154,12 +152,9 @@ fn machine(engine: &Address) -> Result<IpAddr, DeployError> {
         Address::Ssh(_) => ssh_name(engine.machine()).unwrap_or_else(|| engine.machine().to_owned()),
         _ => engine.machine().to_owned(),
     };
-    let unknown = |why: String| DeployError::from(EngineError::unreachable(engine, format!("{name}: {why}")));
-    let mut found = (name.as_str(), 0).to_socket_addrs().map_err(|error| unknown(error.to_string()))?;
-    found
-        .next()
-        .map(|address| address.ip())
-        .ok_or_else(|| unknown(localized!("у него нет адреса", "it has no address")))
+    let unknown = |why: Text| DeployError::from(EngineError::unreachable(engine, text!("{name}: {why}")));
+    let mut found = (name.as_str(), 0).to_socket_addrs().map_err(|error| unknown(Text::of(&error)))?;
+    found.next().map(|address| address.ip()).ok_or_else(|| unknown(text!("у него нет адреса", "it has no address")))
 }
 
 /// The host name for an alias in ssh's configuration.
@@ -194,7 +189,7 @@ fn overlaps(net: &Ipv4Net, [a, b, c]: [u8; 3]) -> bool {
 
 async fn subnets(engine: &Engine) -> Result<Vec<Ipv4Net>, EngineError> {
     let all = engine.docker().list_networks(None::<ListNetworksOptions>).await;
-    let all = all.map_err(engine.failed(localized!("получить список сетей", "list networks")))?;
+    let all = all.map_err(engine.failed(text!("получить список сетей", "list networks")))?;
     let configs = all.into_iter().filter_map(|network| network.ipam?.config).flatten();
     Ok(configs.filter_map(|config| config.subnet?.parse().ok()).collect())
 }
@@ -258,8 +253,8 @@ mod tests {
     #[test]
     fn the_owner_is_read_from_the_labels() {
         let labels = |pairs: &[(&str, &str)]| pairs.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect();
-        assert!(whose(&labels(&[(names::OWNER, "vm:/out/x")])).contains("vm:/out/x"));
-        assert!(whose(&labels(&[("com.docker.compose.project", "lab1")])).contains("lab1"));
-        assert!(whose(&labels(&[])).contains("no label"));
+        assert!(whose(&labels(&[(names::OWNER, "vm:/out/x")])).en().contains("vm:/out/x"));
+        assert!(whose(&labels(&[("com.docker.compose.project", "lab1")])).en().contains("lab1"));
+        assert!(whose(&labels(&[])).en().contains("no label"));
     }
 }

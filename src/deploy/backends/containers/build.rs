@@ -13,7 +13,7 @@ use super::names::Labels;
 use crate::DeployError;
 use crate::trial::Steps;
 use labrun_engine::Engine;
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 
 pub use super::context::pack;
 
@@ -83,12 +83,12 @@ async fn attempt(
                 }
             }
             Err(Error::DockerStreamError { error }) if !error.contains("no space left on device") => {
-                return Err(failed(tag.to_owned(), error, last, agent).into());
+                return Err(failed(tag.to_owned(), Text::Same(error), last, agent).into());
             }
             Err(Error::DockerResponseServerError { status_code: 400, message }) => {
-                return Err(failed(tag.to_owned(), message, last, agent).into());
+                return Err(failed(tag.to_owned(), Text::Same(message), last, agent).into());
             }
-            Err(error) => return Err(engine.failed(localized!("собрать {tag}", "build {tag}"))(error).into()),
+            Err(error) => return Err(engine.failed(text!("собрать {tag}", "build {tag}"))(error).into()),
         }
     }
     Ok(steps)
@@ -110,19 +110,19 @@ fn keep(last: &mut VecDeque<String>, line: &str) {
     last.push_back(format!("  {line}"));
 }
 
-fn failed(image: String, why: String, last: VecDeque<String>, agent: Option<&Path>) -> DockerError {
+fn failed(image: String, why: Text, last: VecDeque<String>, agent: Option<&Path>) -> DockerError {
     let help = match agent {
-        Some(agent) if why.contains("labrun-agent") => localized!(
+        Some(agent) if why.en().contains("labrun-agent") => text!(
             "{} не работает в этом образе; используйте статически собранный: make build или LABRUN_AGENT_STATIC=ПУТЬ",
             "{} does not run in this image; use a static one: make build, or LABRUN_AGENT_STATIC=PATH",
             agent.display()
         ),
-        _ => localized!(
+        _ => text!(
             "шаг с ошибкой показан ниже; лабораторная может заменить шаблон Dockerfile своим в templates/config/",
             "see the failed step below; a lab can override the Dockerfile's template in templates/config/"
         ),
     };
-    DockerError::Build { image, why: why.trim().to_owned(), help, last: Vec::from(last).join("\n") }
+    DockerError::Build { image, why: why.en().trim().into(), help, last: Vec::from(last).join("\n") }
 }
 
 #[cfg(test)]
@@ -156,6 +156,6 @@ mod tests {
         let why = "The command '/bin/sh -c labrun-agent --version' returned a non-zero code: 127";
         let error = failed("x".into(), why.into(), VecDeque::new(), Some(Path::new("/b/labrun-agent")));
         let DockerError::Build { help, .. } = error else { panic!("{error}") };
-        assert!(help.contains("/b/labrun-agent") && help.contains("static"), "{help}");
+        assert!(help.en().contains("/b/labrun-agent") && help.en().contains("static"), "{help}");
     }
 }

@@ -13,7 +13,7 @@ use super::files::{ROOT, put};
 use super::{context, create, image, names};
 use crate::{DeployError, Progress};
 use labrun_engine::Engine;
-use labrun_lab::{kinds, localized};
+use labrun_lab::{kinds, text};
 use labrun_topology::{ConfigFile, ContainerPlan, ImagePlan};
 
 /// The most memory of a container in a graded project, in bytes.
@@ -64,7 +64,7 @@ pub async fn start(engine: &Engine, client: &Client, dir: &Path) -> Result<(Stri
     let first = networks.pop_first().unwrap_or_else(|| "none".to_owned());
     let body = body(client, provide_image(engine, client).await?, first, labels);
     create::remove(engine, &name).await.or_else(|error| if error.is_missing() { Ok(()) } else { Err(error) })?;
-    let (docker, failed) = (engine.docker(), || engine.failed(localized!("создать {name}", "create {name}")));
+    let (docker, failed) = (engine.docker(), || engine.failed(text!("создать {name}", "create {name}")));
     let options = CreateContainerOptionsBuilder::new().name(&name).build();
     docker.create_container(Some(options), body).await.map_err(failed())?;
     for network in &networks {

@@ -1,6 +1,6 @@
 //! Creates the network, volumes and containers of a deployment, unless they already exist with the same settings.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -30,8 +30,8 @@ const SECOND_NS: i64 = 1_000_000_000;
 pub async fn network(engine: &Engine, placement: &DockerPlacement) -> Result<(), DeployError> {
     let name = names::network(placement);
     let found = engine.docker().inspect_network(&name, None::<InspectNetworkOptions>).await;
-    match found.map_err(engine.failed(localized!("проверить сеть {name}", "inspect the network {name}"))) {
-        Ok(there) => return own(localized!("сеть", "network"), &name, placement, &there.labels.unwrap_or_default()),
+    match found.map_err(engine.failed(text!("проверить сеть {name}", "inspect the network {name}"))) {
+        Ok(there) => return own(text!("сеть", "network"), &name, placement, &there.labels.unwrap_or_default()),
         Err(error) if error.is_missing() => {}
         Err(error) => return Err(error.into()),
     }
@@ -49,10 +49,12 @@ pub async fn network(engine: &Engine, placement: &DockerPlacement) -> Result<(),
         .docker()
         .create_network(request)
         .await
-        .map_err(engine.failed(localized!("создать сеть {name}", "create the network {name}")))
+        .map_err(engine.failed(text!("создать сеть {name}", "create the network {name}")))
     {
         Ok(_) => Ok(()),
-        Err(EngineError::Refused { why, .. }) if why.contains("overlap") || why.contains("is already used") => {
+        Err(EngineError::Refused { why, .. })
+            if why.en().contains("overlap") || why.en().contains("is already used") =>
+        {
             Err(DockerError::SubnetTaken { subnet, why }.into())
         }
         Err(error) => Err(error.into()),
@@ -76,8 +78,8 @@ async fn volumes(
         };
         // An existing volume is returned unchanged.
         let there = engine.docker().create_volume(request).await;
-        let there = there.map_err(engine.failed(localized!("создать том {name}", "create the volume {name}")))?;
-        own(localized!("том", "volume"), &name, placement, &there.labels)?;
+        let there = there.map_err(engine.failed(text!("создать том {name}", "create the volume {name}")))?;
+        own(text!("том", "volume"), &name, placement, &there.labels)?;
     }
     Ok(())
 }
@@ -90,7 +92,7 @@ fn limited(mib: u32) -> HashMap<String, String> {
 }
 
 /// Fails if an existing object does not belong to the deployment.
-fn own(kind: String, name: &str, placement: &DockerPlacement, labels: &names::Labels) -> Result<(), DeployError> {
+fn own(kind: Text, name: &str, placement: &DockerPlacement, labels: &names::Labels) -> Result<(), DeployError> {
     if labels.get(names::OWNER) == Some(&placement.owner) {
         return Ok(());
     }
@@ -114,15 +116,14 @@ pub async fn container(
     let tag = image_of(deployment, placement, wanted);
     let image_id = image::id(engine, &tag).await?.unwrap_or_default();
     let spec = serde_json::to_vec(&(plan, &node.main, &node.side, &image_id, &placement.publish_on));
-    let spec = spec.map_err(|error| {
-        DeployError::process(localized!("записать план контейнера", "write a container's plan"), error)
-    })?;
+    let spec = spec
+        .map_err(|error| DeployError::process(text!("записать план контейнера", "write a container's plan"), error))?;
     let sources = [spec.as_slice()].into_iter().chain(program.iter().map(|(_, content)| *content));
     let recipe = image::digest(&sources.collect::<Vec<_>>());
     match engine.container(&name).inspect().await {
         Ok(there) => {
             let labels = there.config.and_then(|config| config.labels).unwrap_or_default();
-            own(localized!("контейнер", "container"), &name, placement, &labels)?;
+            own(text!("контейнер", "container"), &name, placement, &labels)?;
             let never_started =
                 there.state.is_some_and(|state| state.status == Some(ContainerStateStatusEnum::CREATED));
             // A container that was never started may lack its files, because labrun could have been killed before
@@ -141,7 +142,7 @@ pub async fn container(
     let body = body(placement, plan, node, wanted, tag, labels);
     let options = CreateContainerOptionsBuilder::new().name(&name).build();
     let made = engine.docker().create_container(Some(options), body).await;
-    made.map_err(engine.failed(localized!("создать контейнер {name}", "create the container {name}")))?;
+    made.map_err(engine.failed(text!("создать контейнер {name}", "create the container {name}")))?;
     let container = engine.container(&name);
     put(&container, &files(plan, wanted, &program), ROOT).await?;
     let certificates = certificates::of_node(deployment, plan)?;
@@ -162,7 +163,7 @@ pub async fn remove(engine: &Engine, name: &str) -> Result<(), EngineError> {
         .docker()
         .remove_container(name, Some(options))
         .await
-        .map_err(engine.failed(localized!("удалить {name}", "remove {name}")))
+        .map_err(engine.failed(text!("удалить {name}", "remove {name}")))
 }
 
 fn image_of(deployment: &Deployment, placement: &DockerPlacement, wanted: &ContainerPlan) -> String {

@@ -1,6 +1,6 @@
 //! The errors of deployments in containers, apart from the engine's own errors.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// An error of a deployment in containers.
 #[derive(Debug, thiserror::Error, miette::Diagnostic)]
@@ -20,7 +20,7 @@ pub enum DockerError {
         /// The image.
         image: String,
         /// The engine's error message.
-        why: String,
+        why: Text,
         /// Whether labrun can build a replacement.
         stand_in: bool,
     },
@@ -32,9 +32,9 @@ pub enum DockerError {
         /// The image.
         image: String,
         /// The engine's error message.
-        why: String,
+        why: Text,
         /// The remedy.
-        help: String,
+        help: Text,
         /// The last lines that the build printed.
         last: String,
     },
@@ -46,11 +46,11 @@ pub enum DockerError {
         "remove it if it is not needed, or use another name: --name OTHER")))]
     NameTaken {
         /// Container, network, volume.
-        kind: String,
+        kind: Text,
         /// Its name.
         name: String,
         /// Its owner according to its labels.
-        whose: String,
+        whose: Text,
     },
     /// Another network uses the addresses.
     #[error("{}", localized!("адреса {subnet} занимает другая сеть: {why}", 
@@ -62,7 +62,7 @@ pub enum DockerError {
         /// The addresses.
         subnet: String,
         /// The engine's error message.
-        why: String,
+        why: Text,
     },
     /// The engine is on another machine, so this machine cannot reach the nodes.
     #[error("{}", localized!(

@@ -1,6 +1,6 @@
 //! Provides the images: pulls base images, and builds the others from the lab's Dockerfiles.
 
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use std::collections::HashMap;
 use std::path::Path;
 
@@ -41,7 +41,7 @@ pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineEr
         .docker()
         .inspect_image(&name_in_engine(image))
         .await
-        .map_err(engine.failed(localized!("проверить образ {image}", "inspect the image {image}")))
+        .map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
     {
         Ok(found) => Ok(found.id),
         Err(error) if error.is_missing() => Ok(None),
@@ -55,7 +55,7 @@ pub async fn inspect_base(engine: &Engine, image: &str) -> Result<ImageInspect, 
         return Ok(ImageInspect::default());
     }
     let found = engine.docker().inspect_image(&name_in_engine(image)).await;
-    found.map_err(engine.failed(localized!("проверить образ {image}", "inspect the image {image}")))
+    found.map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
 }
 
 /// Pulls an image, unless it already exists.
@@ -73,7 +73,7 @@ pub async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Res
             Ok(info) => progress.waiting(&info.status.unwrap_or_default()),
             Err(error) => {
                 let why = reason(&error);
-                return Err(match engine.failed(localized!("скачать {image}", "pull {image}"))(error) {
+                return Err(match engine.failed(text!("скачать {image}", "pull {image}"))(error) {
                     EngineError::Refused { .. } => {
                         DockerError::NoImage { image: image.to_owned(), why, stand_in }.into()
                     }
@@ -120,7 +120,7 @@ async fn is_from(engine: &Engine, tag: &str, placement: &DockerPlacement, recipe
         .docker()
         .inspect_image(tag)
         .await
-        .map_err(engine.failed(localized!("проверить образ {tag}", "inspect the image {tag}")));
+        .map_err(engine.failed(text!("проверить образ {tag}", "inspect the image {tag}")));
     let labels = match found {
         Ok(found) => found.config.and_then(|config| config.labels).unwrap_or_default(),
         Err(error) if error.is_missing() => return Ok(false),

@@ -5,7 +5,7 @@
 //! node, with the node's name. The state file is written before anything is created; `destroy` finds the objects by
 //! their label.
 
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -46,7 +46,7 @@ pub async fn create_all(containers: &Containers, progress: &dyn Progress) -> Res
 /// Creates a copy of the deployment's first built image for testing a control question.
 pub async fn trial(containers: &Containers) -> Result<Box<dyn Trial>, Text> {
     let trial = copy(containers).await;
-    trial.map(|trial| Box::new(trial) as Box<dyn Trial>).map_err(|error| Text::Same(error.to_string()))
+    trial.map(|trial| Box::new(trial) as Box<dyn Trial>).map_err(Text::of)
 }
 
 async fn copy(containers: &Containers) -> Result<InEngine, DeployError> {
@@ -54,8 +54,8 @@ async fn copy(containers: &Containers) -> Result<InEngine, DeployError> {
     let (engine, placement) = (containers.engine().await?, place_of(deployment)?);
     let none = || {
         DeployError::process(
-            localized!("скопировать образ", "copy an image"),
-            localized!("это развёртывание не собирает образы", "the deployment does not build images"),
+            text!("скопировать образ", "copy an image"),
+            text!("это развёртывание не собирает образы", "the deployment does not build images"),
         )
     };
     let (subject, image) = subject(&deployment.plan).ok_or_else(none)?;
@@ -130,8 +130,8 @@ pub fn place_of(deployment: &Deployment) -> Result<&DockerPlacement, DeployError
     match &deployment.placement {
         Placement::Docker(placement) => Ok(placement),
         _ => Err(DeployError::process(
-            localized!("найти контейнеры", "find the containers"),
-            localized!("у {} другая среда", "{} uses another backend", deployment.name),
+            text!("найти контейнеры", "find the containers"),
+            text!("у {} другая среда", "{} uses another backend", deployment.name),
         )),
     }
 }

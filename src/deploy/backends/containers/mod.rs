@@ -36,8 +36,8 @@ pub use error::DockerError;
 pub use image::id as image_id;
 use labrun_engine::container::Container;
 use labrun_engine::{Address, Engine, EngineError};
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
+use labrun_lab::text;
 use labrun_topology::{ConfigFile, Service};
 pub use lifecycle::{base_images, can_become, lost, remove_lost, remove_visitors};
 
@@ -135,12 +135,12 @@ impl Backend for Containers {
         Ok(self.container(node).await?.unpause().await?)
     }
 
-    fn lacks(&self, kind: FaultKind) -> Option<String> {
+    fn lacks(&self, kind: FaultKind) -> Option<Text> {
         if let Some(why) = self.deployment.lacks_agent_for(kind) {
             return Some(why);
         }
         (kind == FaultKind::Slow).then(|| {
-            localized!(
+            text!(
                 "связь между контейнерами можно разорвать, но нельзя замедлить",
                 "the network between containers can be cut, but not slowed down"
             )
@@ -245,8 +245,8 @@ fn name(node: &DeployedNode) -> Result<&str, DeployError> {
     match &node.location {
         NodeLocation::Container(name) => Ok(name),
         NodeLocation::Dir(_) | NodeLocation::Elsewhere => Err(DeployError::process(
-            localized!("найти контейнер узла {}", "find the container of {}", node.name),
-            localized!("у узла нет контейнера", "it has none"),
+            text!("найти контейнер узла {}", "find the container of {}", node.name),
+            text!("у узла нет контейнера", "it has none"),
         )),
     }
 }
@@ -262,7 +262,7 @@ fn status_of(state: &ContainerState, restarts: u32) -> NodeStatus {
     if is(state.restarting) {
         let why = state.error.as_deref().filter(|error| !error.is_empty()).map(|error| format!(": {error}"));
         let code = state.exit_code.unwrap_or_default();
-        let last_exit = localized!("код завершения {code}{}", "exit code {code}{}", why.unwrap_or_default());
+        let last_exit = text!("код завершения {code}{}", "exit code {code}{}", why.clone().unwrap_or_default());
         return NodeStatus::Failing { last_exit, restarts };
     }
     if is(state.paused) {

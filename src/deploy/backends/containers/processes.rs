@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::{DeployError, ProcessGroup, ProcessSignal, Processes};
 use labrun_engine::container::Container;
 use labrun_engine::emulator::native_line;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The time limit for these commands.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -51,10 +51,9 @@ async fn shell(container: &Container<'_>, script: &str, args: &[String]) -> Resu
     match ran.code {
         Some(0) => Ok(ran.stdout),
         code => {
-            let code =
-                code.map_or_else(String::new, |code| localized!(" (код завершения {code})", " (exit code {code})"));
+            let code = code.map_or_else(Text::default, |code| text!(" (код завершения {code})", " (exit code {code})"));
             Err(DeployError::process(
-                localized!("получить список процессов контейнера", "list a container's processes"),
+                text!("получить список процессов контейнера", "list a container's processes"),
                 format!("{}{code}", ran.stderr.trim()),
             ))
         }

@@ -1,6 +1,6 @@
 //! Removes all objects of a deployment from the engine. They are found by their label.
 
-use labrun_lab::localized;
+use labrun_lab::{localized, text};
 use std::time::Duration;
 
 use bollard::query_parameters::{
@@ -49,22 +49,22 @@ pub async fn find(engine: &Engine, owner: &str, project: &str) -> Result<Found, 
     let containers = docker
         .list_containers(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список контейнеров", "list containers")))?;
+        .map_err(engine.failed(text!("получить список контейнеров", "list containers")))?;
     let options = ListNetworksOptionsBuilder::new().filters(&filters).build();
     let networks = docker
         .list_networks(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список сетей", "list networks")))?;
+        .map_err(engine.failed(text!("получить список сетей", "list networks")))?;
     let options = ListVolumesOptionsBuilder::new().filters(&filters).build();
     let volumes = docker
         .list_volumes(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список томов", "list volumes")))?;
+        .map_err(engine.failed(text!("получить список томов", "list volumes")))?;
     let options = ListImagesOptionsBuilder::new().filters(&filters).build();
     let images = docker
         .list_images(Some(options))
         .await
-        .map_err(engine.failed(localized!("получить список образов", "list images")))?;
+        .map_err(engine.failed(text!("получить список образов", "list images")))?;
     let first = |names: Option<Vec<String>>| {
         names.and_then(|names| names.into_iter().next()).unwrap_or_default().trim_start_matches('/').to_owned()
     };
@@ -121,8 +121,8 @@ pub async fn remove(
             match find(engine, owner, project).await {
                 Ok(left) if left.is_empty() => Answer::Done(()),
                 Ok(left) => {
-                    let why = refused.map(|error| format!(" ({error})")).unwrap_or_default();
-                    Answer::NotYet(format!("{}{why}", left.names().join(", ")))
+                    let why = refused.map(|error| text!(" ({error})")).unwrap_or_default();
+                    Answer::NotYet(text!("{}{why}", left.names().join(", ")))
                 }
                 Err(error) => Answer::Never(error.into()),
             }
@@ -133,7 +133,7 @@ pub async fn remove(
         Err(Unmet::Never(error)) => Err(error),
         Err(Unmet::TimedOut { last, .. }) => Err(DeployError::Left {
             deployment: project.to_owned(),
-            left: localized!("в движке ещё есть {last}", "the engine still has {last}"),
+            left: text!("в движке ещё есть {last}", "the engine still has {last}"),
         }),
     }
 }
@@ -154,24 +154,24 @@ async fn remove_once(engine: &Engine, owner: &str, project: &str) -> Result<Opti
     for (id, name) in &found.containers {
         let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
         let answer = docker.remove_container(id, Some(options)).await;
-        sort(answer.map_err(engine.failed(localized!("удалить контейнер {name}", "remove the container {name}"))))?;
+        sort(answer.map_err(engine.failed(text!("удалить контейнер {name}", "remove the container {name}"))))?;
     }
     for (id, name) in &found.networks {
         sort(
             docker
                 .remove_network(id)
                 .await
-                .map_err(engine.failed(localized!("удалить сеть {name}", "remove the network {name}"))),
+                .map_err(engine.failed(text!("удалить сеть {name}", "remove the network {name}"))),
         )?;
     }
     for name in &found.volumes {
         let answer = docker.remove_volume(name, None::<RemoveVolumeOptions>).await;
-        sort(answer.map_err(engine.failed(localized!("удалить том {name}", "remove the volume {name}"))))?;
+        sort(answer.map_err(engine.failed(text!("удалить том {name}", "remove the volume {name}"))))?;
     }
     for (id, name) in &found.images {
         let options = RemoveImageOptionsBuilder::new().force(true).noprune(false).build();
         let answer = docker.remove_image(id, Some(options), None).await;
-        sort(answer.map(|_| ()).map_err(engine.failed(localized!("удалить образ {name}", "remove the image {name}"))))?;
+        sort(answer.map(|_| ()).map_err(engine.failed(text!("удалить образ {name}", "remove the image {name}"))))?;
     }
     Ok(refused)
 }

@@ -13,7 +13,7 @@ use super::portable::PortableProgram;
 use crate::backends::local::programs::Search;
 use crate::{DeployError, Deployment, LinkFault, NetworkRule};
 use labrun_engine::{Engine, visit};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 
 /// The output of `labrun-agent lose`.
@@ -33,13 +33,10 @@ pub async fn set_network_rules(
     labels: &HashMap<String, String>,
 ) -> Result<Vec<NetworkRule>, DeployError> {
     if let Some(slow) = rules.iter().find(|rule| matches!(rule.fault, LinkFault::Slow { .. })) {
-        let what = localized!("замедлить связь от {} к {}", "slow down the network from {} to {}", slow.from, slow.to);
+        let what = text!("замедлить связь от {} к {}", "slow down the network from {} to {}", slow.from, slow.to);
         return Err(DeployError::process(
             what,
-            localized!(
-                "связь между контейнерами можно только разорвать",
-                "the network between containers can only be cut"
-            ),
+            text!("связь между контейнерами можно только разорвать", "the network between containers can only be cut"),
         ));
     }
     let addresses = Addresses::of(engine, deployment).await?;
@@ -115,13 +112,13 @@ impl Addresses {
             async move {
                 let host = super::name(deployment.known(node)?)?;
                 let ran = engine.visit(host, packed, &args, labels).await?;
-                let failed = |why: String| {
-                    DeployError::process(localized!("изменить сеть узла {node}", "change the network of {node}"), why)
+                let failed = |why: Text| {
+                    DeployError::process(text!("изменить сеть узла {node}", "change the network of {node}"), why)
                 };
                 if ran.code != Some(0) {
-                    return Err(failed(ran.stderr.trim().to_owned()));
+                    return Err(failed(Text::Same(ran.stderr.trim().to_owned())));
                 }
-                let answer: Lost = serde_json::from_str(&ran.stdout).map_err(|error| failed(error.to_string()))?;
+                let answer: Lost = serde_json::from_str(&ran.stdout).map_err(|error| failed(Text::of(&error)))?;
                 Ok::<_, DeployError>((node.clone(), answer.lost))
             }
         });

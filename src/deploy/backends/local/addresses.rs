@@ -1,7 +1,7 @@
 //! Chooses the deployment's block of loopback addresses, `127.x.y`. It is derived from the user and the folder, so that
 //! it stays the same when the lab is deployed again. Binding every port of the nodes checks that the block is free.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
@@ -35,7 +35,7 @@ impl Range {
         let wrong = || {
             DeployError::process(
                 "LABRUN_LOOPBACK",
-                localized!(
+                text!(
                     "`{text}` должно иметь вид 127.X, например 127.100",
                     "`{text}` must have the form 127.X, such as 127.100"
                 ),
@@ -135,7 +135,7 @@ pub fn check_published(plan: &Plan) -> Result<(), DeployError> {
             if let Err(error) = TcpListener::bind(address) {
                 let holder = match error.kind() {
                     std::io::ErrorKind::PermissionDenied => {
-                        localized!(": порты меньше 1024 доступны только root", ": only root can use ports below 1024")
+                        text!(": порты меньше 1024 доступны только root", ": only root can use ports below 1024")
                     }
                     _ => held_by(address),
                 };
@@ -147,15 +147,15 @@ pub fn check_published(plan: &Plan) -> Result<(), DeployError> {
 }
 
 /// ` by NAME (pid N)`, if it can be determined.
-pub fn held_by(address: SocketAddr) -> String {
+pub fn held_by(address: SocketAddr) -> Text {
     held_by_one_of(&Listeners::now(), address)
 }
 
 /// The same with a list of listeners that was read before, for checking several addresses.
-pub fn held_by_one_of(listeners: &Listeners, address: SocketAddr) -> String {
+pub fn held_by_one_of(listeners: &Listeners, address: SocketAddr) -> Text {
     match listeners.holder(address) {
-        Some(holder) => localized!(": {} (pid {})", " by {} (pid {})", short(&holder.command), holder.pid),
-        None => localized!(" процессом другого пользователя", " by a process of another user"),
+        Some(holder) => text!(": {} (pid {})", " by {} (pid {})", short(&holder.command), holder.pid),
+        None => text!(" процессом другого пользователя", " by a process of another user"),
     }
 }
 
@@ -214,6 +214,6 @@ mod tests {
     fn the_program_that_uses_a_port_is_named() {
         let busy = TcpListener::bind("127.40.255.9:0").unwrap();
         let text = held_by(busy.local_addr().unwrap());
-        assert!(text.contains(&format!("(pid {})", std::process::id())), "{text}");
+        assert!(text.en().contains(&format!("(pid {})", std::process::id())), "{text}");
     }
 }

@@ -4,7 +4,7 @@
 //! gets SIGQUIT first, so that it releases its shared memory. The state file is removed last, so that an interrupted
 //! `destroy` can be repeated.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized, text};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -82,7 +82,7 @@ pub async fn take_down(remains: &Remains, progress: &dyn Progress) -> Result<Vec
             removed.push(counted(processes));
         }
         if are_locked(&nodes).await {
-            let left = localized!(
+            let left = text!(
                 "серверы в {} ещё работают, но отсюда не видны; возможно, они работают в контейнере",
                 "servers in {} are still running, but are not visible from here; they may run in a container",
                 nodes.display()
@@ -138,7 +138,7 @@ async fn are_locked(nodes: &Path) -> bool {
     let released = until::<(), (), _, _, _>(
         RELEASE_LIMIT,
         |_, _| (),
-        || async { if supervisor::any_locks(nodes) { Answer::NotYet(String::new()) } else { Answer::Done(()) } },
+        || async { if supervisor::any_locks(nodes) { Answer::NotYet(Text::default()) } else { Answer::Done(()) } },
     );
     released.await.is_err()
 }
@@ -168,9 +168,7 @@ async fn end_processes(nodes: &Path, progress: &dyn Progress) -> Result<usize, D
         || async {
             match pids_in(nodes).len() {
                 0 => Answer::Done(()),
-                left => {
-                    Answer::NotYet(localized!("ещё работают процессы: {left}", "{left} processes are still running"))
-                }
+                left => Answer::NotYet(text!("ещё работают процессы: {left}", "{left} processes are still running")),
             }
         },
     );
@@ -193,11 +191,10 @@ fn remove(path: &Path, removed: &mut Vec<String>) -> Result<(), DeployError> {
 /// Checks that no process is left in the folders. Ports and locks are then free as well.
 fn prove(remains: &Remains) -> Result<(), DeployError> {
     let processes = remains.run_dirs.iter().flat_map(|run_dir| processes_in(&run_dir::nodes_of(run_dir)));
-    let left: Vec<_> = processes
-        .map(|process| localized!("процесс {} ({})", "process {} ({})", process.pid, process.command))
-        .collect();
+    let left: Vec<_> =
+        processes.map(|process| text!("процесс {} ({})", "process {} ({})", process.pid, process.command)).collect();
     if left.is_empty() {
         return Ok(());
     }
-    Err(DeployError::Left { deployment: remains.name.clone(), left: left.join("; ") })
+    Err(DeployError::Left { deployment: remains.name.clone(), left: Text::join(&left, "; ") })
 }

@@ -12,7 +12,7 @@ use super::{dir_of, network, place_of, service, supervisor, user};
 use crate::backends::program::{MARK, NOT_FOUND};
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
 use labrun_engine::Pipes;
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::output::LimitedOutput;
 use labrun_supervise::PASSED_ON;
 use labrun_topology::Service;
@@ -37,10 +37,10 @@ pub async fn exec(
     mark: &str,
 ) -> Result<ExecOutput, DeployError> {
     let what =
-        || localized!("запустить {} на {}", "run {} on {}", argv.first().map_or("nothing", String::as_str), node.name);
+        || text!("запустить {} на {}", "run {} on {}", argv.first().map_or("nothing", String::as_str), node.name);
     let (program, args) = argv
         .split_first()
-        .ok_or_else(|| DeployError::process(what(), localized!("программа не указана", "no program was specified")))?;
+        .ok_or_else(|| DeployError::process(what(), text!("программа не указана", "no program was specified")))?;
     let (mut command, is_direct) = on_node(deployment, node, program)?;
     command.args(args).env(MARK, mark);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
@@ -63,7 +63,7 @@ pub async fn exec(
 /// Starts `sh` on `node`.
 pub fn shell(deployment: &Deployment, node: &DeployedNode) -> Result<Pipes, DeployError> {
     piped(&mut on_node(deployment, node, "sh")?.0)
-        .map_err(|error| DeployError::process(localized!("запустить sh на {}", "run sh on {}", node.name), error))
+        .map_err(|error| DeployError::process(text!("запустить sh на {}", "run sh on {}", node.name), error))
 }
 
 /// Starts a program that lives as long as its pipes.

@@ -21,7 +21,7 @@ use super::network::switch_dir;
 use super::programs::{Search, search_path};
 use super::{node, place_of, supervisor};
 use crate::{DeployError, Deployment, LinkFault, LocalPlacement, NetworkRule};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The time limit for a program.
 const LIMIT: Duration = Duration::from_secs(20);
@@ -78,7 +78,7 @@ fn delay_of(pid: i32) -> Option<Delay> {
 }
 
 fn no_switch(deployment: &Deployment) -> DeployError {
-    let why = localized!(
+    let why = text!(
         "её коммутатор не работает; запустите узел или выполните развёртывание заново",
         "its switch is not running; start a node, or deploy again"
     );
@@ -147,26 +147,25 @@ impl<'a> Switch<'a> {
     }
 
     async fn run(&self, place: &[String], words: &str) -> Result<String, DeployError> {
-        let failed = |why: String| {
-            DeployError::process(localized!("задать правила в {}", "set the rules in {}", self.dir.display()), why)
+        let failed = |why: Text| {
+            DeployError::process(text!("задать правила в {}", "set the rules in {}", self.dir.display()), why)
         };
         let mut command = self.within(place);
         // Processes in the switch's folder count as forwarding processes.
         command.args(words.split(' ')).current_dir("/").kill_on_drop(true);
         let output = tokio::time::timeout(LIMIT, command.output()).await;
-        let output =
-            output.map_err(|_| failed(localized!("`{words}` не завершается", "`{words}` did not end in time")))?;
-        let output = output.map_err(|error| failed(error.to_string()))?;
+        let output = output.map_err(|_| failed(text!("`{words}` не завершается", "`{words}` did not end in time")))?;
+        let output = output.map_err(|error| failed(Text::of(&error)))?;
         if output.status.success() {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
-        Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+        Err(failed(Text::Same(String::from_utf8_lossy(&output.stderr).trim().to_owned())))
     }
 
     /// Starts a process that forwards delayed packets and continues after labrun has ended.
     fn carry(&self, delay: &Delay) -> Result<(), DeployError> {
         let failed = |error: &dyn std::fmt::Display| {
-            DeployError::process(localized!("замедлить связь", "slow down a connection"), error)
+            DeployError::process(text!("замедлить связь", "slow down a connection"), error)
         };
         let what = serde_json::to_string(delay).map_err(|error| failed(&error))?;
         let log = node::supervisor_log(&self.dir, None)?;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use crate::backends::log::FromEnd;
 use crate::{DeployError, LogPart, LogSink};
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, until};
 
@@ -68,7 +68,7 @@ impl View {
             match log.try_lock_shared() {
                 Ok(()) => Answer::Done(()),
                 Err(std::fs::TryLockError::WouldBlock) => {
-                    Answer::NotYet(localized!("журнал сейчас переключается на новый файл", "the log is being rotated"))
+                    Answer::NotYet(text!("журнал сейчас переключается на новый файл", "the log is being rotated"))
                 }
                 Err(std::fs::TryLockError::Error(error)) => Answer::Never(error),
             }

@@ -24,7 +24,7 @@ mod system_v;
 mod up;
 pub mod user;
 
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use std::path::Path;
 use std::time::Duration;
 
@@ -112,17 +112,17 @@ impl Backend for Local {
         logs::read(&self.dir(node)?.join(LOG_FILE), part, take).await
     }
 
-    fn lacks(&self, kind: FaultKind) -> Option<String> {
+    fn lacks(&self, kind: FaultKind) -> Option<Text> {
         if let Some(why) = self.deployment.lacks_agent_for(kind) {
             return Some(why);
         }
         let lacks = kind.is_of_network() && !place_of(&self.deployment).is_ok_and(|placement| placement.own_network);
         lacks.then(|| match network::missing() {
-            Some(why) => localized!(
+            Some(why) => text!(
                 "его узлы используют сеть этого компьютера, потому что другая здесь невозможна: {why}",
                 "its nodes share the machine's network, because this machine allows no other: {why}"
             ),
-            None => localized!(
+            None => text!(
                 "его узлы используют сеть этого компьютера; укажите в lab.yaml в разделе `topology` параметр \
                  `network: separate` и разверните лабораторную заново",
                 "its nodes share the machine's network; write `network: separate` under `topology` in lab.yaml, and \
@@ -177,8 +177,8 @@ pub fn place_of(deployment: &Deployment) -> Result<&LocalPlacement, DeployError>
     match &deployment.placement {
         Placement::Local(placement) => Ok(placement),
         _ => Err(DeployError::process(
-            localized!("найти папки узлов", "find the nodes' folders"),
-            localized!("у {} другая среда", "{} uses another backend", deployment.name),
+            text!("найти папки узлов", "find the nodes' folders"),
+            text!("у {} другая среда", "{} uses another backend", deployment.name),
         )),
     }
 }
@@ -188,8 +188,8 @@ pub fn dir_of(node: &DeployedNode) -> Result<&Path, DeployError> {
     match &node.location {
         NodeLocation::Dir(dir) => Ok(dir),
         NodeLocation::Container(_) | NodeLocation::Elsewhere => Err(DeployError::process(
-            localized!("найти папку узла", "find the node's folder"),
-            localized!("на этой машине у него нет папки", "it has no folder on this machine"),
+            text!("найти папку узла", "find the node's folder"),
+            text!("на этой машине у него нет папки", "it has no folder on this machine"),
         )),
     }
 }

@@ -1,4 +1,4 @@
-//! The nodes' own network: the switch. Its faults are in [`super::links`].
+//! The nodes' own network: the switch. Its faults are in `super::links`.
 //!
 //! The nodes can still be reached from this machine: their supervisors listen on its loopback addresses and forward the
 //! connections from inside the node's network. So labrun can observe a node that is cut off from all others.
@@ -22,7 +22,7 @@ use tokio::sync::Mutex;
 use super::programs::{Search, search_path};
 use super::{node, supervisor};
 use crate::{DeployError, Deployment, LocalPlacement};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, Unmet, until};
 
@@ -44,17 +44,17 @@ pub fn switch_dir(nodes_dir: &Path) -> PathBuf {
 }
 
 /// Why nodes cannot have their own network on this machine, if they cannot.
-pub fn missing() -> Option<String> {
+pub fn missing() -> Option<Text> {
     let search = Search::from_env();
     if search.in_path("ip").is_none() {
-        return Some(localized!(
+        return Some(text!(
             "не установлена программа `ip` (apt-get install iproute2)",
             "`ip` is not installed (apt-get install iproute2)"
         ));
     }
     let agent = match search.agent() {
         Ok(agent) => agent,
-        Err(missing) => return Some(DeployError::from(missing).to_string()),
+        Err(missing) => return Some(Text::of(DeployError::from(missing))),
     };
     // Creating a small network is the only reliable test: some kernels allow the namespace, but not its interfaces.
     let mut check = std::process::Command::new(agent);
@@ -67,12 +67,12 @@ pub fn missing() -> Option<String> {
         .stderr(Stdio::piped());
     match check.output() {
         Ok(output) if output.status.success() => None,
-        Ok(_) if is_restricted() => Some(localized!(
+        Ok(_) if is_restricted() => Some(text!(
             "AppArmor запрещает пользовательские пространства имён, как в Ubuntu 24.04; запустите ту же команду через sudo",
             "AppArmor restricts user namespaces, as on Ubuntu 24.04; run the same command with sudo"
         )),
-        Ok(output) => Some(String::from_utf8_lossy(&output.stderr).trim().to_owned()),
-        Err(error) => Some(error.to_string()),
+        Ok(output) => Some(Text::Same(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
+        Err(error) => Some(Text::of(&error)),
     }
 }
 
@@ -98,15 +98,15 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
     DirBuilder::new().recursive(true).mode(0o755).create(&dir).map_err(DeployError::io(FileAct::Create, &dir))?;
     node::write_files(&[hosts(deployment)], &dir)?;
     let log = node::supervisor_log(&dir, None)?;
-    let failed = |why: String| DeployError::Network { deployment: deployment.name.clone(), why };
+    let failed = |why: Text| DeployError::Network { deployment: deployment.name.clone(), why };
     let mut command = Command::new(&placement.programs.agent);
     command.arg("switch").arg(&dir).args(deployment.plan.nodes.iter().map(|node| node.address.to_string()));
     for disk in disks(deployment, placement) {
-        command.arg("--disk").arg(serde_json::to_string(&disk).map_err(|error| failed(error.to_string()))?);
+        command.arg("--disk").arg(serde_json::to_string(&disk).map_err(|error| failed(Text::of(&error)))?);
     }
     command.current_dir(&dir).env("PATH", search_path());
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-    let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+    let mut child = command.spawn().map_err(|error| failed(Text::of(&error)))?;
     let stands = until(
         LIMIT,
         |_, _| (),
@@ -115,23 +115,23 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
             let dir = &dir;
             async move {
                 match (held, ended) {
-                    (Err(error), _) => Answer::Never(error.to_string()),
+                    (Err(error), _) => Answer::Never(Text::of(error)),
                     (Ok(Some(_)), _) => Answer::Done(()),
                     (_, Ok(Some(status))) => {
                         let log = node::tail(&dir.join(node::SUPERVISOR_LOG), 5);
-                        Answer::Never(localized!(
+                        Answer::Never(text!(
                             "коммутатор завершился ({status}): {log}",
                             "the switch ended with {status}: {log}"
                         ))
                     }
-                    _ => Answer::NotYet(localized!("коммутатор ещё не готов", "the switch is not ready yet")),
+                    _ => Answer::NotYet(text!("коммутатор ещё не готов", "the switch is not ready yet")),
                 }
             }
         },
     );
     stands.await.map_err(|unmet| match unmet {
         Unmet::Never(why) => failed(why),
-        timed_out => failed(timed_out.to_string()),
+        timed_out => failed(Text::of(&timed_out)),
     })
 }
 

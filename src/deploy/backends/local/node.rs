@@ -22,7 +22,7 @@ use nix::unistd::User;
 
 use super::service;
 use crate::{DeployError, DeployedNode, LocalPlacement};
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{ConfigFile, NodePlan};
 
@@ -60,7 +60,7 @@ pub fn make(
     }
     let spec = service::spec(node, deployed, dir, placement)?;
     let text = serde_json::to_string_pretty(&spec)
-        .map_err(|error| DeployError::process(localized!("записать node.json", "write node.json"), error))?;
+        .map_err(|error| DeployError::process(text!("записать node.json", "write node.json"), error))?;
     write_file(&dir.join("node.json.new"), &text, 0o600)?;
     std::fs::rename(dir.join("node.json.new"), &spec_path).map_err(DeployError::io(FileAct::Write, &spec_path))?;
     match user {
@@ -83,8 +83,8 @@ pub fn write_files(files: &[ConfigFile], dir: &Path) -> Result<(), DeployError> 
         let inside = Path::new(&file.path).components().all(|part| matches!(part, Component::Normal(_)));
         if !inside || file.path.is_empty() {
             return Err(DeployError::process(
-                localized!("записать `{}`", "write `{}`", file.path),
-                localized!("путь ведёт за пределы папки узла", "the path points outside the node's folder"),
+                text!("записать `{}`", "write `{}`", file.path),
+                text!("путь ведёт за пределы папки узла", "the path points outside the node's folder"),
             ));
         }
         let path = dir.join(&file.path);

@@ -59,6 +59,7 @@ fn stat(pid: i32) -> Option<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use labrun_lab::Text;
     use std::process::Command;
 
     use super::*;
@@ -83,7 +84,7 @@ mod tests {
                     if now.pids.len() == 1 && now.stopped == stopped {
                         Answer::Done(())
                     } else {
-                        Answer::NotYet(String::new())
+                        Answer::NotYet(Text::default())
                     }
                 },
             );

@@ -24,7 +24,7 @@ use nix::unistd::{Uid, User};
 use super::{place_of, user};
 use crate::deployment::NODES;
 use crate::{DeployError, Deployment};
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 
 /// The places for run folders. The first accessible one is used. Data in /var/tmp survives a restart of the machine.
@@ -52,7 +52,7 @@ pub fn choose(dir: &Path, user: Option<&User>) -> Result<PathBuf, DeployError> {
     let elsewhere = ELSEWHERE.iter().map(Path::new).find(|base| user::can_enter(user, base));
     let base = elsewhere.ok_or_else(|| DeployError::BadUser {
         user: user.map_or_else(|| Uid::effective().to_string(), |user| user.name.clone()),
-        why: localized!(
+        why: text!(
             "ему недоступны ни {}, ни {}",
             "it can access neither {} nor {}",
             dir.display(),

@@ -13,7 +13,7 @@ use crate::deployment::LOG_FILE;
 use crate::{DeployError, DeployedNode, LocalPlacement, Programs};
 use labrun_lab::kinds::postgres::backups::{CONFIG, VARIABLE};
 use labrun_lab::kinds::{Argument, TruncatedFiles};
-use labrun_lab::localized;
+use labrun_lab::text;
 use labrun_topology::NodePlan;
 
 pub const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -28,8 +28,8 @@ pub fn spec(
     let process = node.process.clone().unwrap_or_default();
     let mut words = process.command.iter().map(|argument| resolved(argument, &placement.programs));
     let program = words.next().ok_or_else(|| {
-        let why = localized!("в его плане нет команды", "its plan has no command");
-        DeployError::process(localized!("запустить {}", "start {}", node.name), why)
+        let why = text!("в его плане нет команды", "its plan has no command");
+        DeployError::process(text!("запустить {}", "start {}", node.name), why)
     })?;
     let to = |port: u16| SocketAddr::from((node.address, port));
     let published = node.publish.iter().map(|port| Publish {

@@ -16,7 +16,7 @@ use tokio::io::AsyncWriteExt;
 use super::node::{self, SPEC_FILE};
 use super::shared_memory;
 use crate::{DeployError, NodeStatus};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, until};
 
@@ -46,7 +46,7 @@ pub async fn start(
         }
         _ => {}
     }
-    let what = || localized!("запустить супервизор узла {}", "start the supervisor of {}", dir.display());
+    let what = || text!("запустить супервизор узла {}", "start the supervisor of {}", dir.display());
     let log = node::supervisor_log(dir, user)?;
     let errors = log.try_clone().map_err(|error| DeployError::process(what(), error))?;
     // If labrun runs as root, the supervisor also starts as root and then changes to the node's user.
@@ -71,14 +71,14 @@ pub async fn start(
                     (Err(error), _) => Answer::Never(error),
                     (Ok(Some(_)), _) if Status::read(dir).is_some() => Answer::Done(()),
                     (_, Ok(Some(status))) => {
-                        let why = localized!(
+                        let why = text!(
                             "он завершился ({status}): {}",
                             "it ended with {status}: {}",
                             node::tail(&dir.join(node::SUPERVISOR_LOG), 5)
                         );
                         Answer::Never(DeployError::process(what(), why))
                     }
-                    _ => Answer::NotYet(localized!(
+                    _ => Answer::NotYet(text!(
                         "супервизор ещё не заблокировал свой pid-файл",
                         "the supervisor has not locked its pidfile yet"
                     )),
@@ -129,7 +129,7 @@ pub async fn stop(dir: &Path, limit: Duration) -> Result<(), DeployError> {
         let gone = until::<(), (), _, _, _>(
             limit,
             |_, _| (),
-            || async { if pids_in(dir).is_empty() { Answer::Done(()) } else { Answer::NotYet(String::new()) } },
+            || async { if pids_in(dir).is_empty() { Answer::Done(()) } else { Answer::NotYet(Text::default()) } },
         );
         let _ = gone.await;
     }
@@ -148,20 +148,16 @@ pub async fn kill_all(dir: &Path) -> Result<(), DeployError> {
                 return Answer::Done(());
             }
             match left.iter().try_for_each(|pid| signal(*pid, Signal::SIGKILL)) {
-                Ok(()) => Answer::NotYet(localized!(
-                    "ещё работают процессы {}",
-                    "processes {} are still running",
-                    listed(&left)
-                )),
+                Ok(()) => {
+                    Answer::NotYet(text!("ещё работают процессы {}", "processes {} are still running", listed(&left)))
+                }
                 Err(error) => Answer::Never(error),
             }
         },
     );
     gone.await.map_err(|unmet| match unmet {
         labrun_operation::wait::Unmet::Never(error) => error,
-        timed_out => {
-            DeployError::process(localized!("убить все процессы в {}", "kill all of {}", dir.display()), timed_out)
-        }
+        timed_out => DeployError::process(text!("убить все процессы в {}", "kill all of {}", dir.display()), timed_out),
     })
 }
 
@@ -175,7 +171,7 @@ pub async fn freeze(dir: &Path) -> Result<(), DeployError> {
             let going: Vec<_> = pids_in(dir).into_iter().filter(|pid| !is_stopped(*pid)).collect();
             match going.iter().try_for_each(|pid| signal(*pid, Signal::SIGSTOP)) {
                 Ok(()) if going.is_empty() => Answer::Done(()),
-                Ok(()) => Answer::NotYet(localized!(
+                Ok(()) => Answer::NotYet(text!(
                     "ещё не остановлены процессы {}",
                     "processes {} are not stopped yet",
                     listed(&going)
@@ -186,10 +182,9 @@ pub async fn freeze(dir: &Path) -> Result<(), DeployError> {
     );
     frozen.await.map_err(|unmet| match unmet {
         labrun_operation::wait::Unmet::Never(error) => error,
-        timed_out => DeployError::process(
-            localized!("заморозить все процессы в {}", "freeze all of {}", dir.display()),
-            timed_out,
-        ),
+        timed_out => {
+            DeployError::process(text!("заморозить все процессы в {}", "freeze all of {}", dir.display()), timed_out)
+        }
     })
 }
 
@@ -209,10 +204,9 @@ fn is_stopped(pid: i32) -> bool {
 pub fn signal(pid: i32, signal: Signal) -> Result<(), DeployError> {
     match kill(Pid::from_raw(pid), signal) {
         Ok(()) | Err(Errno::ESRCH) => Ok(()),
-        Err(errno) => Err(DeployError::process(
-            localized!("послать {signal} процессу {pid}", "send {signal} to process {pid}"),
-            errno,
-        )),
+        Err(errno) => {
+            Err(DeployError::process(text!("послать {signal} процессу {pid}", "send {signal} to process {pid}"), errno))
+        }
     }
 }
 
@@ -229,7 +223,7 @@ pub fn status(dir: &Path) -> Result<NodeStatus, DeployError> {
         }
         None if pids_in(dir).is_empty() => NodeStatus::Stopped,
         None => NodeStatus::Failing {
-            last_exit: localized!(
+            last_exit: text!(
                 "его супервизор завершился, но некоторые процессы ещё работают",
                 "its supervisor ended, but some processes are still running"
             ),
@@ -238,15 +232,15 @@ pub fn status(dir: &Path) -> Result<NodeStatus, DeployError> {
     })
 }
 
-fn describe(exit: Option<&LastExit>) -> String {
+fn describe(exit: Option<&LastExit>) -> Text {
     match exit {
         Some(LastExit { signal: Some(signal), at, .. }) => {
-            localized!("завершён сигналом {signal} в {at}", "killed by {signal} at {at}")
+            text!("завершён сигналом {signal} в {at}", "killed by {signal} at {at}")
         }
         Some(LastExit { code: Some(code), at, .. }) => {
-            localized!("код завершения {code} в {at}", "exit code {code} at {at}")
+            text!("код завершения {code} в {at}", "exit code {code} at {at}")
         }
-        _ => localized!("ещё не запускался", "not started yet"),
+        _ => text!("ещё не запускался", "not started yet"),
     }
 }
 

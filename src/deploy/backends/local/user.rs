@@ -7,16 +7,16 @@ use std::process::{Command, Stdio};
 use nix::unistd::{Uid, User};
 
 use crate::DeployError;
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// The default users if root does not select one.
 const USUAL: [&str; 2] = ["postgres", "nobody"];
 
 /// The user that runs the nodes; `None` if it is the user that runs labrun.
 pub fn choose(asked: Option<&str>) -> Result<Option<User>, DeployError> {
-    let bad = |user: &str, why: String| DeployError::BadUser { user: user.to_owned(), why };
+    let bad = |user: &str, why: Text| DeployError::BadUser { user: user.to_owned(), why };
     let own = Uid::effective();
-    let lookup = |name: &str| User::from_name(name).map_err(|errno| bad(name, errno.to_string()));
+    let lookup = |name: &str| User::from_name(name).map_err(|errno| bad(name, Text::of(errno)));
     let Some(name) = asked else {
         if !own.is_root() {
             return Ok(None);
@@ -28,22 +28,21 @@ pub fn choose(asked: Option<&str>) -> Result<Option<User>, DeployError> {
         }
         return Err(bad(
             "root",
-            localized!(
+            text!(
                 "а пользователей postgres и nobody на этой машине нет",
                 "and the users postgres and nobody do not exist on this machine"
             ),
         ));
     };
-    let user =
-        lookup(name)?.ok_or_else(|| bad(name, localized!("такого пользователя нет", "there is no such user")))?;
+    let user = lookup(name)?.ok_or_else(|| bad(name, text!("такого пользователя нет", "there is no such user")))?;
     match (own.is_root(), user.uid) {
         (_, uid) if uid.is_root() => {
-            Err(bad(name, localized!("PostgreSQL не запускается от имени root", "PostgreSQL refuses to run as root")))
+            Err(bad(name, text!("PostgreSQL не запускается от имени root", "PostgreSQL refuses to run as root")))
         }
         (false, uid) if uid == own => Ok(None),
         (false, _) => Err(bad(
             name,
-            localized!(
+            text!(
                 "только root может запускать узлы от имени другого пользователя",
                 "only root can run nodes as another user"
             ),

@@ -8,8 +8,9 @@ use serde_json::Value;
 use super::proxy::ProxyConfig;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::clusters::STANDBY_LEADER;
-use labrun_lab::model::{DcsKind, Text};
+use labrun_lab::model::DcsKind;
 use labrun_lab::settings::at;
+use labrun_lab::text;
 use labrun_observe::{ClusterView, MemberView, not_ready};
 
 /// PostgreSQL's port on every node.
@@ -57,9 +58,9 @@ impl Findings<'_> {
         let down = self.started().filter(|member| !is_up(self.view, member));
         let (node, hosts) = down.filter_map(|member| Some((&member.node, wrong(member)?))).next()?;
         let (right, dcs) = (right.join(", "), dcs.name());
-        let text = both(
-            format!("агент узла {node} ищет {dcs} по адресу {hosts}, а {dcs} работает по адресу {right}"),
-            format!("the agent of {node} looks for {dcs} at {hosts}, but {dcs} is at {right}"),
+        let text = text!(
+            "агент узла {node} ищет {dcs} по адресу {hosts}, а {dcs} работает по адресу {right}",
+            "the agent of {node} looks for {dcs} at {hosts}, but {dcs} is at {right}"
         );
         Some(Diagnosis::of_settings(text, &Vec::from_iter(hosts.split(", "))))
     }
@@ -71,10 +72,7 @@ impl Findings<'_> {
         let address = at(settings, &["postgresql", "connect_address"])?.as_str()?;
         let right = format!("{leader}:{SQL_PORT}");
         (address != right).then(|| {
-            let text = both(
-                format!("`postgresql.connect_address` узла {leader} — `{address}`, а не `{right}`, и другие узлы не могут получать от него WAL"),
-                format!("`postgresql.connect_address` of {leader} is `{address}` instead of `{right}`, so other nodes cannot replicate it"),
-            );
+            let text = text!("`postgresql.connect_address` узла {leader} — `{address}`, а не `{right}`, и другие узлы не могут получать от него WAL", "`postgresql.connect_address` of {leader} is `{address}` instead of `{right}`, so other nodes cannot replicate it");
             Diagnosis::of_settings(text, &["connect_address", address])
         })
     }
@@ -98,17 +96,13 @@ impl Findings<'_> {
         let nodes = names(started.iter().map(|(member, _)| *member));
         let (list, able) = (nodes.join(", "), able.join(", "));
         let text = match able.is_empty() {
-            true => both(
-                format!("лидера нет: у всех узлов тег `{tag}`, который запрещает им становиться лидером"),
-                format!("there is no leader: all nodes have the tag `{tag}`, so none can become leader"),
+            true => text!(
+                "лидера нет: у всех узлов тег `{tag}`, который запрещает им становиться лидером",
+                "there is no leader: all nodes have the tag `{tag}`, so none can become leader"
             ),
-            false => both(
-                format!(
-                    "лидера нет: {list} не может им стать из-за тега `{tag}`, а {able} запускается только после него"
-                ),
-                format!(
-                    "there is no leader: {list} cannot lead because of the tag `{tag}`, and {able} starts only after it"
-                ),
+            false => text!(
+                "лидера нет: {list} не может им стать из-за тега `{tag}`, а {able} запускается только после него",
+                "there is no leader: {list} cannot lead because of the tag `{tag}`, and {able} starts only after it"
             ),
         };
         Some(Diagnosis::of_settings(text, &[tag]))
@@ -121,9 +115,9 @@ impl Findings<'_> {
             settings.and_then(|settings| at(settings, &["bootstrap", "dcs", "pause"])).is_some_and(is_true)
         };
         let node = &self.started().filter(|member| member.state == "stopped").find(is_paused)?.node;
-        let text = both(
-            format!("агент не запускает PostgreSQL на {node}: кластер на паузе из-за `bootstrap.dcs.pause`"),
-            format!("the agent does not start PostgreSQL on {node}: `bootstrap.dcs.pause` has paused the cluster"),
+        let text = text!(
+            "агент не запускает PostgreSQL на {node}: кластер на паузе из-за `bootstrap.dcs.pause`",
+            "the agent does not start PostgreSQL on {node}: `bootstrap.dcs.pause` has paused the cluster"
         );
         Some(Diagnosis::of_settings(text, &["pause"]))
     }
@@ -152,22 +146,20 @@ impl Findings<'_> {
         let tagged = names(replicas().filter(tagged));
         let list = tagged.join(", ");
         let text = match tagged.len() == replicas().count() {
-            true => both(
-                format!("включён синхронный режим, но синхронной реплики нет: у {list} тег `nosync: true`"),
-                format!(
-                    "synchronous mode is on, but there is no synchronous standby: {list} has the tag `nosync: true`"
-                ),
+            true => text!(
+                "включён синхронный режим, но синхронной реплики нет: у {list} тег `nosync: true`",
+                "synchronous mode is on, but there is no synchronous standby: {list} has the tag `nosync: true`"
             ),
             false if replicas().all(|member| !self.started.contains(&member.node)) => {
                 let list = names(replicas()).join(", ");
-                both(
-                    format!("ни одна реплика не стала синхронной, потому что ни одна не работает ({list})"),
-                    format!("no standby became synchronous, because none is running ({list})"),
+                text!(
+                    "ни одна реплика не стала синхронной, потому что ни одна не работает ({list})",
+                    "no standby became synchronous, because none is running ({list})"
                 )
             }
-            false => both(
+            false => text!(
                 "включён синхронный режим, но ни одна реплика не стала синхронной",
-                "synchronous mode is on, but no standby became synchronous",
+                "synchronous mode is on, but no standby became synchronous"
             ),
         };
         Some(Diagnosis::of_settings(text, if tagged.is_empty() { &[] } else { &["nosync: true"] }))
@@ -194,7 +186,7 @@ pub fn is_up(view: &ClusterView, member: &MemberView) -> bool {
 /// Nothing repairs a cluster without agents, so whatever it lacks is the cause.
 pub fn without_agents(view: &ClusterView) -> Option<Diagnosis> {
     not_ready(view, None)?;
-    let text = labrun_lab::locale::in_each(|| not_ready(view, None).map(|found| found.why).unwrap_or_default());
+    let text = not_ready(view, None).map(|found| found.why).unwrap_or_default();
     Some(Diagnosis::of_settings(text, &[]))
 }
 
@@ -215,19 +207,15 @@ fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Di
     let key = if own.1 == other.1 { "namespace" } else { "scope" };
     let (own, other) = if own.1 == other.1 { (own.0, other.0) } else { (own.1, other.1) };
     let text = match own == other {
-        true => both(
-            format!("{node} принимает запись, хотя ключ лидера держит {leader}"),
-            format!("{node} accepts writes, although {leader} holds the leader key"),
+        true => text!(
+            "{node} принимает запись, хотя ключ лидера держит {leader}",
+            "{node} accepts writes, although {leader} holds the leader key"
         ),
-        false => both(
-            format!(
-                "{node} и {leader} относятся к разным кластерам, и каждый стал лидером своего: `{key}` у {node} — \
-                 `{own}`, а у {leader} — `{other}`"
-            ),
-            format!(
-                "{node} and {leader} belong to different clusters, and each became the leader of its own: `{key}` of \
+        false => text!(
+            "{node} и {leader} относятся к разным кластерам, и каждый стал лидером своего: `{key}` у {node} — \
+                 `{own}`, а у {leader} — `{other}`",
+            "{node} and {leader} belong to different clusters, and each became the leader of its own: `{key}` of \
                  {node} is `{own}`, and that of {leader} is `{other}`"
-            ),
         ),
     };
     Diagnosis::of_settings(text, &if own == other { Vec::new() } else { vec![key] })
@@ -240,10 +228,6 @@ fn names<'a>(members: impl Iterator<Item = &'a MemberView>) -> Vec<String> {
 /// Patroni accepts booleans also as text.
 fn is_true(value: &Value) -> bool {
     value.as_bool() == Some(true) || matches!(value.as_str(), Some("true" | "on" | "yes"))
-}
-
-pub(super) fn both(ru: impl Into<String>, en: impl Into<String>) -> Text {
-    Text::Each { ru: ru.into(), en: en.into() }
 }
 
 #[cfg(test)]

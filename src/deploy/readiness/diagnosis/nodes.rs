@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use labrun_diagnosis::{Layer, Node, Observations, Origin, Process};
 use labrun_engine::project::Project;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_topology::Service;
 
 use crate::backends::containers::process_of;
@@ -148,15 +148,15 @@ fn layer(node: &DeployedNode) -> Layer {
 }
 
 /// The errors in the log of a node that does not work, or else the end of the log.
-pub async fn log_excerpt(backend: &dyn Backend, name: &str) -> String {
+pub async fn log_excerpt(backend: &dyn Backend, name: &str) -> Text {
     let nodes = std::iter::once((name.to_owned(), Layer::Other, Some(Text::default())));
     let mut watch = NodeWatch::new(Source::Backend(backend), nodes);
     watch.look().await;
     let found = labrun_diagnosis::diagnose(&watch.seen()).filter(|found| !found.quotes.is_empty());
-    let Some(found) = found else { return localized!("его журнал пуст", "its log is empty") };
+    let Some(found) = found else { return text!("его журнал пуст", "its log is empty") };
     let quoted = backend.deployment().plan.masked(found.quoted().trim_end());
     match found.error() {
-        Some(_) => localized!("ошибки в его журнале:\n{quoted}", "the errors in its log:\n{quoted}"),
-        None => localized!("последние строки его журнала:\n{quoted}", "its log ends with:\n{quoted}"),
+        Some(_) => text!("ошибки в его журнале:\n{quoted}", "the errors in its log:\n{quoted}"),
+        None => text!("последние строки его журнала:\n{quoted}", "its log ends with:\n{quoted}"),
     }
 }

@@ -1,9 +1,9 @@
 //! Mistakes in HAProxy's configuration, to explain why sessions do not reach the leader.
 
-use super::cause::both;
 use crate::{BackendKind, Deployment};
 use labrun_formats::haproxy::{self, Check};
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_observe::ProxyView;
 use labrun_topology::Service;
 
@@ -132,18 +132,18 @@ impl ProxyConfig {
                 ),
             };
             let list = others.join(", ");
-            return Some(both(
-                format!("HAProxy отправляет часть записей на {list}, где данные доступны только для чтения: {why_ru}"),
-                format!("HAProxy sends some writes to {list}, which is read-only: {why_en}"),
+            return Some(text!(
+                "HAProxy отправляет часть записей на {list}, где данные доступны только для чтения: {why_ru}",
+                "HAProxy sends some writes to {list}, which is read-only: {why_en}"
             ));
         }
         if view.up.iter().any(|node| node == leader) {
             return None;
         }
         let Some(server) = view.servers.iter().find(|server| server.name == leader) else {
-            return Some(both(
-                format!("в настройках HAProxy нет сервера для {leader}, а это лидер"),
-                format!("HAProxy's configuration has no server for {leader}, which is the leader"),
+            return Some(text!(
+                "в настройках HAProxy нет сервера для {leader}, а это лидер",
+                "HAProxy's configuration has no server for {leader}, which is the leader"
             ));
         };
         let rest = self.nodes.iter().find(|ports| ports.node == leader).map(|ports| ports.rest);
@@ -162,18 +162,18 @@ impl ProxyConfig {
                 (format!("проверка `{path}` вернула {check}"), format!("its check of `{path}` returned {check}"))
             }
         };
-        Some(both(
-            format!("HAProxy считает лидера {leader} недоступным: {ru}"),
-            format!("HAProxy reports the leader {leader} as down: {en}"),
+        Some(text!(
+            "HAProxy считает лидера {leader} недоступным: {ru}",
+            "HAProxy reports the leader {leader} as down: {en}"
         ))
     }
 
     /// A mistake that health checks do not show.
     pub fn mistake(&self) -> Option<Text> {
         if self.expects_http {
-            return Some(both(
+            return Some(text!(
                 "HAProxy ждёт HTTP (`mode http`), поэтому клиенты PostgreSQL не могут подключиться; нужен `mode tcp`",
-                "HAProxy expects HTTP (`mode http`), so PostgreSQL's clients cannot connect; use `mode tcp`",
+                "HAProxy expects HTTP (`mode http`), so PostgreSQL's clients cannot connect; use `mode tcp`"
             ));
         }
         for server in &self.servers {
@@ -182,15 +182,15 @@ impl ProxyConfig {
             };
             if self.node_of(&server.name) != node {
                 let name = &server.name;
-                return Some(both(
-                    format!("сервер `{name}` в настройках HAProxy ведёт на {node}"),
-                    format!("the server `{name}` in HAProxy's configuration leads to {node}"),
+                return Some(text!(
+                    "сервер `{name}` в настройках HAProxy ведёт на {node}",
+                    "the server `{name}` in HAProxy's configuration leads to {node}"
                 ));
             }
             if let Some(port) = server.port.filter(|port| port != sql) {
-                return Some(both(
-                    format!("HAProxy подключается к {node} на порту {port}, а PostgreSQL там слушает на {sql}"),
-                    format!("HAProxy connects to {node} on port {port}, but PostgreSQL listens on {sql} there"),
+                return Some(text!(
+                    "HAProxy подключается к {node} на порту {port}, а PostgreSQL там слушает на {sql}",
+                    "HAProxy connects to {node} on port {port}, but PostgreSQL listens on {sql} there"
                 ));
             }
         }
@@ -200,10 +200,7 @@ impl ProxyConfig {
         let missing = self.nodes.iter().find(|ports| !self.servers.iter().any(|server| server.node == ports.node))?;
         let node = &missing.node;
         (!self.servers.is_empty()).then(|| {
-            both(
-                format!("в настройках HAProxy нет сервера для {node}, и клиенты не попадут на него, когда он станет лидером"),
-                format!("HAProxy's configuration has no server for {node}, so clients cannot reach it when it becomes the leader"),
-            )
+            text!("в настройках HAProxy нет сервера для {node}, и клиенты не попадут на него, когда он станет лидером", "HAProxy's configuration has no server for {node}, so clients cannot reach it when it becomes the leader")
         })
     }
 }

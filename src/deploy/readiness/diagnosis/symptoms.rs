@@ -1,9 +1,8 @@
 //! Says of each node whether it does its job, from what the servers answer.
 
 use labrun_diagnosis::{Diagnosis, Layer, Node, Process};
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::{localized, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ClusterView, sql};
 use labrun_topology::Service;
@@ -47,18 +46,17 @@ pub async fn symptom(backend: &dyn Backend, node: &Node, views: &[ClusterView], 
     }
     let name = node.title();
     if unready_reason(backend, deployed).await.is_some() {
-        return Some(Symptom::Broken(in_each(|| localized!("{name} не отвечает", "{name} does not answer"))));
+        return Some(Symptom::Broken(text!("{name} не отвечает", "{name} does not answer")));
     }
     // A step can reach a project's service through another one, or through the lab's client.
     let is_suspected = node.layer == Layer::Service && (is_asked || (is_project && node.log.repeats_an_error()));
-    is_suspected
-        .then(|| Symptom::Suspected(in_each(|| localized!("{name} сообщает об ошибках", "{name} reports errors"))))
+    is_suspected.then(|| Symptom::Suspected(text!("{name} сообщает об ошибках", "{name} reports errors")))
 }
 
 fn of_member(view: &ClusterView, name: &str, concern: &Concern) -> Option<Text> {
     let lacks_primary = !concern.faulted.is_empty() && view.members.iter().all(|member| !member.primary);
     let member = view.member(name).filter(|member| lacks_primary || !is_up(view, member))?;
-    Some(in_each(|| match view.leader.as_deref() {
+    Some(Text::each(|_| match view.leader.as_deref() {
         _ if member.state == "unreachable" => {
             localized!("агент на {name} не отвечает", "the agent of {name} does not answer")
         }
@@ -78,8 +76,7 @@ fn of_plain_server(view: &ClusterView, node: &Node) -> Option<Text> {
     match member.primary {
         // It may have failed to copy the data.
         true => node.process_failure().filter(|_| view.members.iter().filter(|member| member.primary).count() > 1),
-        false => (member.state != "streaming")
-            .then(|| in_each(|| localized!("{name} не получает WAL", "{name} receives no WAL"))),
+        false => (member.state != "streaming").then(|| text!("{name} не получает WAL", "{name} receives no WAL")),
     }
 }
 
@@ -91,11 +88,7 @@ pub async fn unapplied_wal(deployment: &Deployment, name: &str) -> Option<Diagno
     let node = deployment.node(name).filter(|node| matches!(node.service, Service::Postgres { .. }))?;
     let why = sql::once(node.main, deployment.credentials(), QUESTION_LIMIT, QUERY).await.ok()?.rows.pop()?.pop()??;
     let why = labrun_diagnosis::plain(&why);
-    let summary = in_each(|| {
-        localized!(
-            "{name} получает WAL, но не применяет его: {why}",
-            "{name} receives WAL, but does not apply it: {why}"
-        )
-    });
+    let summary =
+        text!("{name} получает WAL, но не применяет его: {why}", "{name} receives WAL, but does not apply it: {why}");
     Some(Diagnosis::of_settings(summary, &["recovery_min_apply_delay", "pg_wal_replay_pause"]))
 }

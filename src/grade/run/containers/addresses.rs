@@ -3,7 +3,7 @@
 
 use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
 use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::text;
 use serde_json::{Value, json};
 
 use labrun_engine::project::PROJECT;
@@ -56,7 +56,7 @@ async fn create(engine: &Engine, project: &str, name: &str) -> Result<String, En
             return Ok(subnet);
         }
     }
-    attempt().await.map_err(engine.failed(localized!("создать сеть {name}", "create the network {name}")))
+    attempt().await.map_err(engine.failed(text!("создать сеть {name}", "create the network {name}")))
 }
 
 /// The first address is the gateway's, and the next ones stay free for labrun's own container and the lab's clients.

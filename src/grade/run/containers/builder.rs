@@ -2,7 +2,7 @@
 //! memory and processors. So that one is used unless its image could be different.
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 /// What only BuildKit understands.
 const NEW_SYNTAX: [&str; 8] =
@@ -41,9 +41,9 @@ impl BuildKit {
 
 /// For a failed run of a project that prefers BuildKit, on a machine without it.
 pub fn missing_buildkit_note() -> Text {
-    both(
+    text!(
         "сборка шла без BuildKit, а этот Dockerfile может от него зависеть; установите Docker Buildx и повторите проверку",
-        "the build ran without BuildKit, on which this Dockerfile may depend; install Docker Buildx and run the project again",
+        "the build ran without BuildKit, on which this Dockerfile may depend; install Docker Buildx and run the project again"
     )
 }
 

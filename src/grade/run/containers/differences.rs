@@ -8,7 +8,7 @@ use labrun_compose::project::Project;
 use labrun_diagnosis::{Diagnosis, Ending, Origin};
 use labrun_engine::Engine;
 use labrun_lab::model::{Text, Topology};
-use labrun_record::texts::both;
+use labrun_lab::text;
 use serde_json::{Map, Value};
 
 use super::builder::missing_buildkit_note;
@@ -51,24 +51,22 @@ impl Differences {
             let (name, service) = self.services.get_key_value(found.node.as_ref()?)?;
             let text = found.error().map(|error| error.lines.join(" ").to_lowercase()).unwrap_or_default();
             if found.ending == Some(Ending::OutOfMemory) && limits::lowers_memory(service) {
-                return Some(both(
-                    format!("в копии у {name} только 1 ГиБ памяти, а проект разрешает больше"),
-                    format!("in the copy, {name} has only 1 GiB of memory, although the project allows more"),
+                return Some(text!(
+                    "в копии у {name} только 1 ГиБ памяти, а проект разрешает больше",
+                    "in the copy, {name} has only 1 GiB of memory, although the project allows more"
                 ));
             }
             let is_in_mount = bound_paths(service).any(|path| text.contains(&path.to_lowercase()));
             (is_in_mount && (text.contains("permission") || text.contains("not permitted"))).then(|| {
-                both(
-                    format!("в копии у подключённых к {name} файлов могут быть другие владелец и права, чем у автора"),
-                    format!(
-                        "in the copy, the mounted files of {name} can have another owner and mode than the author's"
-                    ),
+                text!(
+                    "в копии у подключённых к {name} файлов могут быть другие владелец и права, чем у автора",
+                    "in the copy, the mounted files of {name} can have another owner and mode than the author's"
                 )
             })
         });
-        let of_network = both(
+        let of_network = text!(
             "в копии внешняя сеть пуста, и у неё другие адреса",
-            "in the copy, the external network is empty and has other addresses",
+            "in the copy, the external network is empty and has other addresses"
         );
         // Compose itself fails if a fixed address is outside the network.
         let is_about_network =
@@ -82,13 +80,11 @@ impl Differences {
         let mut found = Vec::new();
         for (id, name) in engine.project(project).containers().await.unwrap_or_default() {
             let Some(service) = self.services.get(&name) else { continue };
-            found.extend(untested(service).map(|key| {
-                both(format!("копия {name} работала без `{key}`"), format!("the copy of {name} ran without `{key}`"))
-            }));
-            found.extend(self.forbidden_write(engine, &id, &name).await.map(|path| labrun_diagnosis::plain(&path)).map(|path| both(
-                format!("{name} изменил {path}; в копии это возможно, а подключённый файл или `read_only` может этого не позволить"),
-                format!("{name} has changed {path}; the copy allows that, but a mounted file or `read_only` may not"),
-            )));
+            found.extend(
+                untested(service)
+                    .map(|key| text!("копия {name} работала без `{key}`", "the copy of {name} ran without `{key}`")),
+            );
+            found.extend(self.forbidden_write(engine, &id, &name).await.map(|path| labrun_diagnosis::plain(&path)).map(|path| text!("{name} изменил {path}; в копии это возможно, а подключённый файл или `read_only` может этого не позволить", "{name} has changed {path}; the copy allows that, but a mounted file or `read_only` may not")));
         }
         found
     }

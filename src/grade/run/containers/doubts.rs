@@ -3,9 +3,8 @@
 use labrun_attach::{Counterparts, Doubt};
 use labrun_compose::project::Project;
 use labrun_diagnosis::Diagnosis;
-use labrun_lab::locale::in_each;
-use labrun_lab::localized;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_record::{Run, Verdict};
 
 use crate::run::MOST_ORDERS;
@@ -44,13 +43,11 @@ pub fn of_command(run: &Run) -> Option<Text> {
         let node = run.facts.iter().find(|fact| step.facts.contains(&fact.id))?.node.as_ref()?;
         run.nodes.iter().find(|it| it.name == *node && it.service.is_plain())
     })?;
-    Some(in_each(|| {
-        localized!(
-            "команда лабораторной не сработала на {}, но у контейнера проекта могут быть другие пользователь и папки",
-            "a command of the lab failed on {}, but the project's container can have another user and other folders",
-            node.name
-        )
-    }))
+    Some(text!(
+        "команда лабораторной не сработала на {}, но у контейнера проекта могут быть другие пользователь и папки",
+        "a command of the lab failed on {}, but the project's container can have another user and other folders",
+        node.name
+    ))
 }
 
 /// A diagnosis whose node has the project's name.

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use labrun_diagnosis::{Diagnosis, Log, Node, Observations, Origin, Process, Quote};
 use labrun_lab::diagnostic::passwords;
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use regex::Regex;
 
 /// What Docker and package managers print if the machine, the network or a registry has failed.
@@ -71,7 +71,7 @@ impl Failure {
         let errors = Vec::from_iter(lines.iter().filter(|line| !is_progress(line)));
         let last = &errors[errors.len().saturating_sub(SHOWN)..];
         let quotes = vec![Quote { lines: last.iter().map(|line| passwords::masked(line.trim())).collect(), times: 1 }];
-        let summary = both("Compose не может запустить проект", "Compose cannot start the project");
+        let summary = text!("Compose не может запустить проект", "Compose cannot start the project");
         of_machine(lines).unwrap_or_else(|| Diagnosis { quotes, ..Diagnosis::new(summary, Origin::Build) }.into())
     }
 
@@ -105,7 +105,7 @@ impl Failure {
             None => end,
         };
         let output = Vec::from_iter(output.iter().map(String::as_str).filter(|line| !is_progress(line))).join("\n");
-        let summary = both("образ не собирается", "the image cannot be built");
+        let summary = text!("образ не собирается", "the image cannot be built");
         let build = Node {
             process: Process::Exited(1),
             symptom: Some(summary.clone()),
@@ -119,9 +119,9 @@ impl Failure {
 
 fn of_machine(lines: &[String]) -> Option<Failure> {
     if lines.iter().any(|line| line.contains(SUBNET_IN_USE)) {
-        return Some(Failure::Machine(both(
+        return Some(Failure::Machine(text!(
             "подсеть, которая задана в файле compose, занята другой сетью; если там работает этот же проект, удалите её: docker compose down",
-            "another network has the subnet that the compose file asks for; if it belongs to a copy of this project, remove it: docker compose down",
+            "another network has the subnet that the compose file asks for; if it belongs to a copy of this project, remove it: docker compose down"
         )));
     }
     let last_match = |pattern: &Regex| lines.iter().rfind(|line| pattern.is_match(line));
@@ -132,9 +132,9 @@ fn of_machine(lines: &[String]) -> Option<Failure> {
         Some((line, "устраните его и повторите", "correct that and try again"))
     })?;
     let line = passwords::masked(line.trim());
-    Some(Failure::Machine(both(
-        format!("сбой Docker, сети или реестра: {line}; {ru}"),
-        format!("Docker, the network or a registry has failed: {line}; {en}"),
+    Some(Failure::Machine(text!(
+        "сбой Docker, сети или реестра: {line}; {ru}",
+        "Docker, the network or a registry has failed: {line}; {en}"
     )))
 }
 

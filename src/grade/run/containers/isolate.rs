@@ -7,10 +7,8 @@ use std::sync::Arc;
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_lab::diagnostic::File;
-use labrun_lab::locale::in_each;
 use labrun_lab::model::Text;
-use labrun_lab::{localized, yaml};
-use labrun_record::texts::both;
+use labrun_lab::{text, yaml};
 use serde_json::{Map, Value, json};
 
 use super::build::Build;
@@ -77,9 +75,9 @@ pub struct Copied {
 /// out, because Compose 1 also prints those of other profiles.
 pub fn isolate(resolved: &str, name: &str, inactive: &[&str]) -> Result<Isolated, Text> {
     let file = Arc::new(File::new("docker-compose.yml", resolved));
-    let tree = yaml::parse(&file).map_err(|finding| Text::Same(finding.message))?.to_value();
+    let tree = yaml::parse(&file).map_err(|finding| finding.message)?.to_value();
     let Some(services) = tree["services"].as_object().filter(|services| !services.is_empty()) else {
-        return Err(in_each(|| localized!("в файле compose нет сервисов", "the compose file has no services")));
+        return Err(text!("в файле compose нет сервисов", "the compose file has no services"));
     };
     let builds: Vec<(Option<&str>, Build)> =
         services.values().filter_map(|service| Some((service["image"].as_str(), Build::of(service)?))).collect();
@@ -140,10 +138,7 @@ pub fn isolate(resolved: &str, name: &str, inactive: &[&str]) -> Result<Isolated
 pub fn scaling_problem(project: &Project) -> Option<Text> {
     let mut nodes = project.services.iter().filter(|service| service.kind == Kind::Patroni && service.replicas > 0);
     let name = &nodes.clone().next()?.name;
-    nodes.all(|service| service.replicas > 1).then(|| both(
-        format!("у сервиса {name} несколько контейнеров, а labrun запускает только один; опишите каждый узел отдельным сервисом"),
-        format!("the service {name} has several containers, but labrun starts only one; describe each node as a separate service"),
-    ))
+    nodes.all(|service| service.replicas > 1).then(|| text!("у сервиса {name} несколько контейнеров, а labrun запускает только один; опишите каждый узел отдельным сервисом", "the service {name} has several containers, but labrun starts only one; describe each node as a separate service"))
 }
 
 /// Keeps the inactive services that no started one depends on.

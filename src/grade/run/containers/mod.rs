@@ -36,10 +36,8 @@ use labrun_compose::project::Project;
 use labrun_deploy::disk::root_of;
 use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
-use labrun_lab::locale::in_each;
 use labrun_lab::model::Text;
-use labrun_lab::{Loaded, localized};
-use labrun_record::texts::{both, displayed};
+use labrun_lab::{Loaded, text};
 use labrun_record::{Run, Verdict};
 use labrun_verify::{Cancel, Options};
 
@@ -88,16 +86,14 @@ pub struct Containers {
 impl Containers {
     /// Finds the engine, `docker` and Compose. The error says what is missing.
     pub async fn find(owner: &str) -> Result<Containers, Text> {
-        let address = Address::from_env().map_err(displayed)?;
-        let engine = Engine::connect(&address).await.map_err(displayed)?;
+        let address = Address::from_env().map_err(Text::of)?;
+        let engine = Engine::connect(&address).await.map_err(Text::of)?;
         if !engine.address().is_here() {
-            return Err(in_each(|| {
-                localized!(
-                    "контейнеры без выхода в сеть доступны только на самом компьютере, а движок работает на {}",
-                    "containers without a network can only be reached on the same machine, but the engine runs on {}",
-                    engine.address().machine()
-                )
-            }));
+            return Err(text!(
+                "контейнеры без выхода в сеть доступны только на самом компьютере, а движок работает на {}",
+                "containers without a network can only be reached on the same machine, but the engine runs on {}",
+                engine.address().machine()
+            ));
         }
         let own = OwnContainer::find(&engine).await;
         if own.is_none() && reach::has_hidden_networks(&engine).await {
@@ -269,9 +265,9 @@ impl Containers {
     /// Removes the containers, networks and volumes of a project, if there are any.
     pub async fn remove(&self, name: &str) -> Result<(), Text> {
         if let Some(own) = &self.own {
-            own.leave(&self.engine, name).await.map_err(displayed)?;
+            own.leave(&self.engine, name).await.map_err(Text::of)?;
         }
-        self.engine.project(name).remove().await.map_err(displayed)
+        self.engine.project(name).remove().await.map_err(Text::of)
     }
 
     /// Removes the images that newer builds have replaced.
@@ -319,7 +315,7 @@ fn with_all_checks(mut known: Loaded, course: &Course, project: &Path) -> Result
     // A project has no certificates from the lab's authority, but steps that `when` leaves out can name it.
     let of_lab = course.visible().lab.file.topology.certificates.clone();
     let certificates = std::mem::replace(&mut known.lab.file.topology.certificates, of_lab);
-    let mut loaded = course.with_hidden_checks(known).map_err(displayed)?;
+    let mut loaded = course.with_hidden_checks(known).map_err(Text::of)?;
     loaded.lab.file.topology.certificates = certificates;
     course.complete(&mut loaded, project);
     Ok(loaded)
@@ -330,9 +326,9 @@ fn has_points(run: &Run) -> bool {
 }
 
 fn out_of_reach() -> Text {
-    both(
+    text!(
         "сети контейнеров отсюда недоступны; с Docker Desktop и с движком без root запускайте labrun из его образа",
-        "the networks of containers cannot be reached from here; with Docker Desktop or a rootless engine, run labrun from its image",
+        "the networks of containers cannot be reached from here; with Docker Desktop or a rootless engine, run labrun from its image"
     )
 }
 

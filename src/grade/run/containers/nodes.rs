@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use labrun_attach::{AttachError, Attachment, NOWHERE, Source, attach_in_order, survey, with_remedy};
 use labrun_compose::project::Project;
 use labrun_diagnosis::{Diagnosis, Layer, Origin, Process};
+use labrun_lab::Text;
 use labrun_lab::model::{Lang, Topology};
-use labrun_record::texts::displayed;
 
 use super::readiness::until_services_answer;
 use super::{CREATION_LIMIT, Containers, Failure, Services, Subject};
@@ -57,7 +57,7 @@ impl Containers {
         while lab.nodes_to_find().next().is_some() {
             services.look(subject, &*self.progress).await?;
             let now = survey(&self.engine, subject.name, project, lab).await;
-            let now = now.map_err(|error| Failure::Machine(displayed(error)))?;
+            let now = now.map_err(|error| Failure::Machine(Text::of(error)))?;
             if (!now.can_change && last.as_ref() == Some(&now)) || started.elapsed() > CREATION_LIMIT {
                 let found = now.found.map_err(|problem| Failure::Unmapped(with_remedy(&problem)))?;
                 services.set_nodes(&found);
@@ -90,7 +90,7 @@ impl Containers {
                 services.any(|it| it.layer == Layer::Member && services.watch.has_failed_for_good(it));
             let failure = |error: AttachError| {
                 Failure::from(
-                    services.diagnose(&[]).unwrap_or_else(|| Diagnosis::new(displayed(error), Origin::Unknown)),
+                    services.diagnose(&[]).unwrap_or_else(|| Diagnosis::new(Text::of(error), Origin::Unknown)),
                 )
             };
             match attached {

@@ -1,7 +1,7 @@
 //! Recognises an error of Compose that a newer version would not report.
 
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 
 /// The major and the minor version.
 pub type Version = (u32, u32);
@@ -52,13 +52,9 @@ pub fn remedy(installed: Version, errors: &[String]) -> Option<Text> {
     let values = VALUES.into_iter().filter(|(words, ..)| errors.contains(words)).map(|(_, key, since)| (key, since));
     let (key, (major, minor)) = keys.chain(values).find(|(_, since)| installed < *since)?;
     let (have, need) = (format!("{}.{}", installed.0, installed.1), format!("{major}.{minor}"));
-    Some(both(
-        format!(
-            "Docker Compose {have} устарел: он отвергает `{key}` этого проекта; обновите его хотя бы до {need} или запустите labrun из его образа"
-        ),
-        format!(
-            "Docker Compose {have} is too old for `{key}` in this project; update it to {need} or later, or run labrun from its image"
-        ),
+    Some(text!(
+        "Docker Compose {have} устарел: он отвергает `{key}` этого проекта; обновите его хотя бы до {need} или запустите labrun из его образа",
+        "Docker Compose {have} is too old for `{key}` in this project; update it to {need} or later, or run labrun from its image"
     ))
 }
 

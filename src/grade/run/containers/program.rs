@@ -9,7 +9,7 @@ use std::time::Duration;
 use labrun_diagnosis::SourceFile;
 use labrun_engine::Address;
 use labrun_lab::model::Text;
-use labrun_record::texts::{both, displayed};
+use labrun_lab::text;
 use tokio::process::Command;
 
 use super::build::Build;
@@ -52,7 +52,7 @@ impl Program {
                 return Ok(Program { has_buildkit: succeeds(help).await, ..program });
             }
         }
-        Err(both("не установлен docker compose", "docker compose is not installed"))
+        Err(text!("не установлен docker compose", "docker compose is not installed"))
     }
 
     /// For the user's own project: its images are probably in the cache of BuildKit already.
@@ -130,15 +130,13 @@ impl Program {
         }
         command.args(build.options());
         if let Some(text) = &build.inline {
-            std::fs::write(build.dockerfile_path(), text).map_err(|error| Failure::of_files(displayed(error)))?;
+            std::fs::write(build.dockerfile_path(), text).map_err(|error| Failure::of_files(Text::of(error)))?;
         }
         let dockerfile = build.dockerfile_path();
         if !dockerfile.is_file() {
             let path = subject.sources.name_of(&dockerfile);
-            let why = both(
-                format!("образ не собирается: файла `{path}` нет"),
-                format!("the image cannot be built: there is no `{path}`"),
-            );
+            let why =
+                text!("образ не собирается: файла `{path}` нет", "the image cannot be built: there is no `{path}`");
             return Err(Failure::of_files(why).certain());
         }
         command.arg("--file").arg(&dockerfile).arg(&build.context);
@@ -205,10 +203,10 @@ async fn succeeds(mut command: Command) -> bool {
 async fn within<T>(limit: Duration, program: impl Future<Output = std::io::Result<T>>) -> Result<T, Failure> {
     let Ok(ended) = tokio::time::timeout(limit, program).await else {
         let minutes = limit.as_secs() / 60;
-        return Err(Failure::Machine(both(
-            format!("сборка или запуск не закончились за {minutes} мин"),
-            format!("the build or the start did not end within {minutes} min"),
+        return Err(Failure::Machine(text!(
+            "сборка или запуск не закончились за {minutes} мин",
+            "the build or the start did not end within {minutes} min"
         )));
     };
-    ended.map_err(|error| Failure::Machine(displayed(error)))
+    ended.map_err(|error| Failure::Machine(Text::of(error)))
 }

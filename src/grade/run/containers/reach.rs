@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use bollard::models::{NetworkConnectRequest, NetworkDisconnectRequest};
 use labrun_engine::{Engine, EngineError};
-use labrun_lab::localized;
+use labrun_lab::text;
 
 /// The container in which labrun runs.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl OwnContainer {
         for network in engine.project(project).networks().await? {
             let request = NetworkConnectRequest { container: self.id.clone(), endpoint_config: None };
             let joined = engine.docker().connect_network(&network, request).await;
-            joined.map_err(engine.failed(localized!("подключиться к сети проекта", "join the project's network")))?;
+            joined.map_err(engine.failed(text!("подключиться к сети проекта", "join the project's network")))?;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::time::Instant;
 use labrun_attach::Counterparts;
 use labrun_deploy::{Deployment, NodeStatus, listening, unready_reason};
 use labrun_lab::model::Text;
-use labrun_record::texts::both;
+use labrun_lab::text;
 use labrun_topology::Service;
 
 use super::{CREATION_LIMIT, PROBE_INTERVAL};
@@ -28,9 +28,9 @@ pub(super) async fn until_services_answer(deployment: &Deployment, found: &Count
             }
             if is_overdue || Instant::now() > deadline {
                 let name = &node.name;
-                notes.push(both(
-                    format!("сервис {name} не был готов к началу проверок: {why}"),
-                    format!("the service {name} was not ready when the checks began: {why}"),
+                notes.push(text!(
+                    "сервис {name} не был готов к началу проверок: {why}",
+                    "the service {name} was not ready when the checks began: {why}"
                 ));
                 notes.extend(listening(&*backend, name).await.map(|found| found.text()));
                 break;

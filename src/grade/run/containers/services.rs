@@ -8,7 +8,8 @@ use labrun_compose::project::Project;
 use labrun_deploy::NodeWatch;
 use labrun_diagnosis::{Diagnosis, Layer, Node, Observations, Origin, Process, diagnose};
 use labrun_lab::model::Text;
-use labrun_record::texts::{and, both};
+use labrun_lab::text;
+use labrun_record::texts::and;
 
 use super::Failure;
 use crate::run::{RunProgress, Subject};
@@ -78,7 +79,7 @@ impl<'a> Services<'a> {
         let (_, found) = failures(&self.watch).find(|(node, found)| {
             node.layer == Layer::Other && matches!(node.process, Process::Exited(_)) && found.origin == Origin::Network
         })?;
-        let doubt = both("у копии проекта нет выхода в сеть", "the project's copy has no external network");
+        let doubt = text!("у копии проекта нет выхода в сеть", "the project's copy has no external network");
         Some(and(doubt, "; ", &found.brief()))
     }
 

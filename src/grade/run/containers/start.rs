@@ -7,7 +7,6 @@ use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_lab::model::Text;
-use labrun_record::texts::displayed;
 
 use super::builder::BuildKit;
 use super::differences::Differences;
@@ -36,7 +35,7 @@ impl Containers {
         let findings = judge_resolved(&resolved, subject.root);
         let finding = findings.map_or_else(Some, |findings| findings.into_iter().next());
         if let Some(finding) = finding {
-            return Err(Diagnosis::new(Text::Same(finding.message), Origin::Unknown).into());
+            return Err(Diagnosis::new(finding.message, Origin::Unknown).into());
         }
         let mut isolated = isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
         let lab = &course.visible().lab.file.topology;
@@ -61,11 +60,11 @@ impl Containers {
         }
         self.progress.stage(Stage::Start);
         let fixed = addresses::fix(&self.engine, subject.name, &mut compose, lab.client_names().len()).await;
-        fixed.map_err(|error| Failure::Machine(displayed(error)))?;
+        fixed.map_err(|error| Failure::Machine(Text::of(error)))?;
         let file = subject.runs.join(COMPOSE_FILE);
         let write = |text: String| {
             let written = std::fs::create_dir_all(subject.runs).and_then(|()| std::fs::write(&file, text));
-            written.map_err(|error| Failure::Machine(displayed(error)))
+            written.map_err(|error| Failure::Machine(Text::of(error)))
         };
         write(creation::without_conditions(compose.clone()).to_string())?;
         let up = |arguments, step| self.program.compose(subject.project, subject.name, &file, arguments, step);
@@ -103,10 +102,10 @@ impl Containers {
     /// Makes the containers reachable. They have started before, so labrun cannot take an address that one of them asks for.
     pub(super) async fn join(&self, project: &str) -> Result<(), Text> {
         if let Some(own) = &self.own {
-            own.join(&self.engine, project).await.map_err(displayed)?;
+            own.join(&self.engine, project).await.map_err(Text::of)?;
         }
-        for (id, _) in self.engine.project(project).containers().await.map_err(displayed)? {
-            let found = self.engine.container(&id).inspect().await.map_err(displayed)?;
+        for (id, _) in self.engine.project(project).containers().await.map_err(Text::of)? {
+            let found = self.engine.container(&id).inspect().await.map_err(Text::of)?;
             let networks = found.network_settings.and_then(|settings| settings.networks).unwrap_or_default();
             if !networks
                 .values()

@@ -8,21 +8,20 @@ use std::path::{Path, PathBuf};
 use labrun_attach::ChangedFile;
 use labrun_engine::Engine;
 use labrun_lab::model::Text;
-use labrun_record::texts::displayed;
 
 use super::isolate::Copied;
 use crate::intake::unpack::files;
 
 /// Copies the files. The containers exist and are not running yet.
 pub async fn upload(engine: &Engine, project: &str, copied: &[Copied]) -> Result<(), Text> {
-    let containers = engine.project(project).containers().await.map_err(displayed)?;
+    let containers = engine.project(project).containers().await.map_err(Text::of)?;
     for one in copied {
-        let packed = pack(one).map_err(displayed)?;
+        let packed = pack(one).map_err(Text::of)?;
         for (id, _) in containers.iter().filter(|(_, service)| *service == one.service) {
             match engine.container(id).upload(packed.clone()).await {
                 // A folder is mounted on a file of the image. The start then fails as it does for the author.
                 Err(error) if error.to_string().ends_with("not a directory") => {}
-                other => other.map_err(displayed)?,
+                other => other.map_err(Text::of)?,
             }
         }
     }
@@ -37,8 +36,8 @@ pub async fn replace(engine: &Engine, file: &ChangedFile) -> Result<(), Text> {
     let (user, group) = engine.container(&file.container).owner(&file.path).await.unwrap_or_default();
     header.set_uid(user);
     header.set_gid(group);
-    archive.append_data(&mut header, file.path.trim_start_matches('/'), file.text.as_bytes()).map_err(displayed)?;
-    engine.container(&file.container).upload(archive.into_inner().map_err(displayed)?).await.map_err(displayed)
+    archive.append_data(&mut header, file.path.trim_start_matches('/'), file.text.as_bytes()).map_err(Text::of)?;
+    engine.container(&file.container).upload(archive.into_inner().map_err(Text::of)?).await.map_err(Text::of)
 }
 
 /// Whether a folder has the data of PostgreSQL, ZooKeeper or etcd from an earlier start. A copy would have another owner, and

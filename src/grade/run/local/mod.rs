@@ -3,10 +3,9 @@
 use labrun_deploy::{LogPart, Options, Request, all_run, deploy};
 use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_import::to_lab;
-use labrun_lab::locale::in_each;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::{LabError, Loaded, load_text};
-use labrun_record::texts::{both, displayed};
 use labrun_verify::{Blocked, Cancel};
 
 use super::{Ran, Silent, Subject, check, commands, services, synchronous_mode};
@@ -48,7 +47,7 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
             ran
         }
         Err(_) if cancel.is_cancelled() => Ran::Interrupted,
-        Err(error) => Ran::Failed(displayed(error)),
+        Err(error) => Ran::Failed(Text::of(error)),
     }
 }
 
@@ -58,9 +57,9 @@ fn prepare(subject: &Subject<'_>, course: &Course) -> Result<(Loaded, Vec<Text>)
     let (mut own, notes) = match course.work {
         // Its services have images and commands of their own, and those of the lab would prove nothing about them.
         Work::Project if lab.is_plain() || lab.service_nodes().next().is_some() => {
-            return Err(Box::new(Ran::Unsuitable(both(
+            return Err(Box::new(Ran::Unsuitable(text!(
                 "сервисы проекта labrun запускает только в контейнерах: проверьте работы с --backend docker",
-                "labrun runs the services of a project only in containers; grade with --backend docker",
+                "labrun runs the services of a project only in containers; grade with --backend docker"
             ))));
         }
         Work::Project => of_project(subject)?,
@@ -72,10 +71,7 @@ fn prepare(subject: &Subject<'_>, course: &Course) -> Result<(Loaded, Vec<Text>)
         }
     };
     services::replace(&mut own.lab.file.topology, subject.project, course).map_err(|name| {
-        Box::new(Ran::Unsuitable(both(
-            format!("сервис `{name}` или его файлы не такие, как в курсе: чужие команды labrun запускает только в контейнерах"),
-            format!("the service `{name}` or its files differ from the course; labrun runs commands of others only in containers"),
-        )))
+        Box::new(Ran::Unsuitable(text!("сервис `{name}` или его файлы не такие, как в курсе: чужие команды labrun запускает только в контейнерах", "the service `{name}` or its files differ from the course; labrun runs commands of others only in containers")))
     })?;
     let [student, known] = [&own, course.visible()].map(|lab| services::without(&lab.lab.file.topology));
     let several_lines = || handed_lab::with_control_character(&student, &known).filter(|_| course.work == Work::Lab);
@@ -83,9 +79,9 @@ fn prepare(subject: &Subject<'_>, course: &Course) -> Result<(Loaded, Vec<Text>)
     let correct = course.correct().map(services::without);
     let trusted: Vec<_> = std::iter::once(&known).chain(&correct).collect();
     let unsuitable = |command: &str| {
-        Box::new(Ran::Unsuitable(both(
-            format!("в настройках есть `{command}`: чужие команды labrun запускает только в контейнерах"),
-            format!("the settings contain `{command}`; labrun runs commands of others only in containers"),
+        Box::new(Ran::Unsuitable(text!(
+            "в настройках есть `{command}`: чужие команды labrun запускает только в контейнерах",
+            "the settings contain `{command}`; labrun runs commands of others only in containers"
         )))
     };
     if let Some(command) = commands::foreign(&student, &trusted).or_else(several_lines) {
@@ -101,24 +97,21 @@ fn prepare(subject: &Subject<'_>, course: &Course) -> Result<(Loaded, Vec<Text>)
 
 fn failed(error: LabError) -> Box<Ran> {
     let first = error.diagnostics.iter().find(|finding| !finding.warning).map(|finding| finding.message.clone());
-    Box::new(Ran::Unsuitable(Text::Same(first.unwrap_or_else(|| error.to_string()))))
+    Box::new(Ran::Unsuitable(first.unwrap_or_else(|| Text::of(&error))))
 }
 
 /// The lab for a project, and how it differs from the project.
 fn of_project(subject: &Subject<'_>) -> Result<(Loaded, Vec<Text>), Box<Ran>> {
-    let read =
-        || labrun_compose::read(subject.project).and_then(|read| to_lab(&read, subject.name, labrun_lint::diagnostics));
-    let imported = read().map_err(|_| {
-        let why = in_each(|| read().err().map(|finding| finding.message).unwrap_or_default());
-        Box::new(Ran::broken(Diagnosis::new(why, Origin::Build)))
-    })?;
+    let read = labrun_compose::read(subject.project);
+    let imported = read.and_then(|read| to_lab(&read, subject.name, labrun_lint::diagnostics));
+    let imported = imported.map_err(|finding| Box::new(Ran::broken(Diagnosis::new(finding.message, Origin::Build))))?;
     let own = load_text(subject.name, &imported.text).map_err(failed)?;
-    let differs = in_each(|| read().map(|lab| [lab.left_out, lab.changed].concat().join("; ")).unwrap_or_default());
-    let mut notes = vec![both(
+    let differs = Text::join(&[imported.left_out, imported.changed].concat(), "; ");
+    let mut notes = vec![text!(
         "кластер запущен без контейнеров, по настройкам из проекта: Dockerfile и порты не проверены",
-        "the cluster ran without containers, with the project's settings; the Dockerfile and the ports were not tested",
+        "the cluster ran without containers, with the project's settings; the Dockerfile and the ports were not tested"
     )];
-    if !imported.left_out.is_empty() || !imported.changed.is_empty() {
+    if !differs.is_empty() {
         notes.push(differs);
     }
     Ok((own, notes))

@@ -6,7 +6,7 @@ use minijinja::machinery::ast::{self, CallArg, Expr};
 
 use super::{Evidence, Infer, Local, syntax};
 use crate::diagnostic::did_you_mean;
-use crate::localized;
+use crate::text;
 use crate::types::{Field, Type};
 
 /// What to write instead of Python's methods, which templates do not have.
@@ -56,8 +56,8 @@ impl<'a, 't> Infer<'a, 't> {
             Some(Local::Value(_)) => {
                 self.wrong(
                     at,
-                    localized!("`{name}` — не функция", "`{name}` is not a function"),
-                    localized!("напишите `{name}` без скобок", "write `{name}` without parentheses"),
+                    text!("`{name}` — не функция", "`{name}` is not a function"),
+                    text!("напишите `{name}` без скобок", "write `{name}` without parentheses"),
                 );
                 return Type::Any;
             }
@@ -75,15 +75,15 @@ impl<'a, 't> Infer<'a, 't> {
         if self.scope.get(name).is_some() {
             self.wrong(
                 at,
-                localized!("`{name}` — не функция", "`{name}` is not a function"),
-                localized!("напишите `{name}` без скобок", "write `{name}` without parentheses"),
+                text!("`{name}` — не функция", "`{name}` is not a function"),
+                text!("напишите `{name}` без скобок", "write `{name}` without parentheses"),
             );
             return Type::Any;
         }
         let macros = self.frames.iter().flatten().filter(|(_, local)| matches!(local, Local::Macro(_)));
         let known: Vec<&str> =
             macros.map(|(name, _)| *name).chain(self.language.all_functions().map(|known| known.name)).collect();
-        self.report(at, localized!("функции `{name}` нет", "there is no function `{name}`"), name, known);
+        self.report(at, text!("функции `{name}` нет", "there is no function `{name}`"), name, known);
         Type::Any
     }
 
@@ -139,12 +139,12 @@ impl<'a, 't> Infer<'a, 't> {
         self.value(&get.expr);
         let end = syntax::located(get.span()).end;
         let help = match METHODS.iter().find(|(method, _)| *method == get.name) {
-            Some((_, instead)) => localized!("используйте `{instead}`", "use `{instead}`"),
-            None => localized!("используйте фильтр: `ЗНАЧЕНИЕ | ИМЯ`", "use a filter: `VALUE | NAME`"),
+            Some((_, instead)) => text!("используйте `{instead}`", "use `{instead}`"),
+            None => text!("используйте фильтр: `ЗНАЧЕНИЕ | ИМЯ`", "use a filter: `VALUE | NAME`"),
         };
         self.wrong(
             end - get.name.len()..end,
-            localized!("у значений нет метода `{}`", "values have no method `{}`", get.name),
+            text!("у значений нет метода `{}`", "values have no method `{}`", get.name),
             help,
         );
         Type::Any
@@ -169,22 +169,19 @@ impl<'a, 't> Infer<'a, 't> {
                 Evidence::Is(is) => is,
                 Evidence::Unchecked => Type::Any,
                 Evidence::Misspelled(near) => {
-                    let message = localized!("свидетельства `{evidence}` нет", "there is no evidence `{evidence}`");
+                    let message = text!("свидетельства `{evidence}` нет", "there is no evidence `{evidence}`");
                     self.wrong(syntax::range(value), message, did_you_mean(&near));
                     Type::Any
                 }
                 Evidence::Missing => {
-                    let message = localized!(
+                    let message = text!(
                         "в этой лабораторной нет свидетельства `{evidence}`",
                         "there is no evidence `{evidence}` in this lab"
                     );
                     self.warn(
                         syntax::range(value),
                         message,
-                        localized!(
-                            "всё, что от него зависит, всегда пропускается",
-                            "what depends on it is always left out"
-                        ),
+                        text!("всё, что от него зависит, всегда пропускается", "what depends on it is always left out"),
                     );
                     Type::Any
                 }

@@ -7,7 +7,7 @@ use super::Infer;
 use crate::expr::compare::{Given, Operator, compare};
 use crate::expr::mismatch::{Mismatch, noun};
 use crate::expr::syntax::{self, Comparison};
-use crate::localized;
+use crate::text;
 use crate::types::Type;
 
 impl<'a, 't> Infer<'a, 't> {
@@ -19,7 +19,7 @@ impl<'a, 't> Infer<'a, 't> {
                 self.words(&left, &right);
             }
             if let Some(ref mismatch @ Mismatch::Pair(ref one, ref other)) = certain_mismatch(&left, operator, &right) {
-                let message = localized!(
+                let message = text!(
                     "это сравнение не имеет смысла: слева {}, справа {}",
                     "this comparison of {} with {} has no meaning",
                     noun(one),

@@ -5,7 +5,7 @@ use minijinja::value::ValueKind;
 
 use super::{Infer, Local, syntax};
 use crate::diagnostic::{listed, nearest};
-use crate::localized;
+use crate::text;
 use crate::types::{Field, Type};
 
 impl<'a, 't> Infer<'a, 't> {
@@ -72,7 +72,7 @@ impl<'a, 't> Infer<'a, 't> {
         let own = self.frames.iter().rev().flat_map(|frame| frame.keys().copied()).collect::<Vec<_>>();
         self.report(
             at,
-            localized!("`{name}` не определено", "`{name}` is undefined"),
+            text!("`{name}` не определено", "`{name}` is undefined"),
             name,
             own.into_iter().chain(names.iter().map(String::as_str)),
         );
@@ -131,17 +131,17 @@ impl<'a, 't> Infer<'a, 't> {
     /// Reports `other` if it is none of the values that `source` can have.
     pub(super) fn word(&mut self, source: &str, words: &'static [&'static str], other: &Expr<'_>) {
         let Some(written) = syntax::literal(other).filter(|written| !words.contains(written)) else { return };
-        let message = localized!("`{source}` никогда не равно `'{written}'`", "`{source}` is never `'{written}'`");
+        let message = text!("`{source}` никогда не равно `'{written}'`", "`{source}` is never `'{written}'`");
         match nearest(written, words.iter().copied()) {
             Some(near) => self.wrong(
                 syntax::range(other),
                 message,
-                localized!("возможно, имелось в виду `'{near}'`", "did you mean `'{near}'`?"),
+                text!("возможно, имелось в виду `'{near}'`", "did you mean `'{near}'`?"),
             ),
             None => self.warn(
                 syntax::range(other),
                 message,
-                localized!("возможные значения: {}", "available: {}", listed(words.iter().copied())),
+                text!("возможные значения: {}", "available: {}", listed(words.iter().copied())),
             ),
         }
     }

@@ -6,7 +6,7 @@ use minijinja::machinery::ast::{self, Expr};
 
 use super::{Infer, syntax};
 use crate::diagnostic::{CONSIDERED, typo};
-use crate::localized;
+use crate::text;
 use crate::types::{Fields, Type};
 
 impl<'a, 't> Infer<'a, 't> {
@@ -79,7 +79,7 @@ impl<'a, 't> Infer<'a, 't> {
                 let whole = if self.text.get(whole.clone()) == Some(&path(name)) { whole } else { at };
                 self.report(
                     whole,
-                    localized!("`{}` не определено", "`{}` is undefined", path(name)),
+                    text!("`{}` не определено", "`{}` is undefined", path(name)),
                     &path(name),
                     known.iter().map(String::as_str),
                 );
@@ -88,15 +88,15 @@ impl<'a, 't> Infer<'a, 't> {
             Type::List(item) => match (name.parse::<usize>(), item.fields()) {
                 (Ok(_), _) => return (**item).clone(),
                 (_, Some(fields)) if fields.contains_key(name) && is_simple => (
-                    localized!("список", "a list"),
-                    localized!(
+                    text!("список", "a list"),
+                    text!(
                         "напишите `{source}[0].{name}` или `{source} | map(attribute='{name}')`",
                         "write `{source}[0].{name}`, or `{source} | map(attribute='{name}')`"
                     ),
                 ),
                 _ => (
-                    localized!("список", "a list"),
-                    localized!(
+                    text!("список", "a list"),
+                    text!(
                         "сначала выберите элемент списка, например `[0]`",
                         "select one of its items first, such as `[0]`"
                     ),
@@ -112,30 +112,24 @@ impl<'a, 't> Infer<'a, 't> {
                 match position {
                     Some(position) => return items.get(position).cloned().unwrap_or(Type::Any),
                     None => (
-                        localized!("список", "a list"),
-                        localized!(
+                        text!("список", "a list"),
+                        text!(
                             "сначала выберите элемент списка, например `[0]`",
                             "select one of its items first, such as `[0]`"
                         ),
                     ),
                 }
             }
-            Type::Text | Type::Word(_) => {
-                (localized!("текст", "a text"), localized!("уберите `.{name}`", "remove `.{name}`"))
+            Type::Text | Type::Word(_) => (text!("текст", "a text"), text!("уберите `.{name}`", "remove `.{name}`")),
+            Type::Number => (text!("число", "a number"), text!("уберите `.{name}`", "remove `.{name}`")),
+            Type::Bool => {
+                (text!("`true` или `false`", "`true` or `false`"), text!("уберите `.{name}`", "remove `.{name}`"))
             }
-            Type::Number => (localized!("число", "a number"), localized!("уберите `.{name}`", "remove `.{name}`")),
-            Type::Bool => (
-                localized!("`true` или `false`", "`true` or `false`"),
-                localized!("уберите `.{name}`", "remove `.{name}`"),
-            ),
         };
-        let value = if is_simple { format!("`{source}`") } else { localized!("значение", "the value") };
+        let value = if is_simple { text!("`{source}`") } else { text!("значение", "the value") };
         self.wrong(
             at,
-            localized!(
-                "{value} — это {what}, у которого нет поля `{name}`",
-                "{value} is {what} and has no field `{name}`"
-            ),
+            text!("{value} — это {what}, у которого нет поля `{name}`", "{value} is {what} and has no field `{name}`"),
             help,
         );
         Type::Any

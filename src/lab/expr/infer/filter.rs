@@ -6,7 +6,7 @@ use minijinja::machinery::ast::{self, Expr};
 
 use super::{Infer, syntax};
 use crate::expr::extract;
-use crate::localized;
+use crate::text;
 use crate::types::Type;
 use crate::types::language::{Filter, Gives, Reads, TESTS, is_test};
 
@@ -78,12 +78,12 @@ impl<'a, 't> Infer<'a, 't> {
 
     fn unknown_filter(&mut self, name: &str, at: Range<usize>) {
         let names = self.language.all_filters().flat_map(|filter| filter.names).copied().collect::<Vec<_>>();
-        self.report(at, localized!("фильтра `{name}` нет", "there is no filter `{name}`"), name, names);
+        self.report(at, text!("фильтра `{name}` нет", "there is no filter `{name}`"), name, names);
     }
 
     fn unknown_test(&mut self, name: &str, at: Range<usize>) {
         let names = TESTS.iter().flat_map(|test| test.names).copied();
-        self.report(at, localized!("проверки `{name}` нет", "there is no test `{name}`"), name, names);
+        self.report(at, text!("проверки `{name}` нет", "there is no test `{name}`"), name, names);
     }
 
     /// Checks the names of arguments.
@@ -97,7 +97,7 @@ impl<'a, 't> Infer<'a, 't> {
             let before = self.text.get(..syntax::range(value).start).unwrap_or_default();
             let at = before.rfind(key).unwrap_or(before.len());
             let known = filter.keywords.iter().copied().chain(reads.then_some("attribute"));
-            let message = localized!(
+            let message = text!(
                 "у фильтра `{}` нет аргумента `{key}`",
                 "the filter `{}` has no argument `{key}`",
                 filter.names[0]
@@ -166,10 +166,7 @@ impl<'a, 't> Infer<'a, 't> {
             let known: Vec<&str> = fields.keys().map(|name| &**name).collect();
             self.report(
                 at,
-                localized!(
-                    "у элементов `{source}` нет поля `{path}`",
-                    "the items of `{source}` have no field `{path}`"
-                ),
+                text!("у элементов `{source}` нет поля `{path}`", "the items of `{source}` have no field `{path}`"),
                 path,
                 known,
             );

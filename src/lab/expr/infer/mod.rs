@@ -19,9 +19,9 @@ pub use call::alias;
 
 use super::syntax;
 use crate::diagnostic::{did_you_mean, listed, nearest};
-use crate::localized;
 use crate::types::Type;
 use crate::types::language::Language;
+use crate::{Text, text};
 
 /// The number of expressions to check in a text, because macros can be expanded many times.
 const MOST: usize = 100_000;
@@ -64,9 +64,9 @@ pub struct Unknown {
     /// Its start and end in the text.
     pub at: (usize, usize),
     /// What is wrong.
-    pub message: String,
+    pub message: Text,
     /// The suggestion.
-    pub help: String,
+    pub help: Text,
     /// Whether the name can be there on purpose, so that it is only a warning.
     pub is_warning: bool,
 }
@@ -155,25 +155,25 @@ impl<'a, 't> Infer<'a, 't> {
     }
 
     /// Reports a name that does not exist. `known` are the names that do.
-    fn report<'n>(&mut self, at: Range<usize>, message: String, name: &str, known: impl IntoIterator<Item = &'n str>) {
+    fn report<'n>(&mut self, at: Range<usize>, message: Text, name: &str, known: impl IntoIterator<Item = &'n str>) {
         let known: Vec<&str> = known.into_iter().collect();
         let help = match nearest(name, known.iter().copied()) {
             Some(near) => did_you_mean(near),
-            None if known.is_empty() => localized!("таких значений здесь нет", "there are no such values here"),
-            None => localized!("есть такие имена: {}", "available: {}", listed(known)),
+            None if known.is_empty() => text!("таких значений здесь нет", "there are no such values here"),
+            None => text!("есть такие имена: {}", "available: {}", listed(known.clone())),
         };
         self.wrong(at, message, help);
     }
 
-    fn wrong(&mut self, at: Range<usize>, message: String, help: String) {
+    fn wrong(&mut self, at: Range<usize>, message: Text, help: Text) {
         self.add(at, message, help, false);
     }
 
-    fn warn(&mut self, at: Range<usize>, message: String, help: String) {
+    fn warn(&mut self, at: Range<usize>, message: Text, help: Text) {
         self.add(at, message, help, true);
     }
 
-    fn add(&mut self, at: Range<usize>, message: String, help: String, is_warning: bool) {
+    fn add(&mut self, at: Range<usize>, message: Text, help: Text, is_warning: bool) {
         // A literal can be written with escapes, so that a part of it is not where it seems to be.
         let at = self.text.get(at.clone()).map_or((0, 0), |_| (at.start, at.end));
         self.unknown.insert(Unknown { at, message, help, is_warning });

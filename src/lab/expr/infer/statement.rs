@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minijinja::machinery::ast::{self, Expr, Stmt};
 
 use super::{Infer, Local, syntax};
-use crate::localized;
+use crate::text;
 use crate::types::{Field, Type};
 
 impl<'a, 't> Infer<'a, 't> {
@@ -127,7 +127,7 @@ impl<'a, 't> Infer<'a, 't> {
         self.value(name);
         let (Some(written), Some(templates)) = (syntax::literal(name), self.scope.templates()) else { return };
         if !templates.contains(written) {
-            let message = localized!("шаблона `{written}` нет", "there is no template `{written}`");
+            let message = text!("шаблона `{written}` нет", "there is no template `{written}`");
             self.report(syntax::range(name), message, written, templates.iter().map(String::as_str));
         }
     }

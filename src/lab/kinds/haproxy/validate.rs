@@ -4,16 +4,16 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use crate::clusters;
-use crate::diagnostic::{Code, did_you_mean, listed, nearest};
+use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::entry_points::{self, EntryPoint, takes_writes};
 use crate::kinds::postgres::{REST_PORT, SQL_PORT};
-use crate::{HealthPath, localized};
 use crate::meaning::Meaning;
 use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyServer, HaproxySettings, Node, Topology,
 };
 use crate::patroni_keys::is_host;
 use crate::settings;
+use crate::{HealthPath, text};
 
 /// Names in haproxy.cfg that an entry point cannot have.
 const RESERVED: [&str; 2] = ["stats", "postgres"];
@@ -70,14 +70,14 @@ impl Meaning<'_> {
         let place = self.key(if node.ports.contains_key(&point.name) { &path } else { &path[..3] });
         self.error(
             Code::UnknownValue,
-            localized!(
+            text!(
                 "с `route: store` точке входа `{}` нужны проверки через REST API узлов",
                 "with `route: store`, the entry point `{}` needs health checks that use the REST API of the nodes",
                 point.name
             ),
             place,
         )
-        .with_help(localized!(
+        .with_help(text!(
             "уберите `check: tcp`, `check_expect` и `check: false` у серверов или напишите `route: checks`",
             "remove `check: tcp`, `check_expect`, and `check: false` of the servers, or write `route: checks`"
         ));
@@ -88,7 +88,7 @@ impl Meaning<'_> {
         let path = ["topology", "nodes", name, "ports"];
         if node.ports.len() > MAX_PORTS {
             let place = self.key(&path);
-            let message = localized!(
+            let message = text!(
                 "у `{name}` {} точек входа, а предел — {MAX_PORTS}",
                 "`{name}` has {} entry points, the maximum is {MAX_PORTS}",
                 node.ports.len()
@@ -100,13 +100,10 @@ impl Meaning<'_> {
             if RESERVED.contains(&port.as_str()) {
                 self.error(
                     Code::BadName,
-                    localized!(
-                        "точка входа не может называться `{port}`",
-                        "`{port}` cannot be the name of an entry point"
-                    ),
+                    text!("точка входа не может называться `{port}`", "`{port}` cannot be the name of an entry point"),
                     place,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "в haproxy.cfg уже есть раздел с таким именем; возьмите другое, например `read`",
                     "haproxy.cfg already has a section with this name; use another one, such as `read`"
                 ));
@@ -119,14 +116,14 @@ impl Meaning<'_> {
             let known = || ["sql", "stats"].into_iter().chain(node.ports.keys().map(String::as_str));
             let help = match nearest(port, known()) {
                 Some(near) => did_you_mean(near),
-                None => localized!(
+                None => text!(
                     "добавьте её в `ports`, например `ports: {{{port}: replica}}`",
                     "add it to `ports`, for example `ports: {{{port}: replica}}`"
                 ),
             };
             self.error(
                 Code::UnknownKey,
-                localized!("у `{name}` нет точки входа `{port}`", "`{name}` has no entry point `{port}`"),
+                text!("у `{name}` нет точки входа `{port}`", "`{name}` has no entry point `{port}`"),
                 place,
             )
             .with_help(help);
@@ -149,13 +146,13 @@ impl Meaning<'_> {
                 let place = self.setting(written, key, own);
                 self.error(
                     Code::UnknownValue,
-                    localized!(
+                    text!(
                         "`{text}` — недопустимая длительность для HAProxy",
                         "`{text}` is not a valid time for HAProxy"
                     ),
                     place,
                 )
-                .with_help(localized!(
+                .with_help(text!(
                     "напишите целое число и `ms`, `s`, `m`, `h` или `d`: `500ms`, `3s`, `30m`",
                     "write an integer and `ms`, `s`, `m`, `h` or `d`: `500ms`, `3s`, `30m`"
                 ));
@@ -174,21 +171,21 @@ impl Meaning<'_> {
         if !sound {
             self.error(
                 Code::UnknownValue,
-                localized!("`{path}` — недопустимый путь", "`{path}` is not a valid path"),
+                text!("`{path}` — недопустимый путь", "`{path}` is not a valid path"),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "путь начинается с `/` и не содержит пробелов и кавычек",
                 "a path starts with `/` and contains no spaces or quotes"
             ));
         } else if main.is_some_and(is_usual) && HealthPath::of_request(method, path) == HealthPath::Unknown {
-            let message =
-                localized!("на `{path}` ни один узел не возвращает код 200", "`{path}` returns 200 on no node");
-            let help = localized!("только на лидере код 200 возвращает `/primary`", "`/primary` returns 200 only on the leader");
+            let message = text!("на `{path}` ни один узел не возвращает код 200", "`{path}` returns 200 on no node");
+            let help =
+                text!("только на лидере код 200 возвращает `/primary`", "`/primary` returns 200 only on the leader");
             self.warning(Code::ProxyCheck, message, place).with_help(help);
         } else if main.is_some_and(is_usual) && !takes_writes(path) {
-            let message = localized!("на `{path}` код 200 возвращают и реплики", "`{path}` also returns 200 on replicas");
-            self.warning(Code::ProxyCheck, message, place).with_help(localized!(
+            let message = text!("на `{path}` код 200 возвращают и реплики", "`{path}` also returns 200 on replicas");
+            self.warning(Code::ProxyCheck, message, place).with_help(text!(
                 "HAProxy отправлял бы записи на реплику, доступную только для чтения; только на лидере код 200 возвращает \
                  `/primary`. Если точка входа предназначена только для чтения, напишите вместо этого `ports: {{sql: replica}}`",
                 "HAProxy would send writes to a read-only replica; `/primary` returns 200 only on the leader. If the \
@@ -204,13 +201,13 @@ impl Meaning<'_> {
             let place = self.setting(written, "mode", own);
             self.warning(
                 Code::ProxyCheck,
-                localized!(
+                text!(
                     "HAProxy ожидает HTTP, поэтому клиенты PostgreSQL не смогут подключиться",
                     "HAProxy expects HTTP, so PostgreSQL's clients cannot connect"
                 ),
                 place,
             )
-            .with_help(localized!("напишите `mode: tcp` или уберите эту настройку", "write `mode: tcp`, or remove it"));
+            .with_help(text!("напишите `mode: tcp` или уберите эту настройку", "write `mode: tcp`, or remove it"));
         }
         if let Some((HaproxyCheck::Tcp, own)) = written.get(|settings| settings.check)
             && written.is_for_writes
@@ -218,13 +215,10 @@ impl Meaning<'_> {
             let place = self.setting(written, "check", own);
             self.warning(
                 Code::ProxyCheck,
-                localized!("проверка подключения проходит и на репликах", "a connection check also passes on replicas"),
+                text!("проверка подключения проходит и на репликах", "a connection check also passes on replicas"),
                 place,
             )
-            .with_help(localized!(
-                "напишите `check: http` или уберите эту настройку",
-                "write `check: http`, or remove it"
-            ));
+            .with_help(text!("напишите `check: http` или уберите эту настройку", "write `check: http`, or remove it"));
         }
         if let Some((method, own)) = written.get(|settings| settings.check_method.as_ref())
             && (method.is_empty() || !method.chars().all(|c| c.is_ascii_uppercase()))
@@ -232,10 +226,10 @@ impl Meaning<'_> {
             let place = self.setting(written, "check_method", own);
             self.error(
                 Code::UnknownValue,
-                localized!("`{method}` — не метод HTTP", "`{method}` is not an HTTP method"),
+                text!("`{method}` — не метод HTTP", "`{method}` is not an HTTP method"),
                 place,
             )
-            .with_help(localized!("напишите `OPTIONS`, `GET` или `HEAD`", "write `OPTIONS`, `GET` or `HEAD`"));
+            .with_help(text!("напишите `OPTIONS`, `GET` или `HEAD`", "write `OPTIONS`, `GET` or `HEAD`"));
         }
         if let Some((expect, own)) = written.get(|settings| settings.check_expect.as_ref())
             && (expect.trim().is_empty()
@@ -244,10 +238,10 @@ impl Meaning<'_> {
             let place = self.setting(written, "check_expect", own);
             self.error(
                 Code::UnknownValue,
-                localized!("`{expect}` — недопустимый ожидаемый ответ", "`{expect}` is not a valid response"),
+                text!("`{expect}` — недопустимый ожидаемый ответ", "`{expect}` is not a valid response"),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "напишите то, что следует за `http-check expect`, например `status 200`",
                 "write what follows `http-check expect`, for example `status 200`"
             ));
@@ -264,41 +258,41 @@ impl Meaning<'_> {
             if let Some(wrong) = [shown, &server.node].into_iter().find(|name| !is_host(name)) {
                 self.error(
                     Code::BadName,
-                    localized!("`{wrong}` — недопустимое имя сервера", "`{wrong}` is not a valid name of a server"),
+                    text!("`{wrong}` — недопустимое имя сервера", "`{wrong}` is not a valid name of a server"),
                     place.clone(),
                 )
-                .with_help(localized!("напишите имя узла", "write the name of a node"));
+                .with_help(text!("напишите имя узла", "write the name of a node"));
             } else if !names.insert(shown) {
                 self.error(
                     Code::Twice,
-                    localized!("два сервера называются `{shown}`", "two servers have the name `{shown}`"),
+                    text!("два сервера называются `{shown}`", "two servers have the name `{shown}`"),
                     place.clone(),
                 )
-                .with_help(localized!("задайте другое имя в `name`", "set a different `name`"));
+                .with_help(text!("задайте другое имя в `name`", "set a different `name`"));
             }
             let is_node = matches!(topology.nodes.get(&server.node), Some(Node::Postgres(_)));
             let problem = match server {
-                _ if !is_node => localized!("`{}` — не узел PostgreSQL", "`{}` is not a PostgreSQL node", server.node),
+                _ if !is_node => text!("`{}` — не узел PostgreSQL", "`{}` is not a PostgreSQL node", server.node),
                 HaproxyServer { port: Some(port), .. } if *port != SQL_PORT => {
-                    localized!(
+                    text!(
                         "PostgreSQL на `{}` не слушает порт {port}",
                         "PostgreSQL on `{}` does not listen on port {port}",
                         server.node
                     )
                 }
                 HaproxyServer { check_port: Some(port), .. } if *port != REST_PORT => {
-                    localized!(
+                    text!(
                         "REST API узла `{}` не слушает порт {port}",
                         "the REST API of `{}` does not listen on port {port}",
                         server.node
                     )
                 }
                 HaproxyServer { check: Some(false), .. } => {
-                    localized!("для `{}` нет проверки состояния", "`{}` has no health check", server.node)
+                    text!("для `{}` нет проверки состояния", "`{}` has no health check", server.node)
                 }
                 _ => continue,
             };
-            self.warning(Code::ProxyCheck, problem, place.clone()).with_help(localized!(
+            self.warning(Code::ProxyCheck, problem, place.clone()).with_help(text!(
                 "без `servers` у HAProxy есть верный сервер для каждого узла PostgreSQL",
                 "without `servers`, HAProxy has the right server for every PostgreSQL node"
             ));
@@ -321,10 +315,10 @@ impl Meaning<'_> {
         if let Some((missing, _)) = missing {
             self.warning(
                 Code::ProxyCheck,
-                localized!("у HAProxy нет сервера для `{missing}`", "HAProxy has no server for `{missing}`"),
+                text!("у HAProxy нет сервера для `{missing}`", "HAProxy has no server for `{missing}`"),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "клиенты не смогут подключиться к этому узлу, когда он станет лидером",
                 "clients cannot reach it when it becomes the leader"
             ));

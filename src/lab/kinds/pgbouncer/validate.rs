@@ -3,10 +3,10 @@
 use crate::clusters;
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points::{self, MAIN, takes_writes};
-use crate::localized;
 use crate::meaning::Meaning;
 use crate::model::{Node, PgbouncerNode, PgbouncerSettings, Topology};
 use crate::pooler;
+use crate::text;
 
 impl Meaning<'_> {
     pub(crate) fn pgbouncer(&mut self, topology: &Topology, name: &str, node: &PgbouncerNode) {
@@ -30,11 +30,11 @@ impl Meaning<'_> {
         let known = || targets.iter().map(String::as_str);
         let Some(to) = &node.to else {
             let place = self.key(&["topology", "nodes", name]);
-            let message = localized!(
+            let message = text!(
                 "`{name}` подключается к HAProxy, а узла `kind: haproxy` нет",
                 "`{name}` connects to HAProxy, but there is no node of kind `haproxy`"
             );
-            self.error(Code::MissingKind, message, place).with_help(localized!(
+            self.error(Code::MissingKind, message, place).with_help(text!(
                 "добавьте его или укажите узел PostgreSQL: `to: ИМЯ`",
                 "add one, or name a PostgreSQL node: `to: NAME`"
             ));
@@ -42,10 +42,10 @@ impl Meaning<'_> {
         };
         let help = match nearest(to, known()) {
             Some(near) => did_you_mean(near),
-            None => localized!("можно указать: {}", "possible values: {}", listed(known())),
+            None => text!("можно указать: {}", "possible values: {}", listed(known())),
         };
         let place = self.value(&["topology", "nodes", name, "to"]);
-        let message = localized!("`{name}` не может подключиться к `{to}`", "`{name}` cannot connect to `{to}`");
+        let message = text!("`{name}` не может подключиться к `{to}`", "`{name}` cannot connect to `{to}`");
         self.error(Code::UnknownTarget, message, place).with_help(help);
     }
 
@@ -63,12 +63,12 @@ impl Meaning<'_> {
             _ => entry_points::find(topology, to).is_some_and(|point| !point.selects().is_none_or(takes_writes)),
         };
         let message = if topology.is_plain() {
-            localized!(
+            text!(
                 "для `route: store` нужны агенты и хранилище, а с `agent: none` их нет",
                 "`route: store` needs agents and a store, and there are none with `agent: none`"
             )
         } else if is_elsewhere {
-            localized!(
+            text!(
                 "`route: store` следит за лидером первого кластера, а `{to}` ведёт к другим узлам",
                 "`route: store` follows the leader of the first cluster, but `{to}` leads to other nodes"
             )
@@ -76,7 +76,7 @@ impl Meaning<'_> {
             return;
         };
         let place = self.value(&["topology", "nodes", name, "route"]);
-        self.error(Code::UnknownValue, message, place).with_help(localized!("уберите `route`", "remove `route`"));
+        self.error(Code::UnknownValue, message, place).with_help(text!("уберите `route`", "remove `route`"));
     }
 
     /// A line break would end a setting and start another one.
@@ -89,7 +89,7 @@ impl Meaning<'_> {
             let place = self.value(&[path, &[key]].concat());
             self.error(
                 Code::UnknownValue,
-                localized!("`{key}` должен быть одной строкой", "`{key}` must be a single line"),
+                text!("`{key}` должен быть одной строкой", "`{key}` must be a single line"),
                 place,
             );
         }

@@ -16,9 +16,9 @@ use super::{
     Container, Kind, Layer, LocalFolders, LocalNode, NodeKind, Port, Probe, Purpose, Service, Site, TemplateError,
 };
 use crate::diagnostic::Code;
-use crate::localized;
 use crate::meaning::Meaning;
 use crate::model::{FaultKind, Topology};
+use crate::text;
 use crate::types::{Type, field};
 
 /// What all PostgreSQL nodes have in common.
@@ -135,11 +135,9 @@ impl NodeKind for PostgresNode {
         NodeFiles::new(site, name, &self.files).validate(meaning);
         let is_reserved = |first: &str| RESERVED.contains(&first) || first == config_name(site, name);
         for path in self.files.keys().filter(|path| path.split('/').next().is_some_and(is_reserved)) {
-            let message = localized!("имя `{path}` использует сам labrun", "labrun itself uses the name `{path}`");
+            let message = text!("имя `{path}` использует сам labrun", "labrun itself uses the name `{path}`");
             let place = meaning.key(&["topology", "nodes", name, "files", path]);
-            meaning
-                .error(Code::BadName, message, place)
-                .with_help(localized!("выберите другое имя", "choose another name"));
+            meaning.error(Code::BadName, message, place).with_help(text!("выберите другое имя", "choose another name"));
         }
     }
 

@@ -4,11 +4,11 @@ use indexmap::IndexMap;
 use serde_json::{Map, Value};
 
 use crate::diagnostic::{Code, listed};
-use crate::localized;
 use crate::meaning::{Checks, Meaning};
 use crate::model::{DcsKind, NetworkKind, Node, Step, StepAction, Topology};
 use crate::patroni_keys::{ADDRESSES, OWN, SECTIONS, advice, is_of_another_cluster, node_and_port, without_effect};
 use crate::settings::{self, at};
+use crate::text;
 
 /// The path of a fragment in the lab.
 type At<'a> = &'a [&'a str];
@@ -39,16 +39,12 @@ impl Meaning<'_> {
             let keys: Vec<&str> = path.split('.').collect();
             if at(fragment, &keys).is_some() {
                 let span = self.key(&[place, &keys].concat());
-                self.error(
-                    Code::OwnSetting,
-                    localized!("labrun задаёт `{path}` сам", "labrun sets `{path}` itself"),
-                    span,
-                )
-                .with_help(localized!(
-                    "значение зависит от того, где работает узел; уберите эту настройку (имя узла в кластере \
+                self.error(Code::OwnSetting, text!("labrun задаёт `{path}` сам", "labrun sets `{path}` itself"), span)
+                    .with_help(text!(
+                        "значение зависит от того, где работает узел; уберите эту настройку (имя узла в кластере \
                          задаётся ключом `member`)",
-                    "it depends on the backend; remove it (set a member's name with `member` of its node)"
-                ));
+                        "it depends on the backend; remove it (set a member's name with `member` of its node)"
+                    ));
             }
         }
         for known in SECTIONS.iter().filter(|known| !known.path.is_empty()) {
@@ -56,12 +52,12 @@ impl Meaning<'_> {
             if let Some(value) = at(fragment, &keys).filter(|value| !value.is_object()) {
                 let span = self.value(&[place, &keys].concat());
                 let message = match value.is_null() {
-                    true => localized!(
+                    true => text!(
                         "`{}` должен быть набором ключей, а он пуст",
                         "`{}` must be a mapping, but it is empty",
                         known.path
                     ),
-                    false => localized!(
+                    false => text!(
                         "`{}` должен быть набором ключей, а не отдельным значением",
                         "`{}` must be a mapping, but it is another value",
                         known.path
@@ -75,11 +71,11 @@ impl Meaning<'_> {
         for key in fragment.keys().filter(|key| *key != dcs.section() && is_store(key)) {
             let span = self.key(&[place, &[key.as_str()]].concat());
             let (store, own) = (dcs.name(), dcs.section());
-            let text = localized!(
+            let text = text!(
                 "`{key}` не поддерживается: в этой лабораторной один кластер, который хранит своё состояние в {store}",
                 "`{key}` is not supported: this lab has one cluster, which keeps its state in {store}"
             );
-            self.error(Code::OwnSetting, text, span).with_help(localized!(
+            self.error(Code::OwnSetting, text, span).with_help(text!(
                 "уберите этот раздел: labrun сам создаёт раздел `{own}` по узлам лабораторной",
                 "remove it; labrun creates the section `{own}` from the lab's nodes"
             ));
@@ -89,13 +85,13 @@ impl Meaning<'_> {
             let keys: Vec<&str> = path.split('.').filter(|key| !key.is_empty()).collect();
             let span = self.key(&[place, &keys, &[key]].concat());
             let shown = if path.is_empty() {
-                localized!("на верхнем уровне", "at the top level")
+                text!("на верхнем уровне", "at the top level")
             } else {
-                localized!("в `{path}`", "under `{path}`")
+                text!("в `{path}`", "under `{path}`")
             };
             self.warning(
                 Code::Misplaced,
-                localized!("Patroni не учитывает `{key}` {shown}", "Patroni does not read `{key}` {shown}"),
+                text!("Patroni не учитывает `{key}` {shown}", "Patroni does not read `{key}` {shown}"),
                 span,
             )
             .with_help(advice(path, key));
@@ -121,13 +117,13 @@ impl Meaning<'_> {
             let place = self.key(&["topology", "defaults", "postgres", "patroni"]);
             self.error(
                 Code::MissingKey,
-                localized!(
+                text!(
                     "в настройках Patroni нет `bootstrap`, поэтому ни один узел не создаст кластер",
                     "the Patroni settings have no `bootstrap`, so no node creates the cluster"
                 ),
                 place,
             )
-            .with_help(localized!(
+            .with_help(text!(
                 "добавьте `bootstrap: {{}}` в `topology.defaults.postgres.patroni` или задайте там `bootstrap.dcs`",
                 "add `bootstrap: {{}}` to `topology.defaults.postgres.patroni`, or set `bootstrap.dcs` there"
             ));
@@ -137,20 +133,18 @@ impl Meaning<'_> {
             let (place, what) = match nodes.as_slice() {
                 all if all.len() == members => (
                     self.key(&["topology", "defaults", "postgres", "patroni"]),
-                    localized!("в настройках Patroni", "the Patroni settings have"),
+                    text!("в настройках Patroni", "the Patroni settings have"),
                 ),
-                [one] => (self.key(&["topology", "nodes", one]), localized!("у `{one}`", "`{one}` has")),
+                [one] => (self.key(&["topology", "nodes", one]), text!("у `{one}`", "`{one}` has")),
                 some => (
                     self.key(&["topology", "nodes", some[0]]),
-                    localized!("у узлов {}", "{} have", listed(some.iter().copied())),
+                    text!("у узлов {}", "{} have", listed(some.iter().copied())),
                 ),
             };
-            self.error(Code::MissingKey, localized!("{what} нет {paths}", "{what} no {paths}"), place).with_help(
-                localized!(
-                    "задайте это в `topology.defaults.postgres.patroni`: эти настройки действуют на всех узлах",
-                    "set it in `topology.defaults.postgres.patroni`, which applies to all nodes"
-                ),
-            );
+            self.error(Code::MissingKey, text!("{what} нет {paths}", "{what} no {paths}"), place).with_help(text!(
+                "задайте это в `topology.defaults.postgres.patroni`: эти настройки действуют на всех узлах",
+                "set it in `topology.defaults.postgres.patroni`, which applies to all nodes"
+            ));
         }
     }
 
@@ -163,13 +157,13 @@ impl Meaning<'_> {
                 let span = self.setting_of(name, &["scope"]);
                 self.error(
                     Code::WrongType,
-                    localized!(
+                    text!(
                         "`scope` должен быть непустой строкой без `/`",
                         "`scope` must be a string that is not empty and has no `/`"
                     ),
                     span,
                 )
-                .with_help(localized!("это имя кластера", "it is the name of the cluster"));
+                .with_help(text!("это имя кластера", "it is the name of the cluster"));
             }
             Some(_) => {}
         }
@@ -182,13 +176,10 @@ impl Meaning<'_> {
                         let span = self.setting_of(name, &path);
                         self.error(
                             Code::WrongType,
-                            localized!(
-                                "`{key}` должен быть непустой строкой",
-                                "`{key}` must be a string that is not empty"
-                            ),
+                            text!("`{key}` должен быть непустой строкой", "`{key}` must be a string that is not empty"),
                             span,
                         )
-                        .with_help(localized!("возьмите значение в кавычки", "put it in quotes"));
+                        .with_help(text!("возьмите значение в кавычки", "put it in quotes"));
                     }
                     Some(_) => {}
                 }
@@ -218,11 +209,11 @@ impl Meaning<'_> {
                 .and_then(|texts| texts.into_iter().map(|text| node_and_port(text, port)).collect::<Option<Vec<_>>>());
             let Some(hosts) = read else {
                 let form = match is_list {
-                    true => localized!("список вида `УЗЕЛ:ПОРТ`", "a list of `NODE:PORT`"),
-                    false => localized!("адрес вида `УЗЕЛ:ПОРТ`", "`NODE:PORT`"),
+                    true => text!("список вида `УЗЕЛ:ПОРТ`", "a list of `NODE:PORT`"),
+                    false => text!("адрес вида `УЗЕЛ:ПОРТ`", "`NODE:PORT`"),
                 };
-                self.error(Code::WrongType, localized!("в `{path}` нужен {form}", "`{path}` must be {form}"), span)
-                    .with_help(localized!(
+                self.error(Code::WrongType, text!("в `{path}` нужен {form}", "`{path}` must be {form}"), span)
+                    .with_help(text!(
                         "уберите настройку, если не хотите показать ошибку: labrun сам задаёт верное значение",
                         "remove it, unless you want to show a mistake: labrun sets the right value"
                     ));
@@ -236,14 +227,13 @@ impl Meaning<'_> {
                 if !is_right || given != port {
                     let message = match is_list {
                         true => {
-                            localized!("по адресу `{host}:{given}` нет {}", "{} is not at `{host}:{given}`", dcs.name())
+                            text!("по адресу `{host}:{given}` нет {}", "{} is not at `{host}:{given}`", dcs.name())
                         }
-                        false => localized!(
-                            "`{host}:{given}` — не адрес узла `{name}`",
-                            "`{name}` is not at `{host}:{given}`"
-                        ),
+                        false => {
+                            text!("`{host}:{given}` — не адрес узла `{name}`", "`{name}` is not at `{host}:{given}`")
+                        }
                     };
-                    self.warning(Code::OwnSetting, message, span.clone()).with_help(localized!(
+                    self.warning(Code::OwnSetting, message, span.clone()).with_help(text!(
                         "уберите `{path}`, если не хотите показать ошибку: labrun сам задаёт верное значение",
                         "remove `{path}`, unless you want to show a mistake: labrun sets the right value"
                     ));
@@ -263,11 +253,11 @@ impl Meaning<'_> {
             || steps.any(is_network_fault);
         if needs_rules && !settings::has_access_rules(topology) {
             let place = self.key(&["topology", "defaults", "postgres", "patroni"]);
-            let message = localized!(
+            let message = text!(
                 "в настройках Patroni нет `pg_hba`, поэтому PostgreSQL отклоняет подключения с других узлов",
                 "the Patroni settings have no `pg_hba`, so PostgreSQL rejects connections from other nodes"
             );
-            self.error(Code::MissingKey, message, place).with_help(localized!(
+            self.error(Code::MissingKey, message, place).with_help(text!(
                 "добавьте `pg_hba: [host all all all md5, host replication all all md5]` в `bootstrap`",
                 "add `pg_hba: [host all all all md5, host replication all all md5]` to `bootstrap`"
             ));
@@ -276,7 +266,7 @@ impl Meaning<'_> {
 
     /// Checks the timing of the lease.
     fn timing(&mut self, topology: &Topology, name: &str, merged: &Map<String, Value>) {
-        let source = localized!(
+        let source = text!(
             "(см. «Dynamic Configuration Settings» в документации Patroni)",
             "(see \"Dynamic Configuration Settings\" in Patroni's documentation)"
         );
@@ -288,10 +278,7 @@ impl Meaning<'_> {
                 None => {
                     self.error(
                         Code::WrongType,
-                        localized!(
-                            "`{key}` должен быть целым числом секунд",
-                            "`{key}` must be a whole number of seconds"
-                        ),
+                        text!("`{key}` должен быть целым числом секунд", "`{key}` must be a whole number of seconds"),
                         span,
                     );
                     return;
@@ -299,13 +286,13 @@ impl Meaning<'_> {
                 Some(given) if given < *least => {
                     self.warning(
                         Code::Timing,
-                        localized!(
+                        text!(
                             "`{key}: {given}` меньше минимума Patroni, равного {least}",
                             "`{key}: {given}` is less than Patroni's minimum of {least}"
                         ),
                         span,
                     )
-                    .with_help(localized!(
+                    .with_help(text!(
                         "вместо этого Patroni использует {least} {source}",
                         "Patroni uses {least} instead {source}"
                     ));
@@ -317,12 +304,12 @@ impl Meaning<'_> {
         let [ttl, loop_wait, retry_timeout] = seconds.map(|(_, value, _)| value);
         let budget = retry_timeout.saturating_mul(2).saturating_add(loop_wait);
         if budget > ttl {
-            let message = localized!(
+            let message = text!(
                 "loop_wait {loop_wait} + 2 * retry_timeout {retry_timeout} = {budget}, это больше, чем ttl {ttl}",
                 "loop_wait {loop_wait} + 2 * retry_timeout {retry_timeout} = {budget} is more than ttl {ttl}"
             );
             let span = self.dcs(name, "ttl");
-            self.warning(Code::Timing, message, span).with_help(localized!(
+            self.warning(Code::Timing, message, span).with_help(text!(
                 "лидер, который повторяет запросы к DCS, может потерять аренду раньше, чем прекратит попытки; Patroni \
                  уменьшает loop_wait и retry_timeout, пока сумма не станет допустимой {source}", "a leader that retries requests to the DCS can lose its lease before it gives up; Patroni reduces loop_wait and \
                  retry_timeout until the sum fits {source}"
@@ -342,11 +329,11 @@ impl Meaning<'_> {
                 let most = settings.max_session_timeout.map_or(tick * 20, i64::from);
                 (ttl_ms > most).then(|| {
                     (
-                        localized!(
+                        text!(
                             "`ttl: {ttl}` больше максимального таймаута сессии ZooKeeper: {most} мс",
                             "`ttl: {ttl}` is longer than ZooKeeper's maximum session timeout of {most} ms"
                         ),
-                        localized!(
+                        text!(
                             "аренда истекала бы раньше, чем через `ttl`; увеличьте `maxSessionTimeout` или уменьшите `ttl`",
                             "the lease would expire earlier than `ttl`; increase `maxSessionTimeout` or reduce `ttl`"
                         ),
@@ -358,11 +345,11 @@ impl Meaning<'_> {
                 let least = i64::from(settings.election_timeout.unwrap_or_default()) * 3 / 2;
                 (ttl_ms < least).then(|| {
                     (
-                        localized!(
+                        text!(
                             "`ttl: {ttl}` меньше минимальной аренды etcd: {least} мс",
                             "`ttl: {ttl}` is shorter than etcd's minimum lease of {least} ms"
                         ),
-                        localized!(
+                        text!(
                             "аренда истекала бы позже, чем через `ttl`; уменьшите `election-timeout` или увеличьте `ttl`",
                             "the lease would expire later than `ttl`; reduce `election-timeout` or increase `ttl`"
                         ),

@@ -21,9 +21,9 @@ use super::{
     Argument, Build, ConfigFile, Container, Kind, LocalFolders, LocalNode, NodeKind, Port, Probe, Process, Program,
     Purpose, Requirement, Service, SharedFolder, Site, TemplateError,
 };
-use crate::localized;
 use crate::meaning::Meaning;
 use crate::model::Topology;
+use crate::text;
 use crate::types::{Type, field};
 use templates::{Templates, in_container, volume_folder};
 
@@ -273,7 +273,7 @@ fn own_image(site: &Site<'_>, name: &str, folder: &str) -> Result<Build, crate::
     let (mut dockerfile, files): (Vec<_>, Vec<_>) =
         build_context(site, name, folder)?.into_iter().map(relative).partition(|file| file.path == "Dockerfile");
     let dockerfile = dockerfile.pop().ok_or_else(|| {
-        let message = localized!("в папке `{folder}` нет файла Dockerfile", "the folder `{folder}` has no Dockerfile");
+        let message = text!("в папке `{folder}` нет файла Dockerfile", "the folder `{folder}` has no Dockerfile");
         crate::Diagnostic::error(crate::Code::MissingFile, message)
     })?;
     let mut instructions = dockerfile.content.lines().map(str::split_whitespace);

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::{FOLDER, FileSource, Scalar, ServiceNode, secrets};
 use crate::diagnostic::{Code, Diagnostic};
 use crate::kinds::{ConfigFile, LocalFolders, Site, TemplateError, postgres};
-use crate::{Library, expr, localized};
+use crate::{Library, Text, expr, text};
 
 /// The limits for the files of a node: their number, and their size together in MiB.
 const MAX_FILES: usize = 200;
@@ -93,8 +93,8 @@ impl<'a> Templates<'a> {
         expr::render(template, values).map_err(|error| self.error(error))
     }
 
-    pub fn error(&self, why: impl ToString) -> TemplateError {
-        TemplateError { template: format!("topology.nodes.{}", self.name), why: why.to_string() }
+    pub fn error(&self, why: impl std::fmt::Display) -> TemplateError {
+        TemplateError { template: format!("topology.nodes.{}", self.name), why: Text::of(&why) }
     }
 }
 
@@ -122,8 +122,8 @@ pub fn read(library: &Library, path: &str, source: &FileSource) -> Result<Vec<(S
     let mut texts: Vec<(String, String)> = Vec::new();
     for (path, from) in pairs {
         let missing = || {
-            let message = localized!("в папке лабораторной нет `{from}`", "the lab's folder has no `{from}`");
-            Diagnostic::error(Code::MissingFile, message).advice(localized!(
+            let message = text!("в папке лабораторной нет `{from}`", "the lab's folder has no `{from}`");
+            Diagnostic::error(Code::MissingFile, message).advice(text!(
                 "укажите путь от папки, в которой лежит lab.yaml",
                 "write the path from the folder that contains lab.yaml"
             ))
@@ -140,7 +140,7 @@ pub fn within_limits<'t>(texts: impl ExactSizeIterator<Item = &'t String>) -> Re
     if texts.len() <= MAX_FILES && texts.map(String::len).sum::<usize>() <= MAX_MIB << 20 {
         return Ok(());
     }
-    let message = localized!(
+    let message = text!(
         "у узла может быть не больше {MAX_FILES} файлов общим размером до {MAX_MIB} МиБ",
         "a node can have at most {MAX_FILES} files, with {MAX_MIB} MiB together"
     );

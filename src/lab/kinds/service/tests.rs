@@ -131,7 +131,7 @@ fn steps_that_need_postgres_are_rejected() {
     ] {
         let check = CHECK.replace("steps: [", &format!("steps: [{{{step}}}, "));
         let findings = load("image: a", &[("checks/logs.yaml", &check)]).1.err().map(|error| error.diagnostics);
-        let has = |message| findings.iter().flatten().any(|it| it.message.contains(message));
+        let has = |message| findings.iter().flatten().any(|it| it.message.en().contains(message));
         assert!(message.map_or(findings.is_none(), has), "{step}: {findings:?}");
     }
 }
@@ -146,7 +146,7 @@ fn a_workload_without_paths_or_request_lacks_a_key() {
 #[test]
 fn a_secret_on_a_command_line_gets_a_warning() {
     let warnings = load("image: a, command: [a, '{{ vars.api_token }}']", &[]).1.unwrap().warnings;
-    assert!(warnings.iter().any(|it| it.message.contains("can read command lines")), "{warnings:?}");
+    assert!(warnings.iter().any(|it| it.message.en().contains("can read command lines")), "{warnings:?}");
 }
 
 #[test]

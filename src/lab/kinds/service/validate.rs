@@ -11,9 +11,9 @@ use super::{Readiness, Scalar, ServiceNode, own_image};
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::expr::infer::Scope;
 use crate::kinds::Site;
-use crate::localized;
 use crate::meaning::Meaning;
 use crate::types::{Field, Type};
+use crate::{Text, text};
 
 /// The first port that needs no privileges.
 const FIRST_PORT: u16 = 1024;
@@ -50,15 +50,15 @@ impl Validator<'_, '_> {
     fn program(&mut self, values: &Values) {
         let node = self.node;
         if node.program.is_none() && node.image.is_none() && node.build.is_none() && !node.has_only_ports() {
-            let message = localized!("не указано, что запускает `{}`", "`{}` has nothing to run", self.name);
-            self.error(&[], Code::MissingKey, message).with_help(localized!(
+            let message = text!("не указано, что запускает `{}`", "`{}` has nothing to run", self.name);
+            self.error(&[], Code::MissingKey, message).with_help(text!(
                 "добавьте `program: {{command: […], package: …}}`, `image:` или `build:`; у сервиса, который приносит студент, есть только `ports`",
                 "add `program: {{command: […], package: …}}`, `image:` or `build:`; a service that students bring has only `ports`"
             ));
         }
         match &node.build {
             Some(_) if node.image.is_some() => {
-                let message = localized!("укажите либо `image`, либо `build`", "use either `image` or `build`");
+                let message = text!("укажите либо `image`, либо `build`", "use either `image` or `build`");
                 self.error(&["build"], Code::UnknownValue, message);
             }
             Some(folder) => {
@@ -79,8 +79,8 @@ impl Validator<'_, '_> {
             let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "+.-".contains(c);
             if !package.starts_with(|c: char| c.is_ascii_alphanumeric()) || !package.chars().all(fits) {
                 let message =
-                    localized!("`{package}` — не имя пакета Debian", "`{package}` is not the name of a Debian package");
-                self.error(&path, Code::BadName, message).with_help(localized!(
+                    text!("`{package}` — не имя пакета Debian", "`{package}` is not the name of a Debian package");
+                self.error(&path, Code::BadName, message).with_help(text!(
                     "укажите один пакет; остальные перечислите в `tools: {{ПРОГРАММА: ПАКЕТ}}`",
                     "name one package, and others in `tools: {{PROGRAM: PACKAGE}}`"
                 ));
@@ -101,11 +101,11 @@ impl Validator<'_, '_> {
             let place = self.place(&[path, &[&index.to_string()]].concat());
             self.meaning.template(&word.to_string(), place.clone(), values);
             if templates::prints_secret(&word.to_string()) {
-                let message = localized!(
+                let message = text!(
                     "командные строки видны всем пользователям компьютера",
                     "every user of the machine can read command lines"
                 );
-                self.meaning.warning(Code::UnknownValue, message, place).with_help(localized!(
+                self.meaning.warning(Code::UnknownValue, message, place).with_help(text!(
                     "передайте секрет через `environment` или в файле",
                     "pass the secret in `environment` or in a file"
                 ));
@@ -121,15 +121,15 @@ impl Validator<'_, '_> {
             ("in_project", node.in_project.is_some()),
         ];
         for (key, _) in of_servers.into_iter().filter(|(_, is_set)| node.client && *is_set) {
-            let message = localized!("у клиента не может быть `{key}`", "a client cannot have `{key}`");
-            self.error(&[key], Code::UnknownValue, message).with_help(localized!(
+            let message = text!("у клиента не может быть `{key}`", "a client cannot have `{key}`");
+            self.error(&[key], Code::UnknownValue, message).with_help(text!(
                 "клиент не входит в проект студента и закрыт для него; уберите `{key}` или `client`",
                 "a client is no part of a student's project, and is closed to it; remove `{key}` or `client`"
             ));
         }
         if let Some(Err(error)) = node.in_project.as_ref().and_then(|it| it.process.as_deref()).map(regex::Regex::new) {
-            let message = localized!("`process` — не регулярное выражение", "`process` is not a regular expression");
-            self.error(&["in_project", "process"], Code::BadExpression, message).with_help(error.to_string());
+            let message = text!("`process` — не регулярное выражение", "`process` is not a regular expression");
+            self.error(&["in_project", "process"], Code::BadExpression, message).with_help(Text::of(&error));
         }
     }
 
@@ -139,16 +139,15 @@ impl Validator<'_, '_> {
             let place = self.place(&["ports", name]);
             self.meaning.id(name, place);
             if let Some(first) = names.insert(port, name) {
-                let message =
-                    localized!("у `{first}` и `{name}` один порт", "`{first}` and `{name}` are the same port");
+                let message = text!("у `{first}` и `{name}` один порт", "`{first}` and `{name}` are the same port");
                 self.error(&["ports", name], Code::PortTwice, message);
             }
             if port.get() < FIRST_PORT && node.program.is_some() {
-                let message = localized!(
+                let message = text!(
                     "программа работает без прав root и не может открыть порт {port}",
                     "the program runs without root, so it cannot open port {port}"
                 );
-                let help = localized!("выберите порт от {FIRST_PORT}", "use a port from {FIRST_PORT}");
+                let help = text!("выберите порт от {FIRST_PORT}", "use a port from {FIRST_PORT}");
                 self.error(&["ports", name], Code::UnknownValue, message).with_help(help);
             }
         }
@@ -162,16 +161,16 @@ impl Validator<'_, '_> {
         let ports = &self.node.ports;
         let message = match name {
             Some(name) if !ports.contains_key(name) => {
-                localized!("у `{}` нет порта `{name}`", "`{}` has no port `{name}`", self.name)
+                text!("у `{}` нет порта `{name}`", "`{}` has no port `{name}`", self.name)
             }
-            None if ports.is_empty() => localized!("у `{}` нет портов", "`{}` has no ports", self.name),
+            None if ports.is_empty() => text!("у `{}` нет портов", "`{}` has no ports", self.name),
             _ => return,
         };
         let known = || ports.keys().map(String::as_str);
         let help = match name.and_then(|name| nearest(name, known())) {
             Some(near) => did_you_mean(near),
-            None if ports.is_empty() => localized!("добавьте `ports: {{http: 8080}}`", "add `ports: {{http: 8080}}`"),
-            None => localized!("его порты: {}", "its ports are {}", listed(known())),
+            None if ports.is_empty() => text!("добавьте `ports: {{http: 8080}}`", "add `ports: {{http: 8080}}`"),
+            None => text!("его порты: {}", "its ports are {}", listed(known())),
         };
         self.error(path, Code::UnknownName, message).with_help(help);
     }
@@ -182,7 +181,7 @@ impl Validator<'_, '_> {
                 self.port(&["ready", "http", "port"], request.port.as_ref());
                 let is_path = |path: &String| path.starts_with('/') && path.chars().all(|c| c.is_ascii_graphic());
                 if !request.path.as_ref().is_none_or(is_path) {
-                    let message = localized!(
+                    let message = text!(
                         "путь должен начинаться с `/` и состоять из знаков ASCII без пробелов",
                         "the path must start with `/` and consist of ASCII characters without spaces"
                     );
@@ -193,8 +192,8 @@ impl Validator<'_, '_> {
             Some(Readiness::Exec(command)) => self.command(&["ready", "exec"], command, values),
             Some(Readiness::Log(pattern)) => {
                 if let Err(error) = regex::Regex::new(pattern) {
-                    let message = localized!("это не регулярное выражение", "this is not a regular expression");
-                    self.error(&["ready", "log"], Code::BadExpression, message).with_help(error.to_string());
+                    let message = text!("это не регулярное выражение", "this is not a regular expression");
+                    self.error(&["ready", "log"], Code::BadExpression, message).with_help(Text::of(&error));
                 }
             }
             None => {}
@@ -206,7 +205,7 @@ impl Validator<'_, '_> {
             let fits = |c: char| c.is_ascii_alphanumeric() || "_.".contains(c);
             if !name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') || !name.chars().all(fits) {
                 let message =
-                    localized!("`{name}` — недопустимое имя переменной", "`{name}` is not a valid name of a variable");
+                    text!("`{name}` — недопустимое имя переменной", "`{name}` is not a valid name of a variable");
                 self.error(&["environment", name], Code::BadName, message);
             }
             let place = self.place(&["environment", name]);
@@ -219,7 +218,7 @@ impl Validator<'_, '_> {
         for (path, file) in &self.node.files {
             let (at, source) = (["files", path.as_str()], file.source());
             if [&source.template, &source.copy, &source.text].into_iter().flatten().count() != 1 {
-                let message = localized!(
+                let message = text!(
                     "нужен ровно один из ключей `template`, `copy` и `text`",
                     "a file needs exactly one of `template`, `copy` and `text`"
                 );
@@ -246,8 +245,8 @@ impl Validator<'_, '_> {
                 let first = self.meaning.findings.len();
                 crate::templates::config_file(&file, values, self.meaning.findings);
                 for finding in &mut self.meaning.findings[first..] {
-                    let help = finding.help.take().map(|help| help + "\n").unwrap_or_default();
-                    finding.help = Some(localized!(
+                    let help = finding.help.take().map(|help| text!("{help}\n")).unwrap_or_default();
+                    finding.help = Some(text!(
                         "{help}если это не шаблон labrun, напишите `{path}: {{copy: …}}`",
                         "{help}if this is not a template for labrun, write `{path}: {{copy: …}}`"
                     ));
@@ -267,8 +266,8 @@ impl Validator<'_, '_> {
             let others = node.volumes.iter().filter(|(other, _)| *other != name).map(|(_, path)| path);
             if let Some(inside) = node.files.keys().chain(others).find(is_below) {
                 let message =
-                    localized!("`{inside}` находится внутри тома `{name}`", "`{inside}` is inside the volume `{name}`");
-                self.error(&at, Code::UnknownValue, message).with_help(localized!(
+                    text!("`{inside}` находится внутри тома `{name}`", "`{inside}` is inside the volume `{name}`");
+                self.error(&at, Code::UnknownValue, message).with_help(text!(
                     "новый том пуст; файлы в него может скопировать скрипт запуска",
                     "a new volume is empty; a start script can copy files into it"
                 ));
@@ -283,14 +282,14 @@ impl Validator<'_, '_> {
             !["", ".", ".."].contains(&part) && part.chars().all(|c| c.is_ascii_alphanumeric() || "._-@+".contains(c))
         };
         if !path.strip_prefix('/').filter(|_| has_image).unwrap_or(path).split('/').all(is_plain) {
-            let message = localized!("`{path}` — не путь в папке узла", "`{path}` is not a path in the node's folder");
-            self.error(at, Code::OutsideFolder, message).with_help(localized!(
+            let message = text!("`{path}` — не путь в папке узла", "`{path}` is not a path in the node's folder");
+            self.error(at, Code::OutsideFolder, message).with_help(text!(
                 "допустимы латинские буквы, цифры и `._-@+/`, без `..`; абсолютный путь возможен только с `image` или `build`",
                 "use letters, digits and `._-@+/`, without `..`; an absolute path needs `image` or `build`"
             ));
         } else if RESERVED.iter().any(|name| path.starts_with(name)) {
-            let message = localized!("имя `{path}` использует сам labrun", "labrun itself uses the name `{path}`");
-            self.error(at, Code::BadName, message).with_help(localized!("выберите другое имя", "choose another name"));
+            let message = text!("имя `{path}` использует сам labrun", "labrun itself uses the name `{path}`");
+            self.error(at, Code::BadName, message).with_help(text!("выберите другое имя", "choose another name"));
         }
     }
 
@@ -298,7 +297,7 @@ impl Validator<'_, '_> {
         self.meaning.value(&[&["topology", "nodes", self.name], path].concat())
     }
 
-    fn error(&mut self, path: &[&str], code: Code, message: String) -> &mut Diagnostic {
+    fn error(&mut self, path: &[&str], code: Code, message: Text) -> &mut Diagnostic {
         let place = self.place(path);
         self.meaning.error(code, message, place)
     }

@@ -12,6 +12,7 @@ pub use self::secrets::{is_secret_name, secrets_in};
 use super::prelude::*;
 use crate::expr;
 use crate::model::Topology;
+use crate::text;
 
 /// Send an HTTP request. An error status fails the step, unless `expect_status` specifies it or an expression uses
 /// `status`.
@@ -203,11 +204,11 @@ impl Action for HttpStep {
         let headers = request.sent_headers().into_iter().map(|(name, value)| format!("{name}: {value}"));
         let lines: Vec<String> =
             [format!("{method} {path}")].into_iter().chain(headers).chain(request.payload()).collect();
-        let summary = || match &request.port {
+        let summary = match &request.port {
             Some(port) => {
-                localized!("отправляет HTTP-запрос на порт `{port}`", "sends an HTTP request to the port `{port}`")
+                text!("отправляет HTTP-запрос на порт `{port}`", "sends an HTTP request to the port `{port}`")
             }
-            None => localized!("отправляет HTTP-запрос", "sends an HTTP request"),
+            None => text!("отправляет HTTP-запрос", "sends an HTTP request"),
         };
         Preview::new(summary, json!({"http": {"method": method, "path": path}}), Some(lines.join("\n")))
     }
@@ -231,42 +232,38 @@ impl Action for HttpStep {
         let mut wrong =
             |keys: &[&str], message, help| found.push(Mistake::new(Code::UnknownValue, keys, message, help));
         if !self.path.starts_with(['/', '{', '*']) {
-            let help =
-                localized!("узел задаёт `on`, а его порт — `port`", "`on` selects the node, and `port` its port");
-            wrong(&["path"], localized!("путь должен начинаться с `/`", "the path must start with `/`"), help);
+            let help = text!("узел задаёт `on`, а его порт — `port`", "`on` selects the node, and `port` its port");
+            wrong(&["path"], text!("путь должен начинаться с `/`", "the path must start with `/`"), help);
         }
         let bodies = [("body", self.body.is_some()), ("json", self.json.is_some()), ("form", !self.form.is_empty())];
         let bodies: Vec<&str> = bodies.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect();
         if let [first, second, ..] = bodies[..] {
-            let message = localized!(
+            let message = text!(
                 "`{first}` и `{second}` нельзя указать вместе",
                 "`{first}` and `{second}` cannot be used together"
             );
-            wrong(&[second], message, localized!("у запроса только одно тело", "a request has only one body"));
+            wrong(&[second], message, text!("у запроса только одно тело", "a request has only one body"));
         } else if let ([key], HttpMethod::Head) = (&bodies[..], self.method) {
-            let message = localized!("у запроса HEAD нет тела", "a HEAD request has no body");
-            wrong(&[key], message, localized!("выберите другой `method`", "choose another `method`"));
+            let message = text!("у запроса HEAD нет тела", "a HEAD request has no body");
+            wrong(&[key], message, text!("выберите другой `method`", "choose another `method`"));
         }
         for name in self.headers.keys() {
             let is = |other: &str| name.eq_ignore_ascii_case(other);
             if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c)) {
                 let message =
-                    localized!("`{name}` не подходит как имя заголовка", "`{name}` is not a valid name for a header");
-                let help = localized!("используйте латинские буквы, цифры и `-`", "use ASCII letters, digits and `-`");
+                    text!("`{name}` не подходит как имя заголовка", "`{name}` is not a valid name for a header");
+                let help = text!("используйте латинские буквы, цифры и `-`", "use ASCII letters, digits and `-`");
                 wrong(&["headers", name], message, help);
             } else if is("content-length") || is("transfer-encoding") || is("authorization") && self.login.is_some() {
-                let message =
-                    localized!("заголовок `{name}` здесь задаёт labrun", "labrun sets the header `{name}` here");
-                wrong(&["headers", name], message, localized!("уберите его", "remove it"));
+                let message = text!("заголовок `{name}` здесь задаёт labrun", "labrun sets the header `{name}` here");
+                wrong(&["headers", name], message, text!("уберите его", "remove it"));
             }
         }
         for (key, values) in [("query", &self.query), ("headers", &self.headers), ("form", &self.form)] {
             for (name, _) in values.iter().filter(|(_, value)| value.is_object() || value.is_null()) {
-                let message = localized!(
-                    "значение `{name}` — не текст и не число",
-                    "the value of `{name}` is not a text or a number"
-                );
-                let help = localized!(
+                let message =
+                    text!("значение `{name}` — не текст и не число", "the value of `{name}` is not a text or a number");
+                let help = text!(
                     "возьмите в кавычки текст, который начинается с `{{`",
                     "put a text that starts with `{{` in quotes"
                 );
@@ -275,22 +272,22 @@ impl Action for HttpStep {
         }
         let keys = self.login.as_ref().map(|login| [&login.user, &login.password, &login.token].map(Option::is_some));
         if !matches!(keys, None | Some([true, true, false] | [false, false, true])) {
-            let message = localized!(
+            let message = text!(
                 "в `login` нужны либо `user` и `password`, либо `token`",
                 "`login` requires either `user` and `password`, or `token`"
             );
-            let help = localized!(
+            let help = text!(
                 "например, `login: {{user: anna, password: …}}`",
                 "for example `login: {{user: anna, password: …}}`"
             );
             wrong(&["login"], message, help);
         }
         if let [first, second, ..] = self.tls.as_ref().map(HttpTls::ways).unwrap_or_default()[..] {
-            let message = localized!(
+            let message = text!(
                 "`{first}` и `{second}` нельзя указать вместе",
                 "`{first}` and `{second}` cannot be used together"
             );
-            let help = localized!(
+            let help = text!(
                 "с `insecure` сертификат не проверяется, с `any_issuer` — только его имя и срок",
                 "with `insecure`, the certificate is not verified; with `any_issuer`, only its name and dates are"
             );
@@ -302,11 +299,11 @@ impl Action for HttpStep {
     fn mistakes_in(&self, topology: &Topology) -> Vec<Mistake> {
         let mut found = Vec::from_iter(self.unknown_port(topology));
         if self.tls.as_ref().is_some_and(HttpTls::uses_authority) && topology.certificates.is_empty() {
-            let message = localized!(
+            let message = text!(
                 "в лабораторной нет `certificates`, поэтому сервер нечем проверить",
                 "the lab has no `certificates`, so there is no authority to verify the server with"
             );
-            let help = localized!(
+            let help = text!(
                 "добавьте `certificates` в `topology`, укажите файл в `ca` или напишите `any_issuer: true`",
                 "add `certificates` under `topology`, name a file with `ca`, or write `any_issuer: true`"
             );
@@ -334,12 +331,12 @@ impl HttpStep {
         let names = || ports.iter().map(String::as_str);
         let help = match nearest(port, names()) {
             Some(near) => did_you_mean(near),
-            None if ports.is_empty() => localized!("добавьте его в `ports` узла", "add it to the node's `ports`"),
-            None => localized!("возможные значения: {}", "available: {}", listed(names())),
+            None if ports.is_empty() => text!("добавьте его в `ports` узла", "add it to the node's `ports`"),
+            None => text!("возможные значения: {}", "available: {}", listed(names())),
         };
         let message = match is_node {
-            true => localized!("у узла `{on}` нет порта `{port}`", "the node `{on}` has no port `{port}`"),
-            false => localized!("ни у одного узла нет порта `{port}`", "no node has a port `{port}`"),
+            true => text!("у узла `{on}` нет порта `{port}`", "the node `{on}` has no port `{port}`"),
+            false => text!("ни у одного узла нет порта `{port}`", "no node has a port `{port}`"),
         };
         Some(Mistake::new(Code::UnknownName, &["port"], message, help))
     }

@@ -2,6 +2,7 @@
 
 use super::{WorkloadStart, judged};
 use crate::steps::prelude::*;
+use crate::text;
 use crate::types::cluster::addressee;
 use crate::{clusters, expr};
 
@@ -66,14 +67,12 @@ impl WorkloadCommands {
 
     pub(super) fn preview(&self, start: &WorkloadStart, fill: Fill<'_>) -> Preview {
         let (name, clients, ms) = (&start.name, start.clients, start.interval().as_millis());
-        let summary = || {
-            localized!(
-                "запускает нагрузку `{name}`: каждый клиент (их {clients}) запускает эту программу каждые {ms} мс; нагрузка \
+        let summary = text!(
+            "запускает нагрузку `{name}`: каждый клиент (их {clients}) запускает эту программу каждые {ms} мс; нагрузка \
                  продолжается и между командами",
-                "starts workload `{name}`: each client ({clients} in all) runs this program every {ms} ms; it continues \
+            "starts workload `{name}`: each client ({clients} in all) runs this program every {ms} ms; it continues \
                  between commands"
-            )
-        };
+        );
         let write: Vec<String> = self.write.iter().map(|word| fill(word)).collect();
         let options = json!({"workload": name, "write": write, "clients": clients, "every_ms": u64::try_from(ms).ok()});
         Preview::new(summary, json!({"start": options}), Some(write.join(" ")))
@@ -83,12 +82,11 @@ impl WorkloadCommands {
     pub(super) fn mistake_in(&self, topology: &crate::model::Topology) -> Option<Mistake> {
         let has_postgres = topology.postgres_nodes().next().is_some();
         let to = self.to.as_ref().filter(|to| has_postgres && clusters::ROLES.contains(&clusters::split(to).0))?;
-        let message = localized!(
+        let message = text!(
             "команды не могут следовать за ролью PostgreSQL `{to}`",
             "commands cannot follow the role `{to}` of PostgreSQL"
         );
-        let help =
-            localized!("назовите узел или используйте `paths: [direct]`", "name a node, or use `paths: [direct]`");
+        let help = text!("назовите узел или используйте `paths: [direct]`", "name a node, or use `paths: [direct]`");
         Some(Mistake::new(Code::UnknownTarget, &["start", "commands", "to"], message, help))
     }
 
@@ -104,25 +102,22 @@ impl WorkloadCommands {
             found.extend(pattern.as_ref().and_then(|pattern| Mistake::in_output_pattern(&at(key), pattern)));
         }
         if self.write.iter().all(|word| expr::check_template(word).is_ok_and(|names| !names.contains("id"))) {
-            let message = localized!("команда не записывает `id`", "the command does not write `id`");
-            let help =
-                localized!("вставьте `{{{{ id }}}}` в одно из её слов", "put `{{{{ id }}}}` into one of its words");
+            let message = text!("команда не записывает `id`", "the command does not write `id`");
+            let help = text!("вставьте `{{{{ id }}}}` в одно из её слов", "put `{{{{ id }}}}` into one of its words");
             found.push(Mistake::new(Code::UnknownValue, &at("write"), message, help));
         }
         if start.clients > MOST_CLIENTS {
-            let message = localized!(
+            let message = text!(
                 "у нагрузки из команд не больше {MOST_CLIENTS} клиентов",
                 "a workload of commands has at most {MOST_CLIENTS} clients"
             );
-            let help = localized!("уменьшите `clients`", "use fewer `clients`");
+            let help = text!("уменьшите `clients`", "use fewer `clients`");
             found.push(Mistake::new(Code::TooLarge, &["start", "clients"], message, help));
         }
         if start.http.is_some() {
-            let message = localized!(
-                "`commands` и `http` нельзя указать вместе",
-                "`commands` and `http` cannot be used together"
-            );
-            let help = localized!("запустите две нагрузки", "start two workloads");
+            let message =
+                text!("`commands` и `http` нельзя указать вместе", "`commands` and `http` cannot be used together");
+            let help = text!("запустите две нагрузки", "start two workloads");
             found.push(Mistake::new(Code::UnknownValue, &["start", "http"], message, help).at_key());
         }
         found

@@ -14,6 +14,7 @@ use crate::entry_points::{self, takes_writes};
 use crate::model::{Span, Topology};
 use crate::pooler;
 use crate::types::workload::{VERDICTS, by_path};
+use crate::{Text, text};
 
 /// Start a workload, or stop it and evaluate its history.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -160,12 +161,10 @@ impl Action for WorkloadStep {
                 None => start.preview(fill),
             },
             WorkloadStep::Stop(name) => {
-                let summary = || {
-                    localized!(
-                        "останавливает нагрузку `{name}`, читает сохранённые строки, если она их писала, и оценивает историю",
-                        "stops workload `{name}`, reads back any stored rows and evaluates the history"
-                    )
-                };
+                let summary = text!(
+                    "останавливает нагрузку `{name}`, читает сохранённые строки, если она их писала, и оценивает историю",
+                    "stops workload `{name}`, reads back any stored rows and evaluates the history"
+                );
                 Preview::new(summary, json!({"stop": {"workload": name}}), None)
             }
         }
@@ -222,7 +221,7 @@ impl Action for WorkloadStep {
             return requests::mistakes(start, request);
         }
         let mut found = Vec::new();
-        let mut wrong = |code, keys: &[&str], message: String, help: String| {
+        let mut wrong = |code, keys: &[&str], message: Text, help: Text| {
             found.push(Mistake::new(code, &[&["start"], keys].concat(), message, help));
         };
         let mut seen = HashSet::new();
@@ -233,42 +232,37 @@ impl Action for WorkloadStep {
             if !is_entry_point && !pooler::is_path(way) && !WorkloadStart::PATHS.contains(&way.as_str()) {
                 let help = match nearest(way, WorkloadStart::PATHS) {
                     Some(near) => did_you_mean(near),
-                    None => localized!(
+                    None => text!(
                         "используйте `proxy`, `proxy:ИМЯ`, `pooler`, `pooler:УЗЕЛ`, `direct` или `each`",
                         "use `proxy`, `proxy:NAME`, `pooler`, `pooler:NODE`, `direct` or `each`"
                     ),
                 };
                 let message =
-                    localized!("`{way}` — недопустимый путь нагрузки", "`{way}` is not a valid path of a workload");
+                    text!("`{way}` — недопустимый путь нагрузки", "`{way}` is not a valid path of a workload");
                 wrong(Code::UnknownValue, &keys, message, help);
             } else if !first {
-                let help = localized!(
+                let help = text!(
                     "число клиентов на каждом пути задаёт `clients:`",
                     "use `clients:` to set the number of clients per path"
                 );
                 wrong(
                     Code::Twice,
                     &keys,
-                    localized!("путь `{way}` указан дважды", "the path `{way}` is listed twice"),
+                    text!("путь `{way}` указан дважды", "the path `{way}` is listed twice"),
                     help,
                 );
             }
         }
         if start.paths.is_empty() {
-            let help = localized!(
+            let help = text!(
                 "добавьте хотя бы один из путей `proxy`, `direct` и `each` или запрос `http`",
                 "add at least one of `proxy`, `direct` and `each`, or a request under `http`"
             );
-            wrong(
-                Code::UnknownValue,
-                &["paths"],
-                localized!("у нагрузки нет путей", "the workload has no paths"),
-                help,
-            );
+            wrong(Code::UnknownValue, &["paths"], text!("у нагрузки нет путей", "the workload has no paths"), help);
         }
         if start.clients + start.readers == 0 {
-            let message = localized!("у нагрузки нет клиентов", "the workload has no clients");
-            let help = localized!(
+            let message = text!("у нагрузки нет клиентов", "the workload has no clients");
+            let help = text!(
                 "задайте число пишущих (`clients`) или читающих (`readers`) клиентов",
                 "set the number of writers (`clients`) or readers (`readers`)"
             );
@@ -276,16 +270,16 @@ impl Action for WorkloadStep {
         }
         if start.has_entries() && (start.readers > 0 || start.registers() > 0) {
             let message =
-                localized!("нагрузка с путём `entries` только пишет", "a workload with the path `entries` only writes");
-            let help = localized!("уберите `readers` и `keys`", "remove `readers` and `keys`");
+                text!("нагрузка с путём `entries` только пишет", "a workload with the path `entries` only writes");
+            let help = text!("уберите `readers` и `keys`", "remove `readers` and `keys`");
             wrong(Code::UnknownValue, &["paths"], message, help);
         }
         if start.readers > 0 && start.registers() == 0 {
-            let message = localized!(
+            let message = text!(
                 "читающие клиенты есть, а регистров для чтения нет",
                 "there are readers, but no registers to read"
             );
-            let help = localized!(
+            let help = text!(
                 "число регистров задаёт `keys` (по умолчанию 4)",
                 "`keys` sets the number of registers (default: 4)"
             );
@@ -313,11 +307,11 @@ impl Action for WorkloadStep {
             found.extend(Mistake::in_entry_point(&keys, path, topology));
             let point = entry_points::find(topology, path).filter(|point| point.has_role || !point.is_main());
             if start.readers == 0 && point.is_some_and(|point| !point.selects().is_none_or(takes_writes)) {
-                let message = localized!(
+                let message = text!(
                     "`{path}` ведёт не только к лидеру, поэтому эта нагрузка не может через неё писать",
                     "`{path}` does not lead to the leader only, so this workload cannot write to it"
                 );
-                let help = localized!(
+                let help = text!(
                     "добавьте `readers: 1`: на таком пути нагрузка только читает; или используйте `direct`",
                     "add `readers: 1`: on such a path, a workload only reads; or use `direct`"
                 );
@@ -329,9 +323,8 @@ impl Action for WorkloadStep {
 }
 
 fn unknown_pooler(keys: &[&str], node: &str) -> Mistake {
-    let message =
-        localized!("в этой лабораторной нет узла PgBouncer `{node}`", "this lab has no PgBouncer node `{node}`");
-    let help = localized!(
+    let message = text!("в этой лабораторной нет узла PgBouncer `{node}`", "this lab has no PgBouncer node `{node}`");
+    let help = text!(
         "добавьте узел `{node}: {{kind: pgbouncer}}` или напишите `pooler`: это первый такой узел",
         "add the node `{node}: {{kind: pgbouncer}}`, or write `pooler` for the first such node"
     );
@@ -342,14 +335,12 @@ impl WorkloadStart {
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let WorkloadStart { name, clients, readers, .. } = self;
         let (table, paths, ms) = (fill(&self.table), self.paths.join(", "), self.interval().as_millis());
-        let summary = || {
-            localized!(
-                "запускает нагрузку `{name}`: на каждом пути ({paths}) пишут {clients} и читают {readers}, каждые {ms} мс, \
+        let summary = text!(
+            "запускает нагрузку `{name}`: на каждом пути ({paths}) пишут {clients} и читают {readers}, каждые {ms} мс, \
                  в таблице {table}; нагрузка продолжается и между командами",
-                "starts workload `{name}`: on each path ({paths}) {clients} clients write and {readers} read, every {ms} ms, \
+            "starts workload `{name}`: on each path ({paths}) {clients} clients write and {readers} read, every {ms} ms, \
                  in table {table}; it continues between commands"
-            )
-        };
+        );
         let options = json!({
             "workload": name, "table": table, "paths": self.paths, "clients": clients, "readers": readers,
             "every_ms": u64::try_from(ms).ok(),

@@ -5,18 +5,17 @@ use std::borrow::Cow;
 use super::{WorkloadStart, table};
 use crate::steps::HttpStep;
 use crate::steps::prelude::*;
+use crate::text;
 use crate::types::workload::VERDICTS;
 use crate::types::{Field, Presence};
 
 pub(super) fn preview(start: &WorkloadStart, request: &HttpStep, fill: Fill<'_>) -> Preview {
     let (name, clients, ms) = (&start.name, start.clients, start.interval().as_millis());
-    let summary = || {
-        localized!(
-            "запускает нагрузку `{name}`: каждый клиент (их {clients}) отправляет HTTP-запрос каждые {ms} мс; нагрузка \
+    let summary = text!(
+        "запускает нагрузку `{name}`: каждый клиент (их {clients}) отправляет HTTP-запрос каждые {ms} мс; нагрузка \
              продолжается и между командами",
-            "starts workload `{name}`: {clients} clients each send an HTTP request every {ms} ms; it continues between commands"
-        )
-    };
+        "starts workload `{name}`: {clients} clients each send an HTTP request every {ms} ms; it continues between commands"
+    );
     let Preview { data, code, .. } = request.preview(fill);
     let options =
         json!({"workload": name, "http": data["http"], "clients": clients, "every_ms": u64::try_from(ms).ok()});
@@ -39,17 +38,16 @@ pub(super) fn without_sql(start: &WorkloadStart, kind: &str) -> Vec<Mistake> {
     ];
     let mut found = Vec::new();
     for (key, _) in of_sql.into_iter().filter(|(_, is_set)| *is_set) {
-        let message =
-            localized!("`{kind}` и `{key}` нельзя указать вместе", "`{kind}` and `{key}` cannot be used together");
-        let help = localized!(
+        let message = text!("`{kind}` и `{key}` нельзя указать вместе", "`{kind}` and `{key}` cannot be used together");
+        let help = text!(
             "`{key}` относится к SQL; запустите для SQL вторую нагрузку",
             "`{key}` is for SQL; start a second workload for that"
         );
         found.push(Mistake::new(Code::UnknownValue, &["start", key], message, help).at_key());
     }
     if start.clients == 0 {
-        let message = localized!("у нагрузки нет клиентов", "the workload has no clients");
-        let help = localized!("напишите 1 или больше", "write 1 or more");
+        let message = text!("у нагрузки нет клиентов", "the workload has no clients");
+        let help = text!("напишите 1 или больше", "write 1 or more");
         found.push(Mistake::new(Code::UnknownValue, &["start", "clients"], message, help));
     }
     found

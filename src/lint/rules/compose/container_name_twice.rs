@@ -4,9 +4,9 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "container-name-twice",

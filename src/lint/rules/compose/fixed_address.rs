@@ -9,8 +9,8 @@ use labrun_lab::yaml::Node;
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::hba;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "fixed-address",

@@ -4,10 +4,10 @@ use labrun_lab::diagnostic::{Code, listed};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::ports::{mistaken_entry_port, proxy_ports, silent_ports};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "port-without-listener",

@@ -6,9 +6,10 @@ use labrun_lab::yaml::Node;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{did_you_mean, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "undefined-name",

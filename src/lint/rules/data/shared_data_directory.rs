@@ -6,9 +6,9 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::DATA_DIR;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "shared-data-directory",

@@ -3,8 +3,8 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "rewind-cannot-work",
@@ -31,7 +31,7 @@ fn check(context: &Context, member: &Member) -> Option<Problem> {
     let switch: [&[&str]; 2] = [&["postgresql", "use_pg_rewind"], &["bootstrap", "dcs", "postgresql", "use_pg_rewind"]];
     let on = switch.iter().find(|path| member.flag(path) == Some(true))?;
     let data = member.text(&["postgresql", "data_dir"]).unwrap_or_default();
-    let warn = |message: Message, path: &[&str], help: Message| {
+    let warn = |message: Text, path: &[&str], help: Text| {
         Some(
             Problem::new(message)
                 .on(&member.file, member.place(path))

@@ -3,9 +3,9 @@ use labrun_lab::yaml::Node;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_compose;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "included-file-missing",

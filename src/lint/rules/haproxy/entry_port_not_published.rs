@@ -3,9 +3,9 @@ use labrun_lab::diagnostic::{Code, listed};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::ports::{mistaken_entry_port, proxy_ports};
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "entry-port-not-published",

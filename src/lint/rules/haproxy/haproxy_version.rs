@@ -6,10 +6,10 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::routes::haproxy_version;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_haproxy;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "haproxy-version",

@@ -4,10 +4,10 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::routes::{Route, lines_of};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::has_patroni_4;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "health-check-expects-master",

@@ -3,9 +3,9 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "http-mode",

@@ -8,10 +8,10 @@ use labrun_lab::yaml::Node;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{citus_group, cluster_name, has_standby, is_barred};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "node-without-server",

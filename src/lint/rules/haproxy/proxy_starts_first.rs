@@ -7,9 +7,9 @@ use labrun_lab::yaml::Node;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::routes::resolved_later;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "proxy-starts-first",

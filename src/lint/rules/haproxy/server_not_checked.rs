@@ -5,9 +5,10 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{text, write_instead};
+use crate::finding::write_instead;
 use crate::routes::{Route, has_unclear_check};
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "server-not-checked",

@@ -5,9 +5,9 @@ use labrun_lab::diagnostic::Code;
 use crate::context::Context;
 use crate::facts;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::syntax::rejected_by_builder;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "pip-outside-venv",

@@ -4,9 +4,9 @@ use labrun_lab::yaml::Data;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::citus_group;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "bootstrap-missing",

@@ -8,9 +8,9 @@ use labrun_lab::yaml::{Data, Entry, Node};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{has_patroni_4, keys_of};
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "ignored-key",
@@ -48,7 +48,7 @@ fn check(context: &Context, member: &Member) -> Vec<Problem> {
                     let shown = shown(&path);
                     let help = destination(member, &path, node, entry)
                         .or_else(|| after_empty_parameters(node, entry))
-                        .unwrap_or_else(|| Message::of(|| advice(place.path, key)));
+                        .unwrap_or_else(|| advice(place.path, key));
                     Problem::new(text!(
                         "Patroni не читает `{key}` {shown}, поэтому он ни на что не влияет",
                         "Patroni does not read `{key}` {shown}, so it has no effect"
@@ -69,7 +69,7 @@ fn former_users() -> Problem {
         .advice(text!("создайте роли в скрипте `post_bootstrap`", "create the roles in a `post_bootstrap` script"))
 }
 
-fn shown(path: &[&str]) -> Message {
+fn shown(path: &[&str]) -> Text {
     match path {
         [] => text!("на верхнем уровне", "at the top level"),
         _ => text!("в `{}`", "under `{}`", path.join(".")),
@@ -105,7 +105,7 @@ fn custom_methods(member: &Member) -> HashSet<(&str, &str)> {
 }
 
 /// The help text for a key that Patroni reads elsewhere: the nearest place that accepts its contents.
-fn destination(member: &Member, path: &[&str], section: &Node, entry: &Entry) -> Option<Message> {
+fn destination(member: &Member, path: &[&str], section: &Node, entry: &Entry) -> Option<Text> {
     let key = entry.key.as_str();
     let keys_of = |path: &str| SECTIONS.iter().find(|known| known.path == path).map(|known| known.keys);
     let rank = |place: &Vec<&str>| {
@@ -156,7 +156,7 @@ fn destination(member: &Member, path: &[&str], section: &Node, entry: &Entry) ->
 }
 
 /// The help text for a setting that is beside an empty `parameters` instead of in it.
-fn after_empty_parameters(section: &Node, entry: &Entry) -> Option<Message> {
+fn after_empty_parameters(section: &Node, entry: &Entry) -> Option<Text> {
     let is_empty = section.get("parameters").is_some_and(|node| matches!(node.data, Data::Null));
     (is_empty && entry.value.scalar().is_some()).then(|| {
         text!(

@@ -4,8 +4,9 @@ use labrun_lab::diagnostic::{Code, typo};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{did_you_mean, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "ignored-variable",

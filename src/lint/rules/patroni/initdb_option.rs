@@ -4,9 +4,10 @@ use labrun_lab::diagnostic::{Code, typo};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, did_you_mean, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::is_false;
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "initdb-option",
@@ -86,7 +87,7 @@ fn check(_: &Context, member: &Member) -> Option<Problem> {
 }
 
 /// The advice for a value that initdb rejects.
-fn wrong_value(option: &str, value: &str) -> Option<Message> {
+fn wrong_value(option: &str, value: &str) -> Option<Text> {
     let right = match (option, value) {
         ("encoding", _) if value.to_lowercase().contains(".utf") => "UTF8",
         ("auth" | "auth-host" | "auth-local", "scram" | "scram-sha256") | ("auth-host", "peer") => "scram-sha-256",

@@ -6,9 +6,9 @@ use labrun_lab::yaml::{Data, Node};
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::hba;
-use crate::message::{Message, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::credential;
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "invalid-value",
@@ -30,7 +30,7 @@ const LEVELS: [&str; 8] = ["DEBUG", "INFO", "WARNING", "WARN", "ERROR", "CRITICA
 const USERS: [&str; 3] = ["superuser", "replication", "rewind"];
 
 /// The path of a setting, and how to correct it.
-type Invalid<'a> = (Vec<&'a str>, Message);
+type Invalid<'a> = (Vec<&'a str>, Text);
 
 fn check(context: &Context, member: &Member) -> Vec<Problem> {
     let found = [lists(member), number(member), users(member), log_level(member), quotes(member)];

@@ -4,9 +4,9 @@ use labrun_lab::yaml::Data;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::parameter;
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "parameter-refused",
@@ -32,7 +32,7 @@ fn check(_: &Context, member: &Member) -> Vec<Problem> {
 }
 
 /// The error for a setting that stops the server.
-fn refused(member: &Member, path: &[&str], reason: &Message) -> Problem {
+fn refused(member: &Member, path: &[&str], reason: &Text) -> Problem {
     let message = text!("PostgreSQL не запустится: {reason}", "PostgreSQL does not start: {reason}");
     Problem::new(message).on(&member.file, member.place(path))
 }

@@ -5,9 +5,9 @@ use labrun_lab::yaml::{Data, Node};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{is_false, keys_of};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "section-not-mapping",

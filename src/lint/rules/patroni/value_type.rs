@@ -5,9 +5,9 @@ use labrun_lab::yaml::{Data, Node};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{Message, text};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::keys_of;
+use labrun_lab::{Text, text};
 
 pub(crate) const RULE: Rule = Rule {
     name: "value-type",
@@ -46,7 +46,7 @@ const FLAGS: [(&str, &str); 4] = [
 
 fn check(_: &Context, member: &Member) -> Vec<Problem> {
     let mut problems = Vec::new();
-    let mut expect = |path: &[&str], fits: &dyn Fn(&Node) -> bool, help: fn() -> Message| {
+    let mut expect = |path: &[&str], fits: &dyn Fn(&Node) -> bool, help: fn() -> Text| {
         if member.tree.find(path).is_some_and(|node| !fits(node) && !node.text().is_some_and(is_open)) {
             let message = text!("у `{}` недопустимое значение", "`{}` has an invalid value", path.join("."));
             problems.push(Problem::new(message).on(&member.file, member.place(path)).advice(help()));

@@ -7,9 +7,9 @@ use labrun_lab::diagnostic::Code;
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::hba;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::credential;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "hba-rejects-patroni",

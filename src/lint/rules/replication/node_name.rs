@@ -5,9 +5,9 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::settings::{citus_group, cluster_name};
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "node-name",

@@ -6,10 +6,12 @@ use labrun_lab::diagnostic::{Code, typo};
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::{did_you_mean, text, write_instead};
+use crate::finding::write_instead;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
 use crate::stores::{Failure, etcd_value};
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "etcd-option",

@@ -6,10 +6,10 @@ use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::message::text;
 use crate::rule::{Effect, Example, Explanation, Rule};
 use crate::stores;
 use crate::stores::Failure;
+use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "etcd-peers",

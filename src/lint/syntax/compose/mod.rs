@@ -13,8 +13,9 @@ use labrun_lab::diagnostic::{File, listed, nearest};
 use labrun_lab::yaml::{Data, Entry, Node};
 
 use crate::finding::Problem;
-use crate::message::{Message, did_you_mean, text};
 use crate::syntax::rejected_by_compose;
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::{Text, text};
 
 /// The type of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -147,7 +148,7 @@ struct Rules<'a> {
 }
 
 impl Rules<'_> {
-    fn report(&mut self, span: &Range<usize>, reason: Message, help: Message) {
+    fn report(&mut self, span: &Range<usize>, reason: Text, help: Text) {
         if !merged::is_ignored(self.submission, self.file, self.tree, span) {
             self.problems.push(rejected_by_compose(&reason).on(self.file, span.clone()).advice(help));
         }

@@ -8,11 +8,11 @@ use labrun_lab::yaml::{Data, Node};
 
 use super::is_duration;
 use crate::finding::Problem;
-use crate::message::{Message, text};
 use crate::syntax::rejected_by_compose;
+use labrun_lab::{Text, text};
 
 /// A wrong value, with the reason and the advice.
-type Fault<'a> = (&'a Node, Message, Message);
+type Fault<'a> = (&'a Node, Text, Text);
 
 /// The lists of a service that must consist of strings.
 const WORDS: [&[&str]; 6] =

@@ -6,7 +6,7 @@ use labrun_compose::haproxy::{Section, Word};
 
 use super::keywords::{self, has};
 use super::{Checked, expressions, forms, invalid, is_mark, one_of, value};
-use crate::message::{Message, text};
+use labrun_lab::{Text, text};
 
 /// The lines that can end with a condition.
 const RULES: &str = "use_backend use-server http-request http-response tcp-request tcp-response monitor redirect stats";
@@ -73,7 +73,7 @@ fn of_global<'a>(words: &'a [Word], texts: &[&str]) -> Checked<'a> {
     }
 }
 
-fn unknown(word: &Word) -> (&Word, Message, Message) {
+fn unknown(word: &Word) -> (&Word, Text, Text) {
     let reason = text!("неизвестное ключевое слово `{}`", "unknown keyword `{}`", word.text);
     (word, reason, text!("исправьте или удалите строку", "correct or remove the line"))
 }

@@ -13,11 +13,12 @@ use labrun_lab::diagnostic::{listed, nearest, typo};
 
 use self::keywords::has;
 use crate::finding::Problem;
-use crate::message::{Message, did_you_mean, text};
 use crate::syntax::rejected_by_haproxy;
+use labrun_lab::diagnostic::did_you_mean;
+use labrun_lab::{Text, text};
 
 /// A rejected word, the reason, and the help text.
-pub(crate) type Rejection<'a> = (&'a Word, Message, Message);
+pub(crate) type Rejection<'a> = (&'a Word, Text, Text);
 pub(crate) type Checked<'a> = Result<(), Rejection<'a>>;
 
 const PROXIES: [&str; 4] = ["defaults", "frontend", "backend", "listen"];

@@ -17,11 +17,13 @@ use super::limit::Limit;
 use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
 use crate::Observation;
+use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
+use labrun_lab::text;
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
-use labrun_record::texts::{and, both, displayed};
+use labrun_record::texts::and;
 
 pub(super) async fn run(
     step: &SqlStep,
@@ -60,7 +62,7 @@ impl Reply {
     fn admitted(&self, request: &Request, env: &StepEnv<'_>) -> Result<(), Trouble> {
         let is_given = env.world.deployment().has_given_logins() && request.login.user.is_none();
         match self.answer.as_ref().err().and_then(Failure::error) {
-            Some(error) if is_given && error.is_about_access() => Err(Trouble::Infra(error.to_string())),
+            Some(error) if is_given && error.is_about_access() => Err(Trouble::Infra(Text::of(error))),
             _ => Ok(()),
         }
     }
@@ -90,14 +92,13 @@ fn add_notices((output, mut value): (String, Value), remarks: &Remarks, are_show
 fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, Failure>) -> Option<Text> {
     match (&step.expect_error, answer) {
         (Some(wanted), Err(failure)) if failure.refusal().is_some_and(|(sqlstate, _)| wanted == sqlstate) => None,
-        (Some(wanted), Ok(_)) => Some(both(
-            format!("ожидался SQLSTATE {wanted}, но PostgreSQL принял запрос"),
-            format!("expected SQLSTATE {wanted}, but PostgreSQL accepted the statement"),
+        (Some(wanted), Ok(_)) => Some(text!(
+            "ожидался SQLSTATE {wanted}, но PostgreSQL принял запрос",
+            "expected SQLSTATE {wanted}, but PostgreSQL accepted the statement"
         )),
         (Some(wanted), Err(error)) => {
-            let expected =
-                both(format!("ожидался SQLSTATE {wanted}, получено"), format!("expected SQLSTATE {wanted}, got"));
-            Some(and(expected, ": ", &displayed(error)))
+            let expected = text!("ожидался SQLSTATE {wanted}, получено", "expected SQLSTATE {wanted}, got");
+            Some(and(expected, ": ", &Text::of(error)))
         }
         (None, Ok(_)) => None,
         (None, Err(failure))
@@ -105,17 +106,17 @@ fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, Fa
         {
             None
         }
-        (None, Err(error)) => Some(displayed(error)),
+        (None, Err(error)) => Some(Text::of(error)),
     }
 }
 
 fn output(statement: &str, answer: &Result<SqlOutput, Failure>) -> String {
     match answer {
         Ok(output) => table::result(statement, output),
-        Err(failure @ Failure::GivenUp(..)) => failure.to_string(),
+        Err(failure @ Failure::GivenUp(..)) => english(failure),
         Err(failure) => match failure.refusal() {
             Some((sqlstate, message)) => format!("ERROR:  {sqlstate}: {message}"),
-            None => format!("connection failed: {failure}"),
+            None => format!("connection failed: {}", english(failure)),
         },
     }
 }
@@ -130,7 +131,7 @@ fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
         Ok(_) => (Value::Null, Value::Null),
         Err(failure) => match failure.refusal() {
             Some((sqlstate, message)) => (json!(sqlstate), json!(message)),
-            None => (Value::Null, json!(failure.to_string())),
+            None => (Value::Null, json!(english(failure))),
         },
     };
     let value = json!({

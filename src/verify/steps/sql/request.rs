@@ -6,7 +6,7 @@ use super::super::target::{self, Target};
 use super::super::{StepEnv, Trouble, bounded};
 use crate::Observation;
 use labrun_lab::model::{Action, SqlStep};
-use labrun_lab::{expr, localized};
+use labrun_lab::{expr, text};
 use labrun_observe::sql::Login;
 use labrun_record::{Source, SqlClient, SqlStage};
 
@@ -41,13 +41,13 @@ impl Request {
         {
             let differs = |now: &Option<String>, then: &Option<String>| now.is_some() && now != then;
             if differs(&login.database, &first.database) || differs(&login.user, &first.user) {
-                return Err(Trouble::NoValue(localized!(
+                return Err(Trouble::NoValue(text!(
                     "сеанс `{name}` уже открыт с другим `user` или `database`",
                     "the session `{name}` was opened with another `user` or `database`"
                 )));
             }
             if env.sessions.has(|waiting| waiting.request.session == step.session && waiting.request.at == at) {
-                return Err(Trouble::NoValue(localized!(
+                return Err(Trouble::NoValue(text!(
                     "в сеансе `{name}` ещё не получен результат запроса с `blocks`; для этого нужен шаг с `await`",
                     "the session `{name}` still has a statement with `blocks`; it needs a step with `await` first"
                 )));

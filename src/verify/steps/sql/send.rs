@@ -10,8 +10,8 @@ use super::super::{Caveat, StepEnv, Trouble};
 use super::words::is_query;
 use super::{Reply, Request};
 use crate::world::{Session, World};
-use labrun_lab::localized;
 use labrun_lab::model::SqlStep;
+use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::sql::{GivenUp, Remarks};
 use labrun_observe::{Room, SqlError, SqlOutput};
@@ -38,18 +38,18 @@ pub(super) enum Failure {
     GivenUp(GivenUp, std::time::Duration),
 }
 
-fn given_up(end: GivenUp, time: &str) -> String {
+fn given_up(end: GivenUp, time: &str) -> Text {
     match end {
-        GivenUp::Cancelled => localized!(
+        GivenUp::Cancelled => text!(
             "запрос не завершился за {time} и был отменён",
             "the statement did not end within {time} and was cancelled"
         ),
-        GivenUp::Completed => localized!(
+        GivenUp::Completed => text!(
             "запрос не завершился за {time}, но при отмене выполнился. Если он ждал синхронную реплику, его изменений на ней может не быть",
             "the statement did not end within {time}, but took effect when it was cancelled. If it was waiting for a \
              synchronous standby, that standby may lack its changes"
         ),
-        GivenUp::Unconfirmed => localized!(
+        GivenUp::Unconfirmed => text!(
             "запрос не завершился за {time}, и сервер не подтвердил его отмену",
             "the statement did not end within {time}, and the server did not confirm that it is cancelled"
         ),

@@ -13,11 +13,11 @@ use super::send::{Failure, KEPT, open};
 use super::{Reply, Request, add_notices};
 use crate::Recorder;
 use crate::world::Session;
-use labrun_lab::localized;
 use labrun_lab::model::SqlStep;
+use labrun_lab::{Text, text};
 use labrun_observe::sql::{GivenUp, Remarks};
 use labrun_record::SqlStage;
-use labrun_record::texts::{and, both, displayed};
+use labrun_record::texts::and;
 
 /// Sends the statement, and leaves it when the server says that it waits.
 pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
@@ -29,7 +29,7 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
             let session = match limit.unless_stopped(open(&request, env, limit)).await? {
                 Ok(session) => session,
                 Err(error) => {
-                    let reason = displayed(&error).into();
+                    let reason = Text::of(&error).into();
                     let reply = Reply { answer: Err(Failure::NotSent(error)), remarks: Remarks::default() };
                     reply.admitted(&request, env)?;
                     return Ok(not_blocked(&request, &reply, reason));
@@ -56,16 +56,16 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
 
 fn why_not(reply: &Reply, is_unseen: bool) -> Unmet {
     let words = match is_unseen {
-        true => both(
+        true => text!(
             "не удалось узнать у сервера, ждёт ли запрос другой сеанс",
-            "the server could not be asked whether the statement waits for another session",
+            "the server could not be asked whether the statement waits for another session"
         ),
-        false => both(
+        false => text!(
             "запрос должен был ждать другой сеанс, но сервер такого ожидания не показал",
-            "expected the statement to wait for another session, but the server showed no such wait",
+            "expected the statement to wait for another session, but the server showed no such wait"
         ),
     };
-    let end = reply.answer.as_ref().map_or_else(displayed, |_| both("запрос выполнен", "the statement succeeded"));
+    let end = reply.answer.as_ref().map_or_else(Text::of, |_| text!("запрос выполнен", "the statement succeeded"));
     Unmet { is_undefined: is_unseen, ..and(words, "; ", &end).into() }
 }
 
@@ -81,10 +81,7 @@ pub(super) async fn finish(step: &SqlStep, env: &StepEnv<'_>, limit: &Limit) -> 
     let found = env.sessions.take(|waiting| waiting.request.session == step.session && waiting.request.on == step.on);
     let Waiting { request, session, running, .. } = found.ok_or_else(|| {
         let name = step.session.as_deref().unwrap_or_default();
-        Trouble::NoValue(localized!(
-            "в сеансе `{name}` нет ждущего запроса",
-            "no statement waits in the session `{name}`"
-        ))
+        Trouble::NoValue(text!("в сеансе `{name}` нет ждущего запроса", "no statement waits in the session `{name}`"))
     })?;
     Ok((request, reply(running.end(limit.reached()).await, &*session, limit)))
 }

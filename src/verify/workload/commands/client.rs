@@ -13,10 +13,10 @@ use crate::workload::client::Schedule;
 use crate::workload::record::Record;
 use crate::{Cancel, Recorder};
 use labrun_deploy::Shell;
+use labrun_lab::Text;
 use labrun_lab::expr::ExprError;
 use labrun_lab::model::WorkloadStart;
 use labrun_record::history::{Action, Op, Outcome};
-use labrun_record::texts::displayed;
 
 /// What the clients of a workload share.
 pub(super) struct Writers {
@@ -45,7 +45,7 @@ impl Writers {
         mut shell: Shell,
         record: Arc<Record>,
         stop: Cancel,
-    ) -> Result<(), String> {
+    ) -> Result<(), Text> {
         let (mut node, mut was_acked) = (self.first.as_str(), true);
         let mut next = self.schedule.first(number);
         while let Some(after) = self.schedule.wait(next, &record, &stop).await {
@@ -62,8 +62,8 @@ impl Writers {
                     Ok(outcome) => outcome,
                     // Otherwise this would look like an outage of the system under test.
                     Err(why) => {
-                        self.recorder.abort(displayed(&why));
-                        let outcome = Outcome::Indeterminate { why: self.recorder.masked(why) };
+                        self.recorder.abort(Text::of(&why));
+                        let outcome = Outcome::Indeterminate { why: self.recorder.masked(why.en().to_owned()) };
                         return record.end(Op { done_us: record.now_us(), outcome, ..op });
                     }
                 },
@@ -85,8 +85,8 @@ impl Writers {
     }
 
     /// The error says why the command could not be run.
-    async fn write(&self, id: u64, node: &str, shell: &mut Shell) -> Result<Outcome, String> {
-        let argv = self.command(id, node).map_err(|error| error.to_string())?;
+    async fn write(&self, id: u64, node: &str, shell: &mut Shell) -> Result<Outcome, Text> {
+        let argv = self.command(id, node).map_err(Text::of)?;
         let reply = shell.run(&argv, self.give_up).await?;
         Ok(self.patterns.outcome(reply, node, &|text| self.recorder.masked(text)))
     }

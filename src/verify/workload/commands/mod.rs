@@ -19,8 +19,9 @@ use crate::{Observation, watch};
 use labrun_deploy::{Backend, ProgramEnd, Shell};
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::model::{WorkloadCommands, WorkloadStart};
+use labrun_lab::{Text, text};
 use labrun_record::Source;
-use labrun_record::texts::{and, both};
+use labrun_record::texts::and;
 
 /// The commands of a workload, with the values that their templates had at its start.
 #[derive(Clone)]
@@ -52,7 +53,7 @@ impl Workloads {
             addressees: nodes.map(|node| (node.name.clone(), deployment.addressee(&node.name))).collect(),
             first: to.clone().unwrap_or_default(),
             role: services.defines(&selector).then_some((selector, services)),
-            patterns: Patterns::of(written).map_err(|error| Trouble::NoValue(error.to_string()))?,
+            patterns: Patterns::of(written).map_err(|error| Trouble::NoValue(Text::of(&error)))?,
             schedule: Schedule { every: start.interval(), clients: start.clients },
             give_up: give_up(start),
             recorder: Arc::clone(&self.recorder),
@@ -82,9 +83,7 @@ impl Commands {
         }
         match self.list(world).await? {
             (to, ids) if ids.is_empty() => Ok(to),
-            _ => {
-                Err(Trouble::NoValue("`list` prints ids before the first write; remove them with `prepare`".to_owned()))
-            }
+            _ => Err(Trouble::NoValue("`list` prints ids before the first write; remove them with `prepare`".into())),
         }
     }
 
@@ -92,7 +91,7 @@ impl Commands {
     pub async fn list(&self, world: &dyn World) -> Result<(Option<String>, Vec<u64>), Trouble> {
         let (to, output) = self.run("list", &self.written.list, world).await?;
         let ids = outcome::ids(&output);
-        Ok((to, ids.map_err(|line| Trouble::NoValue(format!("`list` must print only ids, but it printed `{line}`")))?))
+        Ok((to, ids.map_err(|line| Trouble::NoValue(text!("`list` must print only ids, but it printed `{line}`")))?))
     }
 
     async fn run(
@@ -105,15 +104,15 @@ impl Commands {
         let to = target::address(self.written.to.as_deref(), &mut context, world).await?;
         let argv = words(templates, &context)?;
         let end = world.exec(on, &argv, Box::pin(tokio::time::sleep(TABLE_LIMIT))).await;
-        let command = both(format!("команда `{key}` нагрузки"), format!("the workload's command `{key}`"));
-        let ProgramEnd::Exited(ran) = end.map_err(|error| Trouble::Infra(error.to_string()))? else {
+        let command = text!("команда `{key}` нагрузки", "the workload's command `{key}`");
+        let ProgramEnd::Exited(ran) = end.map_err(|error| Trouble::Infra(Text::of(&error)))? else {
             return Err(Trouble::NotThere(and(command, ": ", &no_answer())));
         };
         let program = argv.first().map_or("", String::as_str);
         match (ran.start_error(), exec::failure(&ran)) {
-            (Some(why), _) => Err(Trouble::NoValue(format!("the command `{program}` could not be run on {on}: {why}"))),
+            (Some(why), _) => Err(Trouble::NoValue(text!("the command `{program}` could not be run on {on}: {why}"))),
             (_, Some(why)) => Err(Trouble::NotThere(and(command, ": ", &why))),
-            _ if ran.left_out.0 > 0 => Err(Trouble::NoValue(format!("the output of `{key}` is too long to be read"))),
+            _ if ran.left_out.0 > 0 => Err(Trouble::NoValue(text!("the output of `{key}` is too long to be read"))),
             _ => Ok((to, ran.stdout)),
         }
     }

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::Quirk;
 use labrun_deploy::{DeployError, NetworkRule, NodeStatus};
 use labrun_lab::model::Operation;
+use labrun_lab::text;
 use labrun_observe::{ClusterView, DcsKey, MemberView, ProxyView, ServerView};
 
 /// Rows by table.
@@ -174,7 +175,7 @@ impl Cluster {
 
     pub fn stop(&mut self, node: &str) -> Result<(), DeployError> {
         if self.has(Quirk::StopFails) {
-            return Err(DeployError::Process { what: format!("stop {node}"), why: "no such process".to_owned() });
+            return Err(DeployError::Process { what: text!("stop {node}"), why: "no such process".into() });
         }
         let Some(place) = self.place(node).filter(|_| !self.has(Quirk::StopHasNoEffect)) else { return Ok(()) };
         self.nodes[place].up = false;
@@ -242,7 +243,7 @@ impl Cluster {
         let leader = self.lease.map(|place| self.nodes[place].name.clone());
         let members = (0..self.nodes.len()).map(|place| self.member_view(place)).collect();
         let name = |place: &usize| self.nodes[*place].name.clone();
-        let two = self.has(Quirk::TwoPrimaries).then(|| "two nodes answer 200 on /primary".to_owned());
+        let two = self.has(Quirk::TwoPrimaries).then(|| "two nodes answer 200 on /primary".into());
         ClusterView {
             access_trouble: None,
             proxy_troubles: Vec::new(),
@@ -256,7 +257,7 @@ impl Cluster {
             members,
             disagreements: two.into_iter().collect(),
             proxy: Some(self.proxy_view()),
-            troubles: self.nodes.iter().filter(|node| !node.up).map(|node| format!("{}: refused", node.name)).collect(),
+            troubles: self.nodes.iter().filter(|node| !node.up).map(|node| text!("{}: refused", node.name)).collect(),
         }
     }
 

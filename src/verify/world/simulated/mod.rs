@@ -25,6 +25,7 @@ use labrun_deploy::{
 };
 use labrun_lab::Loaded;
 use labrun_lab::model::{FaultKind, Operation, Text};
+use labrun_lab::text;
 use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::{ClusterView, DcsKey, MemberView, ObserveError, ProxyView, Room, SqlError, SqlOutput};
 use labrun_topology::{PlanOptions, PlanPlace, plan};
@@ -207,7 +208,7 @@ impl Session for Open {
 }
 
 fn refused(node: &str) -> SqlError {
-    SqlError::Broken { address: ([127, 60, 1, 1], 5432).into(), why: format!("{node}: connection refused") }
+    SqlError::Broken { address: ([127, 60, 1, 1], 5432).into(), why: text!("{node}: connection refused") }
 }
 
 #[async_trait]
@@ -257,7 +258,7 @@ impl World for Simulated {
 
     async fn http(&self, node: &str, path: &str) -> Result<Answer, ObserveError> {
         let cluster = self.cluster_now();
-        let down = || ObserveError::Unreachable { what: node.to_owned(), why: "refused".to_owned() };
+        let down = || ObserveError::Unreachable { what: Text::Same(node.to_owned()), why: "refused".into() };
         let place = cluster.place(node).filter(|place| cluster.nodes[*place].up).ok_or_else(down)?;
         let ok = match path {
             "/primary" => cluster.is_leader(place),
@@ -279,7 +280,7 @@ impl World for Simulated {
         limit: Duration,
     ) -> Result<Answer, ObserveError> {
         let mut cluster = self.cluster_now();
-        let down = || ObserveError::Unreachable { what: node.to_owned(), why: "refused".to_owned() };
+        let down = || ObserveError::Unreachable { what: Text::Same(node.to_owned()), why: "refused".into() };
         let place = cluster.place(node).filter(|place| cluster.nodes[*place].up).ok_or_else(down)?;
         let (status, words) = cluster.operate(place, operation);
         cluster.asked.push((operation, body.clone(), limit));
@@ -341,7 +342,7 @@ impl World for Simulated {
         Ok(())
     }
 
-    fn lacks(&self, _: FaultKind) -> Option<String> {
+    fn lacks(&self, _: FaultKind) -> Option<Text> {
         None
     }
 

@@ -17,8 +17,8 @@ use crate::{
     Backend, DeployError, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeAction, NodeCommands, NodeControl,
     NodeStatus, Placement, ProcessGroup, ProcessSignal, Processes, Progress,
 };
-use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Text};
+use labrun_lab::text;
 
 /// The time limit for a script. On an isolated node, sudo may wait for a name server.
 const LIMIT: Duration = Duration::from_secs(45);
@@ -83,9 +83,9 @@ impl SshBackend {
         }
     }
 
-    fn shared_host(&self) -> Option<String> {
+    fn shared_host(&self) -> Option<Text> {
         let (one, other) = self.twins.as_ref()?;
-        Some(localized!(
+        Some(text!(
             "у {one} и {other} один и тот же адрес для ssh, поэтому сбой мог бы задеть не тот узел",
             "{one} and {other} have the same host for ssh, so a fault could hit the wrong one"
         ))
@@ -97,12 +97,12 @@ fn takes_down(commands: &NodeCommands) -> bool {
     !commands.stop.is_empty() || !commands.kill.is_empty()
 }
 
-fn failed(node: &str, call: &str, why: String) -> DeployError {
-    DeployError::process(localized!("выполнить `{call}` на {node} по ssh", "{call} on {node} with ssh"), why)
+fn failed(node: &str, call: &str, why: Text) -> DeployError {
+    DeployError::process(text!("выполнить `{call}` на {node} по ssh", "{call} on {node} with ssh"), why)
 }
 
 async fn run(host: &Host, call: &'static str, limit: Duration) -> Result<Answer, DeployError> {
-    host.run(call, limit).await.map_err(|problem| failed(&host.node, call, problem.to_string()))
+    host.run(call, limit).await.map_err(|problem| failed(&host.node, call, Text::of(&problem)))
 }
 
 async fn undo(host: &Host, call: &'static str) -> Result<(), DeployError> {
@@ -111,21 +111,21 @@ async fn undo(host: &Host, call: &'static str) -> Result<(), DeployError> {
         match host.run(call, LIMIT).await {
             Ok(_) => return Ok(()),
             Err(SshProblem::Unreachable { .. }) if Instant::now() < deadline => {}
-            Err(problem) => return Err(failed(&host.node, call, problem.to_string())),
+            Err(problem) => return Err(failed(&host.node, call, Text::of(&problem))),
         }
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
 }
 
-fn only_isolation() -> String {
-    localized!(
+fn only_isolation() -> Text {
+    text!(
         "по ssh можно только отрезать от сети целый узел (`isolate`)",
         "with ssh, only a whole node can be cut off (`isolate`)"
     )
 }
 
-fn no_host(node: &str) -> String {
-    localized!("узел {node} не управляется по ssh", "{node} is not controlled with ssh")
+fn no_host(node: &str) -> Text {
+    text!("узел {node} не управляется по ssh", "{node} is not controlled with ssh")
 }
 
 #[async_trait]
@@ -172,12 +172,10 @@ impl Backend for SshBackend {
         self.commands.thaw(node).await
     }
 
-    fn lacks(&self, kind: FaultKind) -> Option<String> {
+    fn lacks(&self, kind: FaultKind) -> Option<Text> {
         match kind {
             FaultKind::Cut | FaultKind::Slow => Some(only_isolation()),
-            FaultKind::Freeze => {
-                Some(localized!("по ssh нельзя заморозить агент", "the agent cannot be frozen with ssh"))
-            }
+            FaultKind::Freeze => Some(text!("по ssh нельзя заморозить агент", "the agent cannot be frozen with ssh")),
             FaultKind::Isolate => {
                 self.shared_host().or_else(|| network::runs_on_a_node(self.deployment(), own_address_towards))
             }
@@ -190,14 +188,14 @@ impl Backend for SshBackend {
         true
     }
 
-    fn lacks_on(&self, node: &str, action: NodeAction) -> Option<String> {
+    fn lacks_on(&self, node: &str, action: NodeAction) -> Option<Text> {
         let has_host = self.hosts.contains_key(node);
         let without_ssh = self.commands.lacks_on(node, action);
         match action {
             NodeAction::Fault(kind) if kind.is_of_network() || kind.is_of_postgres() => {
                 (!has_host).then(|| no_host(node))
             }
-            NodeAction::Exec if has_host => Some(localized!(
+            NodeAction::Exec if has_host => Some(text!(
                 "по ssh labrun выполняет только собственные сбои",
                 "labrun uses ssh only for its own faults"
             )),
@@ -300,7 +298,7 @@ mod tests {
             let lacks = |on: &SshBackend, node| on.lacks(kind).or(on.lacks_on(node, NodeAction::Fault(kind)));
             assert_eq!(lacks(&apart, "pg-slave"), None);
             assert!(lacks(&apart, "haproxy").is_some());
-            assert!(lacks(&together, "pg-slave").unwrap().contains("the same host"));
+            assert!(lacks(&together, "pg-slave").unwrap().en().contains("the same host"));
         }
         assert!(apart.lacks(FaultKind::Slow).is_some());
     }

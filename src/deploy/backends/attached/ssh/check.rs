@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use super::script::{Answer, UNDO_DIR};
 use super::{SshBackend, SshProblem};
 use crate::Deployment;
-use labrun_lab::localized;
 use labrun_lab::model::FaultKind;
+use labrun_lab::text;
 
 const LIMIT: Duration = Duration::from_secs(8);
 
@@ -30,22 +30,22 @@ fn judge(node: &str, scope: &str, answer: &Answer) -> Result<(), SshProblem> {
         return Err(SshProblem::StillActive { node, faults: active.join(", "), undo: undo.join("; ") });
     }
     let why = if answer.get("LoadState") == "not-found" {
-        localized!("юнита {unit} нет", "there is no unit {unit}")
+        text!("юнита {unit} нет", "there is no unit {unit}")
     } else if answer.get("LoadState") != "loaded" {
         let state = answer.get("LoadState");
-        localized!("{unit} нельзя будет снова запустить ({state})", "{unit} could not be started again ({state})")
+        text!("{unit} нельзя будет снова запустить ({state})", "{unit} could not be started again ({state})")
     } else if !matches!(answer.get("ActiveState"), "active" | "reloading") {
-        localized!("{unit} не активен", "{unit} is not active")
+        text!("{unit} не активен", "{unit} is not active")
     } else if answer.processes().pids.len() != 1 {
         // Otherwise the unit is another program's, or a fault would miss PostgreSQL or hit a second server.
         let found = answer.processes().pids.len();
-        localized!(
+        text!(
             "в {unit} должен работать один сервер PostgreSQL, найдено: {found}",
             "one PostgreSQL server must run in {unit}, but it has {found}"
         )
     } else if let Some(other) = answer.all("scope").into_iter().find(|found| *found != scope) {
         // A machine can run several clusters, and ssh can lead to another machine than SQL does.
-        localized!("в {unit} работает кластер {other}, а не {scope}", "{unit} runs the cluster {other}, not {scope}")
+        text!("в {unit} работает кластер {other}, а не {scope}", "{unit} runs the cluster {other}, not {scope}")
     } else if answer.all("firewall") == [""] {
         return Err(SshProblem::NoFirewall { node });
     } else {

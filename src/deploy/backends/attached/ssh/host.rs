@@ -11,7 +11,7 @@ use tokio::process::Command;
 use super::script::{Answer, Values, script};
 use super::{SshProblem, SshSettings, shared};
 use crate::{DeployedNode, Deployment};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_observe::sql;
 use labrun_operation::output::LimitedOutput;
 
@@ -98,7 +98,7 @@ impl Host {
         command.args(["-o", "ControlMaster=no", "-S"]).arg(socket.as_deref().unwrap_or(Path::new("none")));
         command.args(&arguments).arg(ROOT_SHELL).process_group(0).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().map_err(|error| SshProblem::NoProgram { why: error.to_string() })?;
+        let mut child = command.spawn().map_err(|error| SshProblem::NoProgram { why: Text::of(&error) })?;
         let (input, out, err) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let send = async {
             if let Some(mut input) = input {
@@ -108,7 +108,7 @@ impl Host {
         };
         let ended = async { tokio::join!(send, LimitedOutput::of(out), LimitedOutput::of(err), child.wait()) };
         let Ok(((), out, err, status)) = tokio::time::timeout(limit, ended).await else {
-            let why = localized!("нет ответа за {} с", "no answer within {} s", limit.as_secs());
+            let why = text!("нет ответа за {} с", "no answer within {} s", limit.as_secs());
             return Err(SshProblem::Unreachable { node: self.node.clone(), why, command: self.login_command() });
         };
         let answer = self.outcome(status.ok().and_then(|status| status.code()), &out.end().0, &err.end().0)?;
@@ -123,16 +123,18 @@ impl Host {
         let (node, command) = (self.node.clone(), self.login_command());
         let last = stderr.lines().map(str::trim).rfind(|line| !line.is_empty());
         let why = match (last, code) {
-            (Some(line), _) => line.chars().filter(|letter| !letter.is_control()).take(300).collect(),
-            (None, Some(code)) => localized!("код завершения {code}", "exit code {code}"),
-            (None, None) => localized!("ssh завершён сигналом", "a signal ended ssh"),
+            (Some(line), _) => {
+                line.chars().filter(|letter| !letter.is_control()).take(300).collect::<String>().as_str().into()
+            }
+            (None, Some(code)) => text!("код завершения {code}", "exit code {code}"),
+            (None, None) => text!("ssh завершён сигналом", "a signal ended ssh"),
         };
         let says = |texts: &[&str]| texts.iter().any(|text| stderr.contains(text));
         Err(match (code, Answer::of(stdout)) {
             (Some(0), Some(answer)) => return Ok(answer),
             (Some(SSH_FAILED), _) if says(&["Host key verification failed"]) => {
                 let why = match says(&["HAS CHANGED"]) {
-                    true => localized!("ключ изменился", "the key has changed"),
+                    true => text!("ключ изменился", "the key has changed"),
                     false => why,
                 };
                 SshProblem::HostKey { node, why, command }
@@ -150,8 +152,7 @@ impl Host {
                 "no-firewall" => SshProblem::NoFirewall { node },
                 "no-unit" => SshProblem::NoUnit { node, why: self.no_unit() },
                 "two-units" => {
-                    let why =
-                        localized!("активны и patroni, и labrun-agent", "both patroni and labrun-agent are active");
+                    let why = text!("активны и patroni, и labrun-agent", "both patroni and labrun-agent are active");
                     SshProblem::NoUnit { node, why }
                 }
                 _ => SshProblem::Failed { node, why, command },
@@ -159,10 +160,10 @@ impl Host {
         })
     }
 
-    fn no_unit(&self) -> String {
+    fn no_unit(&self) -> Text {
         match &self.settings.unit {
-            Some(unit) => localized!("`{unit}` не является именем юнита", "`{unit}` is not the name of a unit"),
-            None => localized!("не активен ни patroni, ни labrun-agent", "neither patroni nor labrun-agent is active"),
+            Some(unit) => text!("`{unit}` не является именем юнита", "`{unit}` is not the name of a unit"),
+            None => text!("не активен ни patroni, ни labrun-agent", "neither patroni nor labrun-agent is active"),
         }
     }
 }

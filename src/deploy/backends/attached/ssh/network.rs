@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{Deployment, LinkFault, NetworkRule, NodeControl, Placement};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 
 /// Everything that the deployment does not list, such as a store that labrun does not know. Without this end, the rules
 /// for a cluster of two nodes would not say which of them is isolated.
@@ -35,10 +35,10 @@ pub fn isolated(rules: &[NetworkRule]) -> Result<BTreeSet<&str>, &NetworkRule> {
 }
 
 /// Why no node can be isolated, if labrun runs on a node: the exception for labrun would let replication through.
-pub fn runs_on_a_node(deployment: &Deployment, own_address: impl Fn(SocketAddr) -> Option<IpAddr>) -> Option<String> {
+pub fn runs_on_a_node(deployment: &Deployment, own_address: impl Fn(SocketAddr) -> Option<IpAddr>) -> Option<Text> {
     let is_own = |address: SocketAddr| !address.ip().is_loopback() && own_address(address) == Some(address.ip());
     let node = &deployment.postgres_nodes().find(|node| is_own(node.main))?.name;
-    Some(localized!(
+    Some(text!(
         "labrun работает на узле {node}, и сетевой экран не отличит его соединения от репликации; запустите labrun \
          на другой машине",
         "labrun runs on the node {node}, so a firewall cannot tell its connections from replication; run labrun on \
@@ -65,6 +65,6 @@ mod tests {
         assert_eq!(runs_on_a_node(&deployment, |peer| Some(peer.ip())), None);
         deployment.nodes[2].main = ([192, 0, 2, 2], 5432).into();
         assert_eq!(runs_on_a_node(&deployment, |_| Some([192, 0, 2, 9].into())), None);
-        assert!(runs_on_a_node(&deployment, |peer| Some(peer.ip())).unwrap().contains("pg-slave"));
+        assert!(runs_on_a_node(&deployment, |peer| Some(peer.ip())).unwrap().en().contains("pg-slave"));
     }
 }

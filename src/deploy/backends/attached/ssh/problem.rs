@@ -1,6 +1,6 @@
 //! Why faults cannot be injected over ssh, each with a remedy.
 
-use labrun_lab::localized;
+use labrun_lab::{Text, localized};
 
 /// Why a node cannot be controlled with ssh.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
@@ -12,7 +12,7 @@ pub enum SshProblem {
         "install the OpenSSH client: apt-get install openssh-client")))]
     NoProgram {
         /// The system's message.
-        why: String,
+        why: Text,
     },
     /// There is no connection to the node's ssh server.
     #[error("{}", localized!("узел {node} недоступен по ssh: {why}", "{node} cannot be reached with ssh: {why}"))]
@@ -23,7 +23,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// The message of ssh.
-        why: String,
+        why: Text,
         /// The command that logs in there.
         command: String,
     },
@@ -36,7 +36,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// The message of ssh.
-        why: String,
+        why: Text,
         /// The command that logs in there.
         command: String,
     },
@@ -49,7 +49,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// The message of ssh.
-        why: String,
+        why: Text,
         /// The command that logs in there.
         command: String,
     },
@@ -63,7 +63,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// The message of sudo.
-        why: String,
+        why: Text,
     },
     /// The node does not run systemd.
     #[error("{}", localized!("на {node} не работает systemd или нет systemd-run", "{node} does not run systemd, or lacks systemd-run"))]
@@ -83,7 +83,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// What was found.
-        why: String,
+        why: Text,
     },
     /// Neither nft nor iptables works on the node.
     #[error("{}", localized!("на {node} не работает ни nft, ни iptables", "neither nft nor iptables works on {node}"))]
@@ -129,7 +129,7 @@ pub enum SshProblem {
         /// The node.
         node: String,
         /// Its output.
-        why: String,
+        why: Text,
         /// The command that logs in there.
         command: String,
     },

@@ -79,7 +79,7 @@ impl Answer {
         match self.get("ActiveState") {
             "inactive" | "failed" => NodeStatus::Stopped,
             _ if self.get("SubState").starts_with("auto-restart") => {
-                NodeStatus::Failing { last_exit: self.get("Result").to_owned(), restarts }
+                NodeStatus::Failing { last_exit: self.get("Result").into(), restarts }
             }
             _ => NodeStatus::Running { pid: self.get("MainPID").parse().unwrap_or(0), restarts },
         }

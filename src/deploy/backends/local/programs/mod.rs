@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use super::service::SYSTEM_PATH;
 use crate::{DeployError, Programs};
 use labrun_lab::kinds::{Program, Requirement};
-use labrun_lab::localized;
+use labrun_lab::{Text, text};
 use labrun_topology::Plan;
 
 /// The oldest supported version of PostgreSQL.
@@ -29,9 +29,9 @@ pub struct Missing {
     /// The program.
     pub program: String,
     /// Where labrun searched for it.
-    pub looked: String,
+    pub looked: Text,
     /// How to install it.
-    pub install: String,
+    pub install: Text,
 }
 
 impl From<Missing> for DeployError {
@@ -105,7 +105,7 @@ impl Search {
         let missing = |looked| Missing {
             program: "labrun-agent".to_owned(),
             looked,
-            install: localized!(
+            install: text!(
                 "удалите переменную LABRUN_AGENT: labrun может сам работать как агент",
                 "unset LABRUN_AGENT: labrun can do the agent's work itself"
             ),
@@ -116,7 +116,7 @@ impl Search {
         let beside = self.beside.as_ref().map(|folder| folder.join("labrun-agent"));
         let separate = beside.filter(|path| is_program(path)).or_else(|| self.in_path("labrun-agent"));
         separate.or_else(|| self.itself.clone()).ok_or_else(|| {
-            missing(localized!(
+            missing(text!(
                 "нет ни рядом с labrun, ни в PATH, а /proc не показывает путь к самому labrun",
                 "not next to labrun, not in PATH, and /proc does not show labrun's own path"
             ))
@@ -129,8 +129,12 @@ impl Search {
         match self.variable_path(VARIABLE) {
             Some(path) if is_program(&path) => return Ok(path),
             Some(path) => {
-                let (looked, install) = (not_there(VARIABLE, &path), "make build".to_owned());
-                return Err(Missing { program: "labrun-agent-static".to_owned(), looked, install });
+                let looked = not_there(VARIABLE, &path);
+                return Err(Missing {
+                    program: "labrun-agent-static".to_owned(),
+                    looked,
+                    install: "make build".into(),
+                });
             }
             None => {}
         }
@@ -143,12 +147,12 @@ impl Search {
         let missing = |looked| Missing {
             program: "zookeeper".to_owned(),
             looked,
-            install: "apt-get install libzookeeper-java".to_owned(),
+            install: "apt-get install libzookeeper-java".into(),
         };
         if let Some(home) = self.variable_path("LABRUN_ZOOKEEPER") {
             let jars = jars_below(&home.join("lib"));
             return if jars.is_empty() {
-                Err(missing(localized!(
+                Err(missing(text!(
                     "в папке {} из LABRUN_ZOOKEEPER нет lib/*.jar",
                     "LABRUN_ZOOKEEPER is {}, which contains no lib/*.jar",
                     home.display()
@@ -158,7 +162,7 @@ impl Search {
             };
         }
         if !Path::new(DEBIAN_JAR).exists() {
-            return Err(missing(localized!("нет {DEBIAN_JAR}", "no {DEBIAN_JAR}")));
+            return Err(missing(text!("нет {DEBIAN_JAR}", "no {DEBIAN_JAR}")));
         }
         let env = std::fs::read_to_string(DEBIAN_ENV).unwrap_or_default();
         Ok(debian_class_path(&env, Path::new(LOGGER).exists()))
@@ -169,7 +173,7 @@ impl Search {
         let missing = |looked| Missing {
             program: "PostgreSQL".to_owned(),
             looked,
-            install: localized!(
+            install: text!(
                 "apt-get install postgresql (Debian 11, Ubuntu 22.04 или новее; иначе см. apt.postgresql.org)",
                 "apt-get install postgresql (Debian 11, Ubuntu 22.04 or later; else see apt.postgresql.org)"
             ),
@@ -178,7 +182,7 @@ impl Search {
         if let Some(folder) = &chosen
             && let Some(tool) = lacks(folder)
         {
-            return Err(missing(localized!(
+            return Err(missing(text!(
                 "в папке {} из LABRUN_POSTGRES_BIN нет {tool}",
                 "LABRUN_POSTGRES_BIN is {}, which contains no {tool}",
                 folder.display()
@@ -188,15 +192,15 @@ impl Search {
         let in_path = || self.in_path("initdb").and_then(|tool| Some(tool.canonicalize().ok()?.parent()?.to_owned()));
         let found = chosen.or_else(packaged).or_else(in_path).filter(|folder| lacks(folder).is_none());
         let folder = found.ok_or_else(|| {
-            missing(localized!(
+            missing(text!(
                 "ни в /usr/lib/postgresql, ни в PATH нет версии {OLDEST_POSTGRES} или новее",
                 "no version {OLDEST_POSTGRES} or later in /usr/lib/postgresql or in PATH"
             ))
         })?;
         match postgres_version(&folder) {
             Some(version) if version < OLDEST_POSTGRES => {
-                let needed = localized!("нужна {OLDEST_POSTGRES} или новее", "{OLDEST_POSTGRES} or later is required");
-                Err(missing(localized!(
+                let needed = text!("нужна {OLDEST_POSTGRES} или новее", "{OLDEST_POSTGRES} or later is required");
+                Err(missing(text!(
                     "в {} версия {version}, {needed}",
                     "{} is version {version}, {needed}",
                     folder.display()
@@ -209,26 +213,26 @@ impl Search {
     /// A program that a node requires.
     pub fn program(&self, program: &Program) -> Result<PathBuf, Missing> {
         let install = || match program.install.as_str() {
-            "" => localized!("пакет в лабораторной не указан", "the lab names no package for it"),
-            command => command.to_owned(),
+            "" => text!("пакет в лабораторной не указан", "the lab names no package for it"),
+            command => command.into(),
         };
         let missing = |looked| Missing { program: program.file.clone(), looked, install: install() };
         let Some(variable) = &program.variable else {
             if program.file.starts_with('/') {
                 return existing(&program.file)
-                    .ok_or_else(|| missing(localized!("такого файла нет", "there is no such file")));
+                    .ok_or_else(|| missing(text!("такого файла нет", "there is no such file")));
             }
             // The system's folders come first, because the nodes' user may not be able to read the others.
             let system = std::env::split_paths(SYSTEM_PATH).chain(newest(versions_below(Path::new(PACKAGED))));
             let search = Search { path: system.chain(self.path.clone()).collect(), ..Search::default() };
-            return search.in_path(&program.file).ok_or_else(|| missing(localized!("нет в PATH", "not in PATH")));
+            return search.in_path(&program.file).ok_or_else(|| missing(text!("нет в PATH", "not in PATH")));
         };
         let home = self.variable_path("JAVA_HOME").filter(|_| program.file == "java").map(|home| home.join("bin/java"));
         match self.variable_path(variable) {
             Some(path) if is_program(&path) => Ok(path),
             Some(path) => Err(missing(not_there(variable, &path))),
             None => home.filter(|java| is_program(java)).or_else(|| self.in_path(&program.file)).ok_or_else(|| {
-                missing(localized!(
+                missing(text!(
                     "нет в PATH, и не задана переменная {variable}",
                     "not in PATH, and {variable} is not set"
                 ))
@@ -263,12 +267,12 @@ pub fn without_program(plan: &Plan) -> impl Iterator<Item = Missing> {
         plan.nodes.iter().filter(|node| node.process.as_ref().is_some_and(|process| process.command.is_empty()));
     nodes.map(|node| Missing {
         program: node.service.title().to_owned(),
-        looked: localized!(
+        looked: text!(
             "у узла {} есть образ, но нет `program`",
             "the node {} has an image, but no `program`",
             node.name
         ),
-        install: localized!(
+        install: text!(
             "запустите лабораторную с --backend docker или добавьте узлу `program`",
             "run the lab with --backend docker, or add `program` to the node"
         ),
@@ -284,8 +288,8 @@ fn existing(path: &str) -> Option<PathBuf> {
     folders.map(|folder| folder.path().join(below)).find(|path| path.exists())
 }
 
-fn not_there(variable: &str, path: &Path) -> String {
-    localized!(
+fn not_there(variable: &str, path: &Path) -> Text {
+    text!(
         "в {variable} указан {}, а это не программа",
         "{variable} is {}, which is not an executable program",
         path.display()
@@ -361,9 +365,9 @@ mod tests {
         assert_eq!(with("LABRUN_HAPROXY", "/bin/sh").program(&haproxy::program()), Ok(PathBuf::from("/bin/sh")));
         let missing = with("LABRUN_HAPROXY", "/nonexistent/haproxy").program(&haproxy::program()).unwrap_err();
         assert_eq!(missing.looked, "LABRUN_HAPROXY is /nonexistent/haproxy, which is not an executable program");
-        assert!(missing.install.contains("haproxy"));
-        assert!(with("LABRUN_POSTGRES_BIN", "/bin").postgres_bin().unwrap_err().looked.contains("no postgres"));
-        assert!(with("LABRUN_ZOOKEEPER", "/nonexistent").zookeeper().unwrap_err().looked.contains("lib/*.jar"));
+        assert!(missing.install.en().contains("haproxy"));
+        assert!(with("LABRUN_POSTGRES_BIN", "/bin").postgres_bin().unwrap_err().looked.en().contains("no postgres"));
+        assert!(with("LABRUN_ZOOKEEPER", "/nonexistent").zookeeper().unwrap_err().looked.en().contains("lib/*.jar"));
     }
 
     #[test]
@@ -371,7 +375,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("haproxy"), "").unwrap();
         let search = Search { path: vec![dir.path().to_owned()], ..Search::default() };
-        assert!(search.program(&haproxy::program()).unwrap_err().looked.contains("PATH"));
+        assert!(search.program(&haproxy::program()).unwrap_err().looked.en().contains("PATH"));
     }
 
     #[test]
@@ -397,7 +401,7 @@ mod tests {
             std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
         }
         let refused = with("LABRUN_POSTGRES_BIN", dir.path().to_str().unwrap()).postgres_bin().unwrap_err();
-        assert!(refused.looked.contains("is version 12, 13 or later is required"), "{}", refused.looked);
+        assert!(refused.looked.en().contains("is version 12, 13 or later is required"), "{}", refused.looked);
     }
 
     #[test]

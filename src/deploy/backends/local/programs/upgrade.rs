@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Missing, PACKAGED, Search, lacks, newest, postgres_version, versions_below};
-use labrun_lab::localized;
+use labrun_lab::text;
 
 const NEW: &str = "LABRUN_NEW_POSTGRES_BIN";
 
@@ -17,7 +17,7 @@ impl Search {
         let missing = |looked| Missing {
             program: "PostgreSQL N+1".to_owned(),
             looked,
-            install: localized!(
+            install: text!(
                 "с apt.postgresql.org, или укажите папку с её программами в {NEW}; без неё лабораторная работает с --backend docker",
                 "from apt.postgresql.org, or set {NEW} to the folder with its programs; without it, the lab runs with --backend docker"
             ),
@@ -25,7 +25,7 @@ impl Search {
         let new =
             self.variable_path(NEW).or_else(|| newest(installed.clone())).map_or_else(|| self.postgres_bin(), Ok)?;
         let Some(version) = postgres_version(&new).filter(|_| lacks(&new).is_none()) else {
-            return Err(missing(localized!(
+            return Err(missing(text!(
                 "в {} нет программ PostgreSQL",
                 "{} does not contain PostgreSQL's programs",
                 new.display()
@@ -36,7 +36,7 @@ impl Search {
         let old = older.map_or_else(|| self.postgres_bin(), Ok)?;
         match postgres_version(&old).is_some_and(|old| old < version) {
             true => Ok([old, new]),
-            false => Err(missing(localized!(
+            false => Err(missing(text!(
                 "лабораторной нужны две основные версии; самая новая — {version}, а более старой нет",
                 "the lab needs two major versions; the newest is {version}, and there is no older one"
             ))),
@@ -69,7 +69,7 @@ mod tests {
         assert_eq!(found("LABRUN_OTHER", 14), Ok([15, 17].map(bin)));
         assert_eq!(found(NEW, 15), Ok([14, 15].map(bin)));
         assert_eq!(found("LABRUN_POSTGRES_BIN", 14), Ok([14, 17].map(bin)));
-        assert!(found("LABRUN_POSTGRES_BIN", 17).unwrap_err().install.contains("--backend docker"));
-        assert!(found(NEW, 18).unwrap_err().looked.contains("18/bin does not contain"));
+        assert!(found("LABRUN_POSTGRES_BIN", 17).unwrap_err().install.en().contains("--backend docker"));
+        assert!(found(NEW, 18).unwrap_err().looked.en().contains("18/bin does not contain"));
     }
 }

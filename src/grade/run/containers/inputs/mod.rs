@@ -14,8 +14,8 @@ use std::sync::Arc;
 use labrun_compose::project::{COMPOSE_NAMES, OVERRIDE_NAMES, within_project};
 use labrun_lab::diagnostic::File;
 use labrun_lab::model::Text;
+use labrun_lab::text;
 use labrun_lab::yaml::{self, MAX_BYTES, Node};
-use labrun_record::texts::both;
 
 use dotenv::Dotenv;
 
@@ -70,7 +70,7 @@ impl Refusal {
                 format!("it has more than {MAX_FILES} compose files"),
             ),
         };
-        both(format!("проект не запущен: {ru}"), format!("the project was not started: {en}"))
+        text!("проект не запущен: {ru}", "the project was not started: {en}")
     }
 }
 

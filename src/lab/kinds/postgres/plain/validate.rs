@@ -8,7 +8,7 @@ use super::super::{AgentKind, PostgresNode};
 use crate::diagnostic::{Code, Diagnostic};
 use crate::meaning::{Checks, Meaning};
 use crate::model::{FaultKind, Node, StepAction, Topology};
-use crate::{clusters, localized, settings};
+use crate::{Text, clusters, settings, text};
 
 const DEFAULTS: [&str; 3] = ["topology", "defaults", "postgres"];
 /// The keys that only nodes without an agent have, and those that only nodes with one have.
@@ -69,8 +69,8 @@ impl Meaning<'_> {
 
     fn only_without_agent(&mut self, path: &[&str]) {
         let Some(key) = path.last().filter(|_| self.tree.find(path).is_some()) else { return };
-        let message = localized!("`{key}` действует только с `agent: none`", "`{key}` only applies with `agent: none`");
-        self.error(Code::Misplaced, message, self.key(path)).with_help(localized!(
+        let message = text!("`{key}` действует только с `agent: none`", "`{key}` only applies with `agent: none`");
+        self.error(Code::Misplaced, message, self.key(path)).with_help(text!(
             "узел с агентом настраивают в `patroni`",
             "a node with an agent has its settings under `patroni`"
         ));
@@ -78,36 +78,33 @@ impl Meaning<'_> {
 
     fn only_with_agent(&mut self, path: &[&str]) {
         let Some(key) = path.last().filter(|_| self.tree.find(path).is_some()) else { return };
-        let message =
-            localized!("`{key}` нельзя использовать с `agent: none`", "`{key}` cannot be used with `agent: none`");
+        let message = text!("`{key}` нельзя использовать с `agent: none`", "`{key}` cannot be used with `agent: none`");
         self.error(Code::Misplaced, message, self.key(path)).with_help(match *key {
-            "patroni" => localized!(
+            "patroni" => text!(
                 "без агента есть настройки `parameters`, `pg_hba`, `superuser` и `replication`",
                 "without an agent, the settings are `parameters`, `pg_hba`, `superuser` and `replication`"
             ),
-            _ => localized!("уберите эту настройку или используйте агента", "remove it, or use an agent"),
+            _ => text!("уберите эту настройку или используйте агента", "remove it, or use an agent"),
         });
     }
 
     fn has_agent(&mut self, name: &str) {
-        let message = localized!(
+        let message = text!(
             "у `{name}` есть агент, а у других узлов PostgreSQL его нет",
             "`{name}` has an agent, but other PostgreSQL nodes have none"
         );
-        self.error(Code::UnknownValue, message, self.value(&["topology", "nodes", name, "agent"])).with_help(
-            localized!(
-                "агент не учитывает серверы, которыми не управляет; напишите `agent: none` в `defaults.postgres`",
-                "an agent ignores servers that it does not manage; write `agent: none` under `defaults.postgres`"
-            ),
-        );
+        self.error(Code::UnknownValue, message, self.value(&["topology", "nodes", name, "agent"])).with_help(text!(
+            "агент не учитывает серверы, которыми не управляет; напишите `agent: none` в `defaults.postgres`",
+            "an agent ignores servers that it does not manage; write `agent: none` under `defaults.postgres`"
+        ));
     }
 
     fn second_primary(&mut self, first: &str, name: &str) {
-        let message = localized!(
+        let message = text!(
             "`{first}` и `{name}` оба были бы основными серверами одного кластера",
             "`{first}` and `{name}` would both be primaries of the same cluster"
         );
-        self.error(Code::MissingKey, message, self.key(&["topology", "nodes", name])).with_help(localized!(
+        self.error(Code::MissingKey, message, self.key(&["topology", "nodes", name])).with_help(text!(
             "напишите `standby_of: {first}` для реплики, `empty: true` для узла без данных или `cluster: ИМЯ` для независимого сервера",
             "write `standby_of: {first}` for a standby, `empty: true` for a node without data, or `cluster: NAME` for an \
              independent server"
@@ -120,27 +117,27 @@ impl Meaning<'_> {
         };
         let (message, help) = if node.empty {
             (
-                localized!("узел не может быть и пустым, и репликой", "a node cannot be both empty and a standby"),
-                localized!("уберите `empty` или `standby_of`", "remove `empty` or `standby_of`"),
+                text!("узел не может быть и пустым, и репликой", "a node cannot be both empty and a standby"),
+                text!("уберите `empty` или `standby_of`", "remove `empty` or `standby_of`"),
             )
         } else if !topology.postgres_nodes().any(|(other, it)| other == upstream && other != name && has_data(it)) {
             (
-                localized!(
+                text!(
                     "`{name}` не может скопировать данные с `{upstream}`",
                     "`{name}` cannot copy the data of `{upstream}`"
                 ),
-                localized!(
+                text!(
                     "укажите другой узел PostgreSQL того же кластера, без `empty`",
                     "name another PostgreSQL node of the same cluster that is not `empty`"
                 ),
             )
         } else if !node.needs.iter().any(|need| need == upstream) {
             (
-                localized!(
+                text!(
                     "`{upstream}` должен запускаться раньше, чем `{name}`",
                     "`{upstream}` must start before `{name}`"
                 ),
-                localized!("добавьте `needs: [{upstream}]`", "add `needs: [{upstream}]`"),
+                text!("добавьте `needs: [{upstream}]`", "add `needs: [{upstream}]`"),
             )
         } else {
             return;
@@ -160,8 +157,8 @@ impl Meaning<'_> {
             let path = |field| [&DEFAULTS[..], &[key, field]].concat();
             if !is_identifier(&login.username) || users.superuser == users.replication {
                 let message =
-                    localized!("`{}` нельзя использовать как имя", "`{}` cannot be used as a name", login.username);
-                self.error(Code::BadName, message, self.value(&path("username"))).with_help(localized!(
+                    text!("`{}` нельзя использовать как имя", "`{}` cannot be used as a name", login.username);
+                self.error(Code::BadName, message, self.value(&path("username"))).with_help(text!(
                     "двум пользователям нужны разные имена из латинских букв, цифр и `_`",
                     "the two users need different names of Latin letters, digits and `_`"
                 ));
@@ -174,14 +171,14 @@ impl Meaning<'_> {
         for (name, value) in parameters {
             let path = [place, &["parameters", name]].concat();
             if OWN.contains(&name.to_lowercase().as_str()) {
-                let message = localized!("лабораторная не может задать `{name}`", "a lab cannot set `{name}`");
-                self.error(Code::OwnSetting, message, self.key(&path)).with_help(localized!(
+                let message = text!("лабораторная не может задать `{name}`", "a lab cannot set `{name}`");
+                self.error(Code::OwnSetting, message, self.key(&path)).with_help(text!(
                     "адреса, пути и имя узла задаёт labrun; уберите эту настройку",
                     "labrun sets the addresses, the paths and the name of a node; remove it"
                 ));
             } else if !name.split('.').all(is_identifier) {
-                let message = localized!("`{name}` — не имя параметра", "`{name}` is not the name of a parameter");
-                self.error(Code::BadName, message, self.key(&path)).with_help(localized!(
+                let message = text!("`{name}` — не имя параметра", "`{name}` is not the name of a parameter");
+                self.error(Code::BadName, message, self.key(&path)).with_help(text!(
                     "напишите, например, `wal_level: logical`",
                     "write, for example, `wal_level: logical`"
                 ));
@@ -195,9 +192,9 @@ impl Meaning<'_> {
 
     fn single_line(&mut self, text: &str, path: &[&str]) {
         if text.is_empty() || text.contains(char::is_control) {
-            let message = localized!("здесь нужен текст из одной строки", "this must be a text of one line");
+            let message = text!("здесь нужен текст из одной строки", "this must be a text of one line");
             self.error(Code::WrongType, message, self.value(path))
-                .with_help(localized!("напишите значение в кавычках", "write the value in quotes"));
+                .with_help(text!("напишите значение в кавычках", "write the value in quotes"));
         }
     }
 
@@ -205,11 +202,11 @@ impl Meaning<'_> {
     fn proxies(&mut self, topology: &Topology) {
         let leads_to_postgres = |node: &Node| matches!(node, Node::Haproxy(_));
         for (name, _) in topology.nodes.iter().filter(|(_, node)| leads_to_postgres(node)) {
-            let message = localized!(
+            let message = text!(
                 "HAProxy узнаёт роли у REST API агентов, а с `agent: none` его нет",
                 "HAProxy asks the agents' REST API for the roles, and there is none with `agent: none`"
             );
-            self.error(Code::MissingKind, message, self.key(&["topology", "nodes", name])).with_help(localized!(
+            self.error(Code::MissingKind, message, self.key(&["topology", "nodes", name])).with_help(text!(
                 "подключайте клиентов напрямую (`paths: [direct]`) или используйте агента",
                 "let clients connect directly (`paths: [direct]`), or use an agent"
             ));
@@ -231,30 +228,26 @@ impl Meaning<'_> {
 }
 
 /// What is wrong with a step in a lab without agents, and what to do.
-fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, String)> {
+fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, Text)> {
     let targets = action.targets();
     let on = targets.first().map_or("", |(_, on)| clusters::split(on).0);
     let is_postgres =
         topology.nodes.get(on).map_or(clusters::ROLES.contains(&on), |node| matches!(node, Node::Postgres(_)));
-    let by_sql =
-        || localized!("роли показывают шаги `cluster` и `sql`", "the steps `cluster` and `sql` show the roles");
+    let by_sql = || text!("роли показывают шаги `cluster` и `sql`", "the steps `cluster` and `sql` show the roles");
     let by_faults = || {
-        localized!(
-            "используйте шаги `fault` с `stop`, `kill` или `hang`",
-            "use `fault` steps with `stop`, `kill` or `hang`"
-        )
+        text!("используйте шаги `fault` с `stop`, `kill` или `hang`", "use `fault` steps with `stop`, `kill` or `hang`")
     };
     let (what, help) = match action {
         StepAction::Exec(exec) if is_postgres || crate::expr::is_template(on) => return start_without_log(&exec.argv),
         StepAction::Operate(_) => (
             "operate",
-            localized!(
+            text!(
                 "запустите `pg_ctl promote` или `pg_ctl reload` шагом `exec`",
                 "run `pg_ctl promote` or `pg_ctl reload` in an `exec` step"
             ),
         ),
         StepAction::Edit(_) if is_postgres => {
-            ("edit", localized!("выполните `ALTER SYSTEM` шагом `sql`", "run `ALTER SYSTEM` in an `sql` step"))
+            ("edit", text!("выполните `ALTER SYSTEM` шагом `sql`", "run `ALTER SYSTEM` in an `sql` step"))
         }
         StepAction::Http(_) if is_postgres => ("http", by_sql()),
         StepAction::Dcs(_) => ("dcs", by_sql()),
@@ -270,7 +263,7 @@ fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, Stri
         }
         _ => return None,
     };
-    let message = localized!(
+    let message = text!(
         "для `{what}` нужен агент, а в этой лабораторной `agent: none`",
         "`{what}` needs an agent, but this lab has `agent: none`"
     );
@@ -278,15 +271,15 @@ fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, Stri
 }
 
 /// A server that `pg_ctl` starts without a log keeps the output of the step open.
-fn start_without_log(argv: &[String]) -> Option<(Diagnostic, String)> {
+fn start_without_log(argv: &[String]) -> Option<(Diagnostic, Text)> {
     let has = |wanted: fn(&str) -> bool| argv.iter().any(|word| wanted(word));
     let starts = argv.first()?.ends_with("pg_ctl") && has(|word| matches!(word, "start" | "restart"));
     (starts && !has(|word| word.starts_with("-l") || word.starts_with("--log"))).then(|| {
-        let message = localized!(
+        let message = text!(
             "без `--log` сервер пишет в вывод этого шага, и шаг не закончится",
             "without `--log`, the server writes to the output of this step, which would never end"
         );
-        let help = localized!(
+        let help = text!(
             "добавьте `--log=server.log`: этот файл ведёт в журнал узла",
             "add `--log=server.log`, which leads to the node's log"
         );
@@ -321,7 +314,7 @@ mod tests {
         std::fs::write(dir.path().join("lab.yaml"), lab).unwrap();
         std::fs::write(dir.path().join("checks/mine.yaml"), check).unwrap();
         let found = validate(&dir.path().display().to_string()).diagnostics;
-        found.iter().map(|finding| finding.message.as_str()).collect::<Vec<_>>().join("\n")
+        found.iter().map(|finding| finding.message.en()).collect::<Vec<_>>().join("\n")
     }
 
     #[test]
