@@ -5,6 +5,7 @@ pub mod cluster;
 pub mod config;
 pub mod haproxy;
 pub mod health_path;
+pub mod table;
 
 /// The name of the agent's program.
 pub const AGENT: &str = "labrun-agent";

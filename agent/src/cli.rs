@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crate::supervise::network::Place;
-use crate::{agent, allocator, config, exit, first_process, guard, logging, name_lookup, route, supervise};
+use crate::{agent, allocator, config, ctl, exit, first_process, guard, logging, name_lookup, route, supervise};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 /// PostgreSQL high-availability agent: a drop-in replacement for Patroni on ZooKeeper and etcd.
@@ -44,6 +44,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
+    /// List the members of a cluster, switch over, change its settings and more, like patronictl.
+    Ctl(Box<ctl::Options>),
     /// Inform HAProxy about a new leader at once, and hold PgBouncer's clients while the leader changes.
     Route(route::Options),
     /// Keep a node's service running, forward its ports and rotate its log.
@@ -103,11 +105,11 @@ fn disk(text: &str) -> Result<supervise::network::Disk, String> {
 
 pub use labrun_agent_core::NAME;
 
-/// Whether this process was started under a name of the agent: its own or the guard's.
+/// Whether this process was started under a name of the agent: its own, the guard's or patronictl's.
 pub fn is_called() -> bool {
     let name = std::env::args_os().next().unwrap_or_default();
     let file = Path::new(&name).file_name().and_then(|file| file.to_str());
-    file.is_some_and(|file| file.starts_with(NAME) || file == guard::NAME)
+    file.is_some_and(|file| file.starts_with(NAME) || file == guard::NAME || file == ctl::NAME)
 }
 
 /// The options and subcommands, for man pages and completions.
@@ -133,6 +135,10 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     if process_arguments.next().is_some_and(|name| name == guard::NAME) {
         return ExitCode::from(guard::run(&PathBuf::from(process_arguments.next().unwrap_or_default())));
     }
+    if std::env::args_os().next().is_some_and(|name| Path::new(&name).ends_with(ctl::NAME)) {
+        name_lookup::prepare();
+        return ExitCode::from(ctl::main(std::env::args_os()));
+    }
     if first_process::is_first() {
         return ExitCode::from(first_process::run().unwrap_or_else(|error| {
             print_error(format_args!("cannot start the agent as a child of the first process: {error}"));
@@ -144,11 +150,14 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     name_lookup::prepare();
     let matches = command().version(version(commit)).get_matches();
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    logging::init(tracing::Level::INFO);
+    if !matches!(arguments.command, Some(Command::Ctl(_))) {
+        logging::init(tracing::Level::INFO);
+    }
     let options = (arguments.ignore_listen_port, arguments.print);
     let (validate, sample) = (arguments.validate_config, arguments.generate_sample_config);
     let (generate, dsn) = (arguments.generate_config, arguments.dsn.unwrap_or_default());
     let result = match (arguments.command, arguments.config) {
+        (Some(Command::Ctl(options)), _) => Ok(ctl::run(*options)),
         (Some(Command::Route(options)), _) => {
             let done = route::run(&options);
             done.map(|()| exit::OK).map_err(|error| (error.exit_code(), miette::Report::new(error)))

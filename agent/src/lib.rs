@@ -7,6 +7,7 @@ mod allocator;
 pub mod api;
 pub mod cli;
 pub mod clock;
+pub mod ctl;
 pub mod dcs;
 pub mod first_process;
 pub mod guard;
@@ -18,6 +19,6 @@ mod task;
 pub mod tls;
 pub mod watchdog;
 
-pub use labrun_agent_core::{cluster, config, controller, decide, exit, haproxy, health_path, pgbouncer};
+pub use labrun_agent_core::{cluster, config, controller, decide, exit, haproxy, health_path, pgbouncer, table};
 pub use labrun_etcd::base64;
 pub use labrun_supervise as supervise;

@@ -145,7 +145,7 @@ mod tests {
                 format!("zsh/site-functions/_{program}"),
                 format!("fish/vendor_completions.d/{program}.fish"),
             ] {
-                let subcommand = expected[0].trim_start_matches(program).trim_start_matches('-');
+                let subcommand = expected[0].rsplit('-').next().unwrap();
                 assert!(files[&path].contains(subcommand), "{path} lacks {subcommand}");
             }
         }

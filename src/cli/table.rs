@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 
 use console::measure_text_width;
+use labrun_formats::table::{self, Layout};
 use unicode_width::UnicodeWidthStr;
 
 /// Draws a table with a title in its upper border. Every row must have as many cells as the header. Output that is not
@@ -15,9 +16,9 @@ pub fn boxed(title: &str, header: &[&str], rows: &[Vec<String>]) -> String {
 /// Draws a table that is at most `limit` columns wide, if its words are short enough.
 fn within(limit: Option<usize>, title: &str, header: &[&str], rows: &[Vec<String>]) -> String {
     let cells = |column: usize| rows.iter().map(move |row| row[column].as_str()).chain([header[column]]);
-    let widest = |column: usize| cells(column).map(UnicodeWidthStr::width).max().unwrap_or(0);
     let longest_word = |column: usize| cells(column).flat_map(str::split_whitespace).map(UnicodeWidthStr::width).max();
-    let mut widths: Vec<usize> = (0..header.len()).map(widest).collect();
+    let names = Vec::from_iter(header.iter().map(|name| (*name).to_owned()));
+    let mut widths = table::widths(&names, rows);
     let least: Vec<usize> = (0..header.len()).map(|column| longest_word(column).unwrap_or(0)).collect();
     while limit.is_some_and(|limit| widths.iter().map(|width| width + 3).sum::<usize>() + 1 > limit) {
         // The widest column that can be narrower.
@@ -28,34 +29,10 @@ fn within(limit: Option<usize>, title: &str, header: &[&str], rows: &[Vec<String
         };
         widths[column] -= 1;
     }
-    let border: String = widths.iter().map(|width| format!("+{}", "-".repeat(width + 2))).collect::<String>() + "+";
-    let mut out = titled(&border, title);
-    out += &lines(header, &widths);
-    out += &format!("{border}\n");
-    rows.iter().for_each(|row| out += &lines(row, &widths));
-    out += &format!("{border}\n");
-    out
-}
-
-/// Puts ` title ` into the border.
-fn titled(border: &str, title: &str) -> String {
-    let text = format!("+ {title} ");
-    let rest: String = border.chars().skip(text.width()).collect();
-    if title.is_empty() { format!("{border}\n") } else { format!("{text}{rest}\n") }
-}
-
-/// A row, in as many lines as its longest cell needs.
-fn lines(cells: &[impl AsRef<str>], widths: &[usize]) -> String {
-    let wrapped: Vec<Vec<String>> = cells.iter().zip(widths).map(|(cell, width)| wrap(cell.as_ref(), *width)).collect();
-    let count = wrapped.iter().map(Vec::len).max().unwrap_or(1);
-    let line = |number: usize| {
-        let cells = wrapped.iter().zip(widths).map(|(cell, width)| {
-            let text = cell.get(number).map_or("", String::as_str);
-            format!("| {text}{} ", " ".repeat(width.saturating_sub(text.width())))
-        });
-        cells.collect::<String>() + "|\n"
-    };
-    (0..count).map(line).collect()
+    let wrapped =
+        |row: &[String]| Vec::from_iter(row.iter().zip(&widths).map(|(cell, width)| wrap(cell, *width).join("\n")));
+    let (header, rows) = (wrapped(&names), Vec::from_iter(rows.iter().map(|row| wrapped(row))));
+    table::draw(&Layout { title, widths, right_aligned: Vec::new(), separates_rows: false }, &header, &rows)
 }
 
 /// Splits a text between words into lines of at most `width` columns.

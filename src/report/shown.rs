@@ -23,7 +23,11 @@ pub struct Terminal {
 pub fn terminal(fact: &Fact, evidence: &Evidence) -> Option<Terminal> {
     let project = evidence.own_project();
     if let Some(ran) = &fact.transcript {
-        return project?.terminal(ran);
+        if evidence.run().backend == "attached" {
+            return project?.terminal(ran);
+        }
+        let command = format!("labrun exec {} -- {}", quoted(&ran.node), ran.argv.join(" "));
+        return Some(Terminal { command, output: ran.output.clone() });
     }
     let output = match &fact.source {
         Source::Exec { .. } => of_program(&fact.value)?,

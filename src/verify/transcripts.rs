@@ -1,4 +1,4 @@
-//! Runs the commands that a student would type, so that the report of a compose project can show their real output.
+//! Runs the commands that a student would type, so that the report can show their real output.
 //!
 //! They only repeat what a step has just done or seen, and change nothing. If a program is missing, fails or is slow, the report
 //! shows labrun's own observation instead.
@@ -49,7 +49,7 @@ pub fn is_shown(library: &Library, check: &str, step: &str) -> bool {
 /// The transcript for a step that has passed. `has_faults` tells whether a node is stopped.
 pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Option<Transcript> {
     let deployment = world.deployment();
-    let Placement::Attached(placement) = &deployment.placement else { return None };
+    let Placement::Attached(placement) = &deployment.placement else { return members(seen, world).await };
     let (NodeControl::Engine(engine), project) = (&placement.control, Project::read(&deployment.plan.project)) else {
         return None;
     };
@@ -91,6 +91,18 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
     let output = ran.stdout + &ran.stderr;
     let transcript = transcript(verb, client, argv, output);
     transcript.filter(|it| it.output.contains(expected) && it.output.len() <= MAX_OUTPUT)
+}
+
+/// `patronictl list` on a node of labrun's own deployment.
+async fn members(seen: &Observation, world: &dyn World) -> Option<Transcript> {
+    if seen.source != Source::Cluster || seen.value["cluster"]["dcs_seen"] != true {
+        return None;
+    }
+    let (node, argv) = (running_member(None, world).await?.name.clone(), words(&["patronictl", "list"]));
+    let end = world.exec(&node, &argv, Box::pin(tokio::time::sleep(LIMIT))).await.ok()?;
+    let ProgramEnd::Exited(ran) = end else { return None };
+    let is_list = ran.code == Some(0) && ran.stdout.contains("| Member") && ran.stdout.len() <= MAX_OUTPUT;
+    is_list.then(|| Transcript { verb: "exec".to_owned(), container: node.clone(), node, argv, output: ran.stdout })
 }
 
 async fn docker(engine: &Address, verb: &str, node: &DeployedNode) -> Option<Transcript> {

@@ -138,6 +138,8 @@ fn commands_control_the_nodes(sandbox: &Sandbox) {
         assert!(left.contains("postgres") && !left.contains("sleep"), "{left}");
         let missing = backend.exec("pg-slave", &["./nothing".to_owned()], Duration::from_secs(60)).await.unwrap();
         assert!(missing.start_error().is_some(), "{missing:?}");
+        let list = run("patronictl list", 60_000).await.unwrap();
+        assert!(list.stdout.contains("| Leader "), "{list:?}");
         // labrun-agent is the first process of the container. It must reap orphaned processes.
         let orphan = "tr '\\0' ' ' < /proc/1/cmdline; (sleep 0.2 & echo $!)";
         let result = run(orphan, 60_000).await.unwrap().stdout;

@@ -53,6 +53,12 @@ fn all_parts_pass_twice_in_a_row() {
     assert_ne!(leaders[0], leaders[1], "the roles were swapped");
     the_stored_history_gives_the_same_result(&sandbox);
     the_stored_files_match_their_schemas(&sandbox);
+    let list = sandbox.command(&["exec", "pg-slave"]).args(["--", "patronictl", "list"]).output().unwrap();
+    let list = crate::support::CommandResult::of(list).ends(0).out;
+    assert!(list.starts_with("+ Cluster: my_cluster (") && list.contains("| Leader "), "{list}");
+    sandbox.labrun(&["report", "--lang", "en"]).ends(0);
+    let evidence = std::fs::read_to_string(sandbox.output.join("ha-postgres/runs/latest/evidence.en.md")).unwrap();
+    assert!(evidence.contains("$ labrun exec pg-master -- patronictl list\n+ Cluster: my_cluster ("), "{evidence}");
 }
 
 /// Checking the stored history again gives the recorded verdict, also with `recheck`.

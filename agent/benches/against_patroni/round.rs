@@ -61,7 +61,7 @@ impl Job<'_> {
             let (mut has_started, mut current) = (false, None);
             let Err(panic) = catch_unwind(AssertUnwindSafe(|| {
                 network::isolate();
-                stage::perform("bench", cast, kind, async |stage: &Stage| {
+                stage::perform("bench", cast, kind, crate::harness::ctl::Ctl::Patroni, async |stage: &Stage| {
                     let lab = self.start(stage, phase, turn).await;
                     has_started = true;
                     self.measure(stage, &lab, &mut current).await;

@@ -69,7 +69,7 @@ impl<R: Rules> Controller<R> {
             match member {
                 Some(member) => tracing::warn!(
                     "the WAL that {member} needs has been removed (slot {name}): unless it can restore WAL from an \
-                     archive, create a new copy with `patronictl reinit`"
+                     archive, create a new copy with `labrun-agent ctl reinit`"
                 ),
                 None => tracing::warn!("the WAL that the consumer of slot {name} needs has been removed"),
             }

@@ -1,7 +1,7 @@
 //! The agent's control loop as a state machine: it takes events and returns effects.
 //!
 //! The [`Controller`] remembers what was observed and what is in progress, knows when to observe again, and asks the
-//! rules in [`decide`](crate::decide) what to do. It does no I/O and reads no clock. Two drivers run it:
+//! rules in [`decide`] what to do. It does no I/O and reads no clock. Two drivers run it:
 //!
 //! * `labrun-agent` (`agent/src/agent/`) carries out the effects on a real node;
 //! * the simulator (`tests/simulator/`) carries them out on models of the DCS, PostgreSQL, the network and the

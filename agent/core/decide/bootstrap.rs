@@ -45,7 +45,7 @@ fn wait_for_repair(view: &View, cluster: &Cluster, reason: &str) -> Decision {
     if cluster.leader.as_ref().is_some_and(|leader| view.is_mine(leader)) {
         return Decision::act(reason, Write::ReleaseLeader);
     }
-    Decision::wait(format!("{reason}; repair it, or run `patronictl reinit` for a new copy"))
+    Decision::wait(format!("{reason}; repair it, or run `labrun-agent ctl reinit` for a new copy"))
 }
 
 fn belongs(view: &View, cluster: &Cluster, ours: u64) -> Option<Decision> {

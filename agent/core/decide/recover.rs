@@ -250,7 +250,7 @@ fn replace(view: &View, cluster: &Cluster, why: &str, has_failed: bool, now: Mom
         return Decision::act(format!("{why}: releasing the lease"), Write::ReleaseLeader);
     }
     Decision::wait(format!(
-        "{why}: the data is kept. To replace it, run `patronictl reinit` or set remove_data_directory_on_rewind_failure"
+        "{why}: the data is kept. To replace it, run `labrun-agent ctl reinit` or set remove_data_directory_on_rewind_failure"
     ))
 }
 

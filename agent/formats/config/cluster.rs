@@ -38,3 +38,30 @@ mod tests {
         assert!(error.contains("`zookeeper` or `etcd3` is missing"), "{error}");
     }
 }
+
+/// The same for an operator, who can name any cluster.
+pub struct OperatorAccess {
+    pub scope: Option<String>,
+    pub namespace: String,
+    pub dcs: Dcs,
+    pub peers: PeerAccess,
+}
+
+/// A store that replaces the configured one.
+#[derive(Debug)]
+pub struct StoreAddress {
+    /// `zookeeper` or `etcd3`.
+    pub section: &'static str,
+    /// `HOST:PORT`
+    pub host: String,
+    pub namespace: Option<String>,
+}
+
+pub(super) fn of_operator(r: &Reader) -> Result<OperatorAccess, Error> {
+    Ok(OperatorAccess {
+        scope: r.text(&["scope"])?,
+        namespace: r.text(&["namespace"])?.unwrap_or_else(|| "service".into()),
+        dcs: dcs::dcs(r, &mut Vec::new())?,
+        peers: restapi::peers(r)?,
+    })
+}

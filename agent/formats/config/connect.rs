@@ -33,7 +33,7 @@ impl ConnectOptions {
         Ok(ConnectOptions(options))
     }
 
-    /// Like [`ConnectOptions::new`], for a source that cannot fail.
+    /// Like `ConnectOptions::new`, for a source that cannot fail.
     pub fn of(mut read: impl FnMut(&str) -> Option<String>) -> ConnectOptions {
         ConnectOptions::new(|name| Ok::<_, std::convert::Infallible>(read(name))).unwrap_or_default()
     }

@@ -2,6 +2,7 @@
 //! variables. Together with the dynamic configuration from the DCS this yields the effective [`Settings`].
 
 mod address;
+pub mod assignment;
 mod check;
 mod cluster;
 mod connect;
@@ -37,7 +38,7 @@ mod yaml;
 mod zookeeper;
 
 pub use address::Address;
-pub use cluster::ClusterAccess;
+pub use cluster::{ClusterAccess, OperatorAccess, StoreAddress};
 pub use connect::{CONNECT_OPTIONS, ConnectOptions};
 pub use dcs::Dcs;
 pub use env::{environment, is_in_environment, is_patroni_variable};
@@ -58,6 +59,7 @@ pub use slots::{ClusterType, PermanentSlot, SlotKind, SlotMatcher, drops_idle_sl
 pub use standby::StandbyCluster;
 pub use units::Shape;
 pub use watchdog::{WatchdogConfig, WatchdogDriver, WatchdogMode};
+pub use yaml::value;
 pub use zookeeper::{Acl, ZooKeeper, ZooKeeperTls};
 
 use std::path::{Path, PathBuf};
@@ -94,6 +96,30 @@ pub fn cluster(
     let merged = texts(path, environment)?;
     let mut warnings = merged.warnings.clone();
     Ok((cluster::from_value(&merged.reader(), &mut warnings)?, warnings))
+}
+
+/// Like [`cluster()`], from a file or only from the variables.
+pub fn operator(
+    file: Option<&Path>,
+    environment: Vec<(String, String)>,
+    store: Option<StoreAddress>,
+) -> Result<OperatorAccess, Error> {
+    let has_whole = environment.iter().any(|(name, _)| name == env::WHOLE_CONFIGURATION);
+    let mut found = match file {
+        None if !has_whole => merged(&[], &environment)?,
+        file => texts(file.unwrap_or(Path::new("")), environment)?,
+    };
+    if let (Some(StoreAddress { section, host, namespace }), Value::Object(all)) = (store, &mut found.value) {
+        all.retain(|key, _| key != "zookeeper" && key != "etcd3");
+        all.insert(section.into(), serde_json::json!({"hosts": [host]}));
+        all.extend(namespace.map(|namespace| ("namespace".into(), namespace.into())));
+    }
+    cluster::of_operator(&found.reader())
+}
+
+/// Parses a mapping as Patroni does; `file` is its name in messages.
+pub fn document(file: &str, text: &str) -> Result<Value, Error> {
+    Ok(yaml::parse(file, text)?.value())
 }
 
 /// Like [`load`], and also returns all errors that were found by checking this machine. With `ignore_listen_port`,

@@ -69,8 +69,8 @@ fn describe(error: &serde_saphyr::Error, text: &str) -> String {
     }
 }
 
-/// Parses a single value: a list or mapping from the environment.
-pub(super) fn value(text: &str) -> Option<Value> {
+/// Parses a single value: a list or mapping from the environment or a command line.
+pub fn value(text: &str) -> Option<Value> {
     let mut node = serde_saphyr::from_str::<Node>(text).ok()?;
     node.set_types(text);
     Some(node.value())

@@ -23,7 +23,7 @@ pub fn inquire(dsn: &str) -> Result<String, Error> {
 }
 
 /// Reads one line. A terminal does not show it.
-fn ask_for_password() -> std::io::Result<String> {
+pub fn ask_for_password() -> std::io::Result<String> {
     let stdin = std::io::stdin();
     let terminal = stdin.is_terminal();
     let echo = |word: &str| {

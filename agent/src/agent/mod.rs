@@ -27,7 +27,7 @@ mod vanished;
 use tokio::sync::mpsc::Receiver;
 
 pub use error::Error;
-pub use inquire::inquire;
+pub use inquire::{ask_for_password, inquire};
 pub use startup::run;
 
 use crate::clock;

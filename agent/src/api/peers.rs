@@ -21,6 +21,7 @@ use crate::tls;
 
 /// The same limit as in Patroni.
 pub const LIMIT: Duration = Duration::from_secs(2);
+const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const LARGEST: usize = 1 << 20;
 
 /// TLS settings and credentials for requests to other members.
@@ -96,25 +97,37 @@ pub async fn call_within(
 }
 
 async fn exchange(access: &Access, method: &str, url: &str, body: Option<String>) -> Option<Reply> {
-    let (scheme, rest) = url.split_once("://")?;
+    request(access, method, url, body).await.ok()
+}
+
+/// The same without a time limit for the answer, and with the reason if there is none.
+pub async fn request(access: &Access, method: &str, url: &str, body: Option<String>) -> Result<Reply, String> {
+    let invalid = || format!("`{url}` is not a valid address");
+    let (scheme, rest) = url.split_once("://").ok_or_else(invalid)?;
     let (authority, path) = rest.split_once('/').map_or((rest, "/".to_owned()), |(a, p)| (a, format!("/{p}")));
     let (host, port) = match authority.rsplit_once(':') {
-        Some((host, port)) if !port.ends_with(']') => (host, port.parse().ok()?),
+        Some((host, port)) if !port.ends_with(']') => (host, port.parse().map_err(|_| invalid())?),
         _ => (authority, if scheme == "https" { 443 } else { 80 }),
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let tls = match scheme {
         "http" => None,
-        "https" => Some(access.tls()?),
-        _ => return None,
+        "https" => Some(access.tls().ok_or("the certificates of the system cannot be read")?),
+        _ => return Err(invalid()),
     };
     let login = access.settings.authentication.as_ref().map(|(user, password)| (user.as_str(), password.0.as_str()));
     let request = Request::new(method, authority, &path).login(login).json(body.unwrap_or_default());
-    let stream = TcpStream::connect((host, port)).await.ok()?;
-    let connection = Connection::start(stream, host, tls).await;
-    let mut connection = connection.map_err(|error| tracing::warn!("TLS with {authority}: {error}")).ok()?;
-    let (head, body) = read_body(connection.send(request).await.ok()?, LARGEST).await.ok()?.into_parts();
-    Some(Reply { code: head.status.as_u16(), headers: head.headers, body: body.to_vec() })
+    let failed = |error: &dyn std::fmt::Display| format!("{authority}: {error}");
+    let connected = async {
+        let stream = TcpStream::connect((host, port)).await.map_err(|error| failed(&error))?;
+        let connection = Connection::start(stream, host, tls).await;
+        connection.inspect_err(|error| tracing::warn!("TLS with {authority}: {error}")).map_err(|error| failed(&error))
+    };
+    let connected = tokio::time::timeout(CONNECT_LIMIT, connected).await;
+    let mut connection = connected.map_err(|_| failed(&format_args!("no connection within {CONNECT_LIMIT:?}")))??;
+    let answer = connection.send(request).await.map_err(|error| failed(&error))?;
+    let (head, body) = read_body(answer, LARGEST).await.map_err(|error| failed(&error))?.into_parts();
+    Ok(Reply { code: head.status.as_u16(), headers: head.headers, body: body.to_vec() })
 }
 
 /// Parses the status of another member, and converts its times to our clock.

@@ -2,11 +2,12 @@
 //! some of the keys. They disappear when the session ends.
 //!
 //! A snapshot also says until when the session, and with it the lease, is certain to exist. Each store determines this in
-//! its own way: see [`zookeeper`] and [`etcd`].
+//! its own way: see `zookeeper` and `etcd`.
 
 mod etcd;
 pub mod keys;
 mod session;
+pub mod visit;
 mod zookeeper;
 
 use std::time::Duration;

@@ -123,7 +123,7 @@ async fn follow(store: Store, events: &Sender<Event>) -> Event {
 }
 
 /// Why no session could be opened. This takes no longer than the pause that follows.
-async fn reason(dcs: &Dcs, error: &Error) -> String {
+pub(super) async fn reason(dcs: &Dcs, error: &Error) -> String {
     match (dcs, error) {
         (Dcs::ZooKeeper(settings), Error::ZooKeeper(error)) => zookeeper::reason(settings, error, PAUSE).await,
         (_, error) => error.to_string(),

@@ -14,6 +14,7 @@ use crate::decide::Upstream;
 use crate::tls;
 
 use super::Error;
+use super::inquiry::Address;
 use super::login::{self, Login};
 
 /// The time limit for connecting and for statements without their own limit.
@@ -66,6 +67,16 @@ impl Connection {
         log_in(&target, section, super::rewind_user(config), QUICK).await
     }
 
+    /// Connects for a user's own statements, which must not get the agent's settings.
+    pub async fn of_user(address: &Address) -> Result<Connection, Error> {
+        let target = Target::here(&address.host, address.port, &address.database);
+        connect(&Target { location: Location::Remote, options: "", ..target }, &address.user, QUICK).await
+    }
+
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
     pub fn is_closed(&self) -> bool {
         self.client.is_closed()
     }
@@ -105,11 +116,12 @@ struct Target<'a> {
     port: u16,
     database: &'a str,
     location: Location,
+    options: &'static str,
 }
 
 impl<'a> Target<'a> {
     fn here(host: &'a str, port: u16, database: &'a str) -> Target<'a> {
-        Target { host, port, database, location: Location::Local }
+        Target { host, port, database, location: Location::Local, options: OPTIONS }
     }
 }
 
@@ -186,7 +198,7 @@ async fn attempt(target: &Target<'_>, user: &Credentials, mode: SslMode, limit: 
             Some("disable") => ChannelBinding::Disable,
             _ => ChannelBinding::Prefer,
         })
-        .options(OPTIONS)
+        .options(target.options)
         .connect_timeout(limit);
     if let Some(password) = &user.password {
         parameters.password(password);

@@ -3,7 +3,8 @@
 //! differs intentionally, the scenario explains why.
 //!
 //! A test is called `STORE::CAST::SCENARIO`, for example `etcd::labrun::frozen_agent`; `select.rs` decides which ones
-//! are listed. To run a single one: `cargo test -p labrun-agent --test conformance -- --exact NAME`.
+//! are listed. The ending `::own_ctl` means `labrun-agent ctl` in place of patronictl.
+//! To run a single one: `cargo test -p labrun-agent --test conformance -- --exact NAME`.
 
 mod harness;
 mod scenarios;
@@ -19,7 +20,7 @@ macro_rules! scenarios {
         const SCENARIOS: &[Scenario] = &[$(Scenario {
             name: stringify!($name),
             traits: Traits { $($($word: true,)*)? ..Traits::NONE },
-            perform: |cast, store| harness::stage::perform(stringify!($name), cast, store, scenarios::$module::$name),
+            perform: |cast, store, ctl| harness::stage::perform(stringify!($name), cast, store, ctl, scenarios::$module::$name),
         }),*];
     };
 }
@@ -101,6 +102,8 @@ scenarios! {
     ctl::ctl_pause (ctl);
     ctl::ctl_flush (ctl);
     ctl::ctl_remove (ctl);
+    own_ctl::same_output_as_patronictl (labrun, ctl);
+    own_ctl::own_ctl_refusals (labrun);
     schedule::scheduled_switchover;
     schedule::scheduled_restart;
     schedule::schedule_refused;

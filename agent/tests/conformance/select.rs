@@ -10,6 +10,7 @@ use libtest_mimic::Trial;
 use nix::sched::{CloneFlags, unshare};
 
 use crate::harness::cast::{patroni_bin, patroni_has_etcd, released_agent};
+use crate::harness::ctl::Ctl;
 use crate::harness::store::Kind;
 use crate::harness::{self, Cast, machine};
 
@@ -17,7 +18,7 @@ use crate::harness::{self, Cast, machine};
 pub struct Scenario {
     pub name: &'static str,
     pub traits: Traits,
-    pub perform: fn(Cast, Kind),
+    pub perform: fn(Cast, Kind, Ctl),
 }
 
 /// The properties of a scenario in the table.
@@ -28,7 +29,8 @@ pub struct Traits {
     pub labrun_first: bool,
     /// It also runs with mixed clusters by default.
     pub mixed: bool,
-    /// It uses patronictl, so it needs Patroni regardless of the agent.
+    /// It uses patronictl, so it needs Patroni regardless of the agent. Without `labrun`, it also runs with
+    /// `labrun-agent ctl`.
     pub ctl: bool,
     /// It is about ZooKeeper itself, so it cannot run on another store.
     pub zookeeper: bool,
@@ -119,11 +121,15 @@ pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> 
                 skipped += usize::from(skip);
                 let unwanted = scenario.traits.overload && std::env::var_os("LABRUN_OVERLOAD_MINUTES").is_none();
                 let unwanted = unwanted || (scenario.traits.released && released_agent().is_none());
-                let trial = Trial::test(format!("{store}::{cast}::{}", scenario.name), move || {
-                    run(scenario, cast, store);
-                    Ok(())
-                });
-                trials.push(trial.with_ignored_flag(skip || unwanted));
+                let has_both = scenario.traits.ctl && !scenario.traits.labrun;
+                for (ctl, ending) in [(Ctl::Patroni, "")].into_iter().chain(has_both.then_some((Ctl::Own, "::own_ctl")))
+                {
+                    let trial = Trial::test(format!("{store}::{cast}::{}{ending}", scenario.name), move || {
+                        run(scenario, cast, store, ctl);
+                        Ok(())
+                    });
+                    trials.push(trial.with_ignored_flag(skip || unwanted));
+                }
             }
         }
     }
@@ -136,12 +142,12 @@ fn may_create_namespaces() -> bool {
 }
 
 /// Runs a scenario. Appends its result to the file `LABRUN_CONFORMANCE_ACCOUNT`, if that is set.
-fn run(scenario: &Scenario, cast: Cast, store: Kind) {
+fn run(scenario: &Scenario, cast: Cast, store: Kind, ctl: Ctl) {
     if scenario.traits.network {
         harness::network::isolate();
     }
     let begun = Instant::now();
-    let result = catch_unwind(AssertUnwindSafe(|| (scenario.perform)(cast, store)));
+    let result = catch_unwind(AssertUnwindSafe(|| (scenario.perform)(cast, store, ctl)));
     if let Some(path) = std::env::var_os("LABRUN_CONFORMANCE_ACCOUNT") {
         let outcome = if result.is_ok() { "passed" } else { "failed" };
         let line = format!("{outcome}\t{store}::{cast}::{}\t{:.0} s\n", scenario.name, begun.elapsed().as_secs_f64());

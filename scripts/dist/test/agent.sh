@@ -1,5 +1,5 @@
-# The package labrun-agent: its unit is valid, its example configuration starts a node, an upgrade changes neither the
-# running node nor the administrator's settings, and a purge removes the settings but no database.
+# The package labrun-agent: its unit is valid, its example configuration starts a node, `ctl` runs a cluster without Python, an
+# upgrade changes neither the running node nor the administrator's settings, and a purge removes the settings but no database.
 . /test/prepare.sh
 package=$(ls /dist/labrun-agent_*.deb)
 folder=/etc/labrun-agent
@@ -29,6 +29,29 @@ until is_primary; do
     sleep 1
 done
 runuser -u postgres -- psql -c 'SELECT pg_is_in_recovery()'
+
+! command -v python3 patronictl || fail "the package brought Python, or took the name patronictl"
+sed 's/node1/node2/; s/:8008/:8009/; s/:5432/:5433/; s|15/my_cluster|15/second|' $folder/config.yml >/tmp/second.yml
+HOME=/var/lib/postgresql setpriv --reuid postgres --regid postgres --init-groups labrun-agent /tmp/second.yml >/tmp/second.log 2>&1 &
+second=$!
+prints() {
+    expected=$1
+    shift
+    for _ in $(seq 120); do
+        if labrun-agent ctl "$@" | grep -q "$expected"; then return; fi
+        sleep 1
+    done
+    fail "ctl $* does not print $expected"
+}
+for candidate in node2 node1; do
+    prints "$candidate .*Sync Standby" list
+    labrun-agent ctl switchover --force --candidate $candidate
+done
+labrun-agent ctl edit-config --force -p work_mem=7MB
+export PGPASSWORD=change-me
+prints 7MB query -U postgres -m node2 -c 'SHOW work_mem'
+kill "$second"
+wait "$second"
 
 systemctl --root=/ --quiet disable labrun-agent
 dpkg-statoverride --update --add root postgres 710 $folder

@@ -1,15 +1,12 @@
 //! Reads `KEY=VALUE`, and finds values that the agents would ignore.
 
-use labrun_agent::cluster::DynamicConfig;
-use labrun_agent::config::dynamic;
+use labrun_formats::cluster::DynamicConfig;
+use labrun_formats::config::{assignment, dynamic};
 use serde_json::{Map, Value};
 
 use crate::CliError;
 use labrun_lab::localized;
 use labrun_lab::patroni_keys::{SECTIONS, advice};
-
-/// The keys above PostgreSQL's parameters, whose names can contain dots.
-const PARAMETERS: &str = "postgresql.parameters.";
 
 /// Settings to change.
 #[derive(Debug, Clone, PartialEq)]
@@ -37,14 +34,9 @@ impl Assignments {
                     ))
                 })?;
             let value: Value = serde_saphyr::from_str(value).map_err(|error| wrong(error.to_string()))?;
-            let path: Vec<String> = match key.strip_prefix(PARAMETERS) {
-                Some(name) => {
-                    PARAMETERS.split('.').filter(|key| !key.is_empty()).chain([name]).map(str::to_owned).collect()
-                }
-                None => key.split('.').map(str::to_owned).collect(),
-            };
+            let path = assignment::path(key).unwrap_or_default();
             let clash = paths.iter().any(|other: &Vec<String>| other.starts_with(&path) || path.starts_with(other));
-            if clash || path.iter().any(String::is_empty) || !put(&mut patch, &path, value) {
+            if clash || !put(&mut patch, &path, value) {
                 return Err(wrong(localized!("такой ключ уже указан или пуст", "the key is empty or given twice")));
             }
             paths.push(path);

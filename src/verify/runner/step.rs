@@ -211,7 +211,10 @@ impl CheckRun<'_> {
     async fn transcript(&self, step: &str, seen: &Observation) -> Option<Transcript> {
         let faults = self.run.faults.in_effect();
         let are_down = faults.iter().all(|fault| matches!(fault.spec().kind, FaultKind::Stop | FaultKind::Kill));
-        let is_wanted = are_down && matches!(self.run.world.deployment().placement, Placement::Attached(_));
+        let is_attached = matches!(self.run.world.deployment().placement, Placement::Attached(_));
+        // A member's key is behind its state for a while after each change, so a lab shows only the first list.
+        let is_wanted =
+            if is_attached { are_down } else { faults.is_empty() && self.check.check.name == "cluster-ready" };
         if !is_wanted || !transcripts::is_shown(self.run.lab.get().report_library(), &self.check.check.name, step) {
             return None;
         }

@@ -15,6 +15,9 @@ const INTRODUCTION: &str = "# Benchmark: labrun-agent and Patroni\n\n\
     and writes this page; it leaves more figures in `output/bench/`. [`route`](operators/route.md) tells HAProxy about a new\n\
     leader, with either agent. Only labrun-agent has [`takeover_after`](operators/takeover.md).\n";
 
+/// The last section has its own method, and is written by hand.
+const CTL_HEADING: &str = "\n## Listing the members\n";
+
 /// The page with new sections for `tables`. The other sections stay as they are in `published`, which is the only
 /// record of their figures in the repository.
 pub fn page(figures: &Figures, tables: &[Table], published: &str) -> String {
@@ -27,7 +30,8 @@ pub fn page(figures: &Figures, tables: &[Table], published: &str) -> String {
         };
         Some(format!("\n{}{text}", heading(table)))
     });
-    INTRODUCTION.to_owned() + &sections.collect::<String>()
+    let of_ctl = published.find(CTL_HEADING).map_or("", |start| &published[start..]);
+    INTRODUCTION.to_owned() + &sections.collect::<String>() + of_ctl
 }
 
 fn heading(table: Table) -> &'static str {

@@ -42,7 +42,7 @@ pub(super) fn hear_all_members(view: &View, cluster: &Cluster, now: Moment) -> O
         Some(peer) if peer.position.is_some() || loss.sync.is_none() || has_no_data(name) => None,
         _ => Some(format!(
             "{name} does not answer, and may have led meanwhile. Start it, or make sure that it is down and choose a node \
-             with `patronictl failover`"
+             with `labrun-agent ctl failover`"
         )),
     });
     let why = objection.as_deref().unwrap_or("asking all members");
@@ -104,7 +104,7 @@ pub(super) fn name_the_next_leader(view: &View, cluster: &Cluster, server: &Serv
         ),
         None => wait(
             "no member is known to have all acknowledged commits. Start the former leader or its synchronous standby, \
-             or choose a node with `patronictl failover`",
+             or choose a node with `labrun-agent ctl failover`",
         ),
     })
 }

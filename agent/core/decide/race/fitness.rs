@@ -65,7 +65,7 @@ pub(in super::super) fn after_failed_promotion(view: &View, cluster: &Cluster, n
         return Some(what.into());
     }
     let what = "its promotion keeps failing; correct the reason in the log above, or choose another node with \
-                `patronictl failover`";
+                `labrun-agent ctl failover`";
     view.facts.failed_promotions.repeated_at().is_some_and(applies).then(|| what.into())
 }
 

@@ -2,13 +2,13 @@
 //! session expires. All replication modes use the same mechanism.
 //!
 //! The leader chooses a *takeover group* of standbys, and asks each of them every few hundred milliseconds to wait
-//! ([`succession`]). The group is fixed for one version of the sync key and of the dynamic configuration.
+//! (`succession`). The group is fixed for one version of the sync key and of the dynamic configuration.
 //!
 //! # There is only one writer
 //! * A standby takes over only if a majority of the group has agreed to no request during the same `takeover_after`
-//!   ([`election`]). Each standby counts from the time at which it has agreed.
+//!   (`election`). Each standby counts from the time at which it has agreed.
 //! * The leader goes on only as long as so many standbys agree that the others are no majority, or include none that may
-//!   take over ([`limit`]). It counts from the time at which it has sent the request, which is earlier.
+//!   take over (`limit`). It counts from the time at which it has sent the request, which is earlier.
 //!
 //! So at the end of the majority's silence, the leader's limit has ended and PostgreSQL has stopped. A limit that has
 //! ended is never extended, so it does not matter what the standbys agree to afterwards, or forget in a restart.
@@ -24,7 +24,7 @@
 //! | mode | |
 //! | --- | --- |
 //! | synchronous | It is in the sync key, so every commit has waited for it |
-//! | quorum | It has the votes that the sync key demands, as in a leader race. It and its voters include one standby of every set that could have acknowledged a commit, and no voter is ahead. A voter has stopped receiving WAL before its vote, until the keys change ([`promise`]) |
+//! | quorum | It has the votes that the sync key demands, as in a leader race. It and its voters include one standby of every set that could have acknowledged a commit, and no voter is ahead. A voter has stopped receiving WAL before its vote, until the keys change (`promise`) |
 //! | asynchronous | No standby that answers and may lead is ahead. What was not replicated is lost |
 //!
 //! # What this relies on

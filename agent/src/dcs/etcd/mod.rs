@@ -114,6 +114,27 @@ impl Store {
         Ok(store)
     }
 
+    /// For a client that owns no key. It also works while etcd is full, when no lease is granted.
+    pub fn without_lease(settings: &Etcd, paths: &Paths, ttl: Duration) -> Result<Store, Error> {
+        let client = Arc::new(Client::new(settings, tls, ttl, None)?);
+        let (has_expired, is_left) = (watch::Sender::new(false), AtomicBool::new(true));
+        let lease = Arc::new(Lease { id: 0, ttl, client: client.clone(), has_expired, is_left });
+        Ok(Store {
+            client,
+            lease,
+            paths: paths.clone(),
+            name: String::new(),
+            leads: Arc::default(),
+            revision: Arc::default(),
+        })
+    }
+
+    /// Deletes all keys of the cluster.
+    pub async fn remove(&self) -> Result<(), Error> {
+        self.client.call("kv/deleterange", &labrun_etcd::below(&self.paths.key("")), Repeat::Never).await?;
+        Ok(())
+    }
+
     pub fn session(&self) -> i64 {
         self.lease.id
     }

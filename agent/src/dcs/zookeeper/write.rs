@@ -1,6 +1,6 @@
 //! Writes keys.
 
-use super::requests::{Kind, Transaction};
+use super::requests::{Kind, Read, Transaction};
 use super::wire::Stat;
 use super::{Error, Refusal, Store, within};
 use crate::clock::{self, Moment};
@@ -53,6 +53,24 @@ impl Store {
             Write::History { history, version } => self.put("history", history.to_json().as_bytes(), *version).await?,
         }
         Ok(Written::Done)
+    }
+
+    /// Deletes the cluster's path with all keys below it.
+    pub async fn remove(&self) -> Result<(), Error> {
+        let (mut paths, mut next) = (vec![self.paths.base().to_owned()], 0);
+        while let Some(path) = paths.get(next).cloned() {
+            if let (Read::Children(names), _) = within(self.client.children_and_watch(&path)).await? {
+                paths.extend(names.iter().map(|name| format!("{path}/{name}")));
+            }
+            next += 1;
+        }
+        for path in paths.iter().rev() {
+            match within(self.client.delete(path, ANY)).await {
+                Ok(()) | Err(Error::Refused(Refusal::Missing)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     }
 
     /// Writes with compare-and-set if a version is given (including version 0, which Patroni treats as none); otherwise

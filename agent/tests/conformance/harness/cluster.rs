@@ -90,7 +90,7 @@ impl<'a> Plan<'a> {
     pub fn prepared(self) -> Cluster {
         let nodes = (0..self.size).map(|index| self.prepare_node(index)).collect();
         let dcs = Dcs::new(self.stage.store.kind(), &self.store.join(","), &format!("/service/{}", self.scope));
-        Cluster { scope: self.scope, nodes, dcs }
+        Cluster { scope: self.scope, nodes, dcs, ctl: self.stage.ctl.program(&self.stage.labrun) }
     }
 
     pub async fn started(self) -> Cluster {
@@ -123,6 +123,8 @@ pub struct Cluster {
     pub scope: String,
     pub nodes: Vec<Node>,
     pub dcs: Dcs,
+    /// The program patronictl, if there is one.
+    pub ctl: Option<std::path::PathBuf>,
 }
 
 impl Index<usize> for Cluster {
@@ -306,6 +308,7 @@ impl Cluster {
 
     /// Like [`Self::try_ctl`], with `input` as the answers to its questions.
     pub async fn ctl_with(&self, arguments: &[&str], input: &str) -> Output {
-        process::run_with(ctl::command(&self[0].yaml(), arguments), input, ctl::LIMIT).await
+        let program = self.ctl.as_ref().expect("patronictl is installed with Patroni");
+        process::run_with(ctl::command(program, &self[0].yaml(), arguments), input, ctl::LIMIT).await
     }
 }

@@ -1,6 +1,6 @@
-//! patronictl from PyPI.
+//! patronictl from PyPI, and `labrun-agent ctl`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -12,9 +12,29 @@ use super::process::Output;
 /// A switchover with patronictl can take more than twenty seconds.
 pub const LIMIT: Duration = Duration::from_secs(120);
 
-/// A patronictl command that uses `yaml`.
-pub fn command(yaml: &Path, arguments: &[&str]) -> Command {
-    let program = cast::patroni_bin().expect("patronictl is installed with Patroni").join("patronictl");
+/// The program that a scenario uses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ctl {
+    Patroni,
+    Own,
+}
+
+impl Ctl {
+    /// `labrun` is labrun-agent. `None` if Patroni is not installed.
+    pub fn program(self, labrun: &Path) -> Option<PathBuf> {
+        if self == Ctl::Patroni {
+            return Some(cast::patroni_bin()?.join("patronictl"));
+        }
+        let link = labrun.with_file_name("patronictl");
+        if !link.exists() {
+            std::os::unix::fs::symlink(labrun, &link).unwrap();
+        }
+        Some(link)
+    }
+}
+
+/// A command of this program that uses `yaml`.
+pub fn command(program: &Path, yaml: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(program);
     // A wide terminal, so that tables are not wrapped.
     command.arg("-c").arg(yaml).args(arguments).env("COLUMNS", "400").env("LC_ALL", "C.UTF-8");

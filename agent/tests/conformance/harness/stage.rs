@@ -10,6 +10,7 @@ use nix::sys::signal::Signal;
 
 use super::address::Block;
 use super::cluster::Plan;
+use super::ctl::Ctl;
 use super::machine::unprivileged_user;
 use super::network::{self, Network};
 use super::store::{Kind, Server};
@@ -26,6 +27,7 @@ pub struct Stage {
     pub store: Server,
     /// The labrun-agent program, in a place where the unprivileged user can run it.
     pub labrun: PathBuf,
+    pub ctl: Ctl,
     folder: tempfile::TempDir,
     addresses: Block,
     taken: Cell<u32>,
@@ -46,7 +48,7 @@ impl Stage {
         std::fs::create_dir(&store_folder).unwrap();
         make_ours(&store_folder);
         let store = store.servers(vec![(store_folder, addresses.address(1))]).remove(0);
-        let stage = Stage { name, cast, store, labrun, folder, addresses, taken: Cell::new(1) };
+        let stage = Stage { name, cast, store, labrun, ctl: Ctl::Patroni, folder, addresses, taken: Cell::new(1) };
         stage.store.start().await;
         stage
     }
@@ -150,12 +152,13 @@ impl Drop for Stage {
 }
 
 /// Runs `scenario` in its own environment.
-pub fn perform(name: &'static str, cast: Cast, store: Kind, scenario: impl AsyncFnOnce(&Stage)) {
+pub fn perform(name: &'static str, cast: Cast, store: Kind, ctl: Ctl, scenario: impl AsyncFnOnce(&Stage)) {
     shared_memory::isolate();
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(1).enable_all().build().unwrap();
     runtime.block_on(async {
-        let stage = Stage::new(name, cast, store).await;
+        let mut stage = Stage::new(name, cast, store).await;
+        stage.ctl = ctl;
         scenario(&stage).await;
         stage.close().await;
     });

@@ -32,6 +32,7 @@ pub mod machines;
 pub mod modes;
 pub mod outage;
 pub mod overload;
+pub mod own_ctl;
 pub mod pause;
 pub mod pooler;
 pub mod priority;

@@ -90,6 +90,9 @@ impl Containers {
                 format!("PGUSER={}", credentials.superuser),
                 format!("PGPASSWORD={}", credentials.superuser_password),
             ];
+            // The agent is started with its file.
+            let config = self.deployment.planned(node).and_then(|plan| plan.container.as_ref()?.command.last());
+            env.extend(config.map(|file| format!("PATRONICTL_CONFIG_FILE={file}")));
         }
         Ok(env)
     }
@@ -299,7 +302,10 @@ mod tests {
         let paused = ContainerState { paused: Some(true), ..running.clone() };
         assert_eq!(status_of(&paused, 0), NodeStatus::Frozen);
         let failing = ContainerState { restarting: Some(true), exit_code: Some(3), ..running };
-        assert_eq!(status_of(&failing, 2), NodeStatus::Failing { last_exit: "exit code 3".into(), restarts: 2 });
+        assert_eq!(
+            status_of(&failing, 2),
+            NodeStatus::Failing { last_exit: text!("код завершения 3", "exit code 3"), restarts: 2 }
+        );
         assert_eq!(status_of(&ContainerState::default(), 0), NodeStatus::Stopped);
     }
 }

@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
-use super::{dir_of, network, place_of, service, supervisor, user};
+use super::{dir_of, network, place_of, run_dir, service, supervisor, user};
 use crate::backends::program::{MARK, NOT_FOUND};
 use crate::{DeployError, DeployedNode, Deployment, ExecOutput};
 use labrun_engine::Pipes;
@@ -123,8 +123,8 @@ fn place(deployment: &Deployment, node: &DeployedNode) -> Result<Option<Vec<Stri
     Ok(plan.zip(switch).map(|(plan, switch)| vec![switch.to_string(), "--node".into(), plan.address.to_string()]))
 }
 
-/// The node's environment. On PostgreSQL nodes, it is also set up for clients such as `psql`, and
-/// for pgBackRest.
+/// The node's environment. On PostgreSQL nodes, it is also set up for clients such as `psql` and
+/// `patronictl`, and for pgBackRest.
 fn environment(deployment: &Deployment, node: &DeployedNode) -> Result<Vec<(String, String)>, DeployError> {
     let mut env: Vec<_> = service::environment(dir_of(node)?, &place_of(deployment)?.programs).into_iter().collect();
     // A node without an agent has its own variables for this.
@@ -140,6 +140,13 @@ fn environment(deployment: &Deployment, node: &DeployedNode) -> Result<Vec<(Stri
         ];
         env.extend(client.map(|(name, value)| (name.to_owned(), value)));
         let plan = deployment.plan.nodes.iter().find(|plan| plan.name == node.name);
+        if let Some(config) = plan.and_then(|plan| plan.files.first()) {
+            env.push(("PATRONICTL_CONFIG_FILE".to_owned(), dir_of(node)?.join(&config.path).display().to_string()));
+            let bin = run_dir::bin(&place_of(deployment)?.run_dir);
+            for (_, path) in env.iter_mut().filter(|(name, _)| name == "PATH") {
+                *path = format!("{}:{path}", bin.display());
+            }
+        }
         env.extend(plan.and_then(|plan| service::backups(plan, dir_of(node).ok()?)));
     }
     Ok(env)

@@ -85,10 +85,14 @@ pub fn make(deployment: &Deployment, installed_agent: &Path) -> Result<(), Deplo
             .map_err(DeployError::io(FileAct::Write, origin))?;
     }
     make_dir(&placement.nodes_dir(), PASSABLE)?;
-    let agent = &placement.programs.agent;
+    let (agent, bin) = (&placement.programs.agent, bin(run_dir));
+    make_dir(&bin, PASSABLE)?;
+    // Under this name, the agent is patronictl.
+    let link = bin.join("patronictl");
+    if !link.is_symlink() {
+        symlink(agent, &link).map_err(DeployError::io(FileAct::Write, &link))?;
+    }
     if *agent == own_agent(run_dir) && !agent.exists() {
-        let bin = run_dir.join(BIN);
-        make_dir(&bin, PASSABLE)?;
         // Write it atomically, in case labrun is killed.
         let fresh = bin.join("labrun-agent.new");
         let _ = std::fs::remove_file(&fresh);
@@ -108,6 +112,11 @@ pub fn make(deployment: &Deployment, installed_agent: &Path) -> Result<(), Deplo
 pub fn agent_for(user: Option<&User>, installed: &Path, run_dir: &Path) -> PathBuf {
     let is_labrun = std::env::current_exe().is_ok_and(|labrun| labrun == installed);
     if user::can_run(user, installed) && !is_labrun { installed.to_owned() } else { own_agent(run_dir) }
+}
+
+/// The folder of the deployment's own programs.
+pub fn bin(run_dir: &Path) -> PathBuf {
+    run_dir.join(BIN)
 }
 
 fn own_agent(run_dir: &Path) -> PathBuf {

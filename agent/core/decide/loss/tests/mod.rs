@@ -220,7 +220,7 @@ fn without_the_sync_key_only_a_node_with_the_commits_of_the_synchronous_standby_
     let mut view = without_sync_key("pg3");
     assert!(matches!(first(&view), Action::AskPeers(peers) if peers.len() == 2));
     answer(&mut view, [None, None]);
-    assert!(wanted(&view).is_empty() && decide(&view, NOW).status.contains("patronictl failover"));
+    assert!(wanted(&view).is_empty() && decide(&view, NOW).status.contains("labrun-agent ctl failover"));
     answer(&mut view, [None, Some((1, POSITION + 1))]);
     assert_eq!(first(&view), names("pg3", Some(10)));
     answer(&mut view, [None, Some((1, POSITION - 1))]);
