@@ -30,7 +30,8 @@ until is_primary; do
 done
 runuser -u postgres -- psql -c 'SELECT pg_is_in_recovery()'
 
-! command -v python3 patronictl || fail "the package brought Python, or took the name patronictl"
+! command -v python3 || fail "the package brought Python"
+! command -v patronictl || fail "the package took the name patronictl"
 sed 's/node1/node2/; s/:8008/:8009/; s/:5432/:5433/; s|15/my_cluster|15/second|' $folder/config.yml >/tmp/second.yml
 HOME=/var/lib/postgresql setpriv --reuid postgres --regid postgres --init-groups labrun-agent /tmp/second.yml >/tmp/second.log 2>&1 &
 second=$!
