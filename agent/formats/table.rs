@@ -3,7 +3,7 @@
 use unicode_width::UnicodeWidthStr;
 
 pub struct Layout<'a> {
-    /// It stands in the upper border.
+    /// The text in the upper border.
     pub title: &'a str,
     /// The width of each column.
     pub widths: Vec<usize>,

@@ -51,7 +51,7 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
     Ok(Examined { mistakes, has_invalid_key: access.len() < all.len(), access, skipped: found.skipped })
 }
 
-/// A finding as it is stored.
+/// Converts a finding to the form in which a mark stores it.
 pub fn mistake(found: &Diagnostic) -> Mistake {
     let at = found.file.as_ref().zip(found.labels.first()).map(|(file, (span, _))| (file, file.position(span.start).0));
     Mistake {

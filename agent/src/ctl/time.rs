@@ -15,8 +15,8 @@ pub fn stamped(text: &str) -> String {
     format!("{} {text}", Zoned::now().strftime("%Y-%m-%d %H:%M:%S.%5f"))
 }
 
-/// The time of an action in ISO 8601, or `None` for now. `question` is asked if it is not `given`; `{}` in it stands for an
-/// example.
+/// The time of an action in ISO 8601, or `None` for now. Without `given`, the user gets the `question`, with an example
+/// in place of `{}`.
 pub fn schedule(given: Option<&str>, force: bool, question: &str) -> Result<Option<String>, Error> {
     let text = match given {
         Some(text) => text.to_owned(),
