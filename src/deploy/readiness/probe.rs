@@ -32,10 +32,9 @@ pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Optio
         Probe::Exec(command) => match backend.exec(&node.name, &command, COMMAND_LIMIT).await {
             Ok(output) if output.code == Some(0) => None,
             Ok(output) => {
-                let last = output.stderr.lines().chain(output.stdout.lines()).next().unwrap_or_default();
-                let last = backend.deployment().plan.masked(last);
-                let program = command.first().map_or("", String::as_str);
-                Some(text!("{program} завершается с ошибкой: {last}", "{program} fails: {last}"))
+                let line = output.stderr.lines().chain(output.stdout.lines()).find(|line| !line.trim().is_empty());
+                let line = line.map(|line| backend.deployment().plan.masked(line));
+                Some(command_failure(&command, node.service.is_plain(), output.code, line.as_deref()))
             }
             Err(error) => Some(Text::of(&error)),
         },
@@ -45,6 +44,19 @@ pub async fn unready_reason(backend: &dyn Backend, node: &DeployedNode) -> Optio
             reason => reason,
         },
         probe => of_ports(node, probe).await,
+    }
+}
+
+/// Why a command says that the node is not ready. `line` is its first line of output. `is_own` is true for the script of a
+/// PostgreSQL node without an agent.
+fn command_failure(command: &[String], is_own: bool, code: Option<i32>, line: Option<&str>) -> Text {
+    let program = command.first().map_or("", String::as_str);
+    match (line, code) {
+        (Some(line), _) => text!("{program} завершается с ошибкой: `{line}`", "{program} fails: `{line}`"),
+        // The script says nothing, because it does not know the user's language.
+        (None, Some(1)) if is_own => text!("узел ещё запускается", "the node is still booting"),
+        (None, Some(code)) => text!("{program} завершается с кодом {code}", "{program} exits with code {code}"),
+        (None, None) => text!("{program} завершается по сигналу", "{program} is ended by a signal"),
     }
 }
 
@@ -146,5 +158,31 @@ async fn status_of(address: SocketAddr, path: &str, status: u16) -> Option<Text>
             ))
         }
         Err(error) => Some(Text::of(&error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../templates/config/postgres.sh.j2");
+
+    #[test]
+    fn a_booting_node_is_described_in_both_languages() {
+        let (home, command) = (tempfile::tempdir().unwrap(), ["sh", SCRIPT, "ready"].map(str::to_owned));
+        let output = std::process::Command::new(&command[0]).args(&command[1..]).current_dir(&home).output().unwrap();
+        let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+        assert_eq!(
+            command_failure(&command, true, output.status.code(), printed.lines().next()),
+            Text::new("узел ещё запускается", "the node is still booting")
+        );
+    }
+
+    #[test]
+    fn the_output_of_a_command_is_quoted_and_silence_gives_the_exit_code() {
+        let english = |code, line| command_failure(&["test".into()], false, code, line).en().to_owned();
+        assert_eq!(english(Some(2), Some("no response")), "test fails: `no response`");
+        assert_eq!(english(Some(1), None), "test exits with code 1");
+        assert_eq!(english(None, None), "test is ended by a signal");
     }
 }
