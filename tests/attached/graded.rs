@@ -54,9 +54,9 @@ pub fn a_cluster_whose_etcd_needs_a_password_gets_all_points() {
 
 pub fn the_output_of_a_failed_health_check_is_shown() {
     let row = graded("unhealthy", "working/etcd", |text| {
-        text.replace("[CMD, etcdctl, endpoint, health]", "echo not today; false").replace("retries: 10", "retries: 1")
+        text.replace("etcdctl, endpoint, health]", "etcdctl, helth]").replace("retries: 10", "retries: 1")
     });
-    assert!(row.contains("store fails its `healthcheck`: not today"), "{row}");
+    assert!(row.contains(r#"store fails its `healthcheck`: Error: unknown command \"helth\""#), "{row}");
 }
 
 pub fn the_log_of_a_failed_bootstrap_is_shown() {
