@@ -73,21 +73,35 @@ pub async fn tidy(deployment: &Deployment) -> Option<Text> {
 /// Drops the tables of the checks. If there is no leader, they stay and a note says so.
 async fn tables(deployment: &Deployment) -> Option<Text> {
     deployment.postgres_nodes().next()?;
-    let stay = |ru: &str, en: &str| {
-        text!("таблицы labrun_* могли остаться в базе: {ru}", "tables named labrun_* may be left in the database: {en}")
-    };
     let leader = deployment.observer().look().await.leader;
     let Some(leader) = leader.as_deref().and_then(|leader| deployment.node(leader)) else {
-        return Some(stay("лидера нет", "there is no leader"));
+        return Some(tables_left(text!("лидера нет", "there is no leader")));
     };
     let sql = match Sql::connect(leader.main, deployment.credentials(), QUESTION_LIMIT).await {
         Ok(sql) => sql,
-        Err(error) => return Some(stay(&error.to_string(), &error.to_string())),
+        Err(error) => return Some(tables_left(error)),
     };
     let own = if deployment.is_drill() { OF_DRILL } else { OF_LABS };
     let drop = format!(
         "SET lock_timeout = '2s'; DO $$ DECLARE t record; BEGIN FOR t IN SELECT schemaname, tablename FROM pg_tables \
          WHERE {own} LOOP EXECUTE format('DROP TABLE %I.%I', t.schemaname, t.tablename); END LOOP; END $$"
     );
-    sql.run(&drop).await.err().map(|error| stay(&error.to_string(), &error.to_string()))
+    sql.run(&drop).await.err().map(tables_left)
+}
+
+fn tables_left(why: impl std::fmt::Display) -> Text {
+    text!("таблицы labrun_* могли остаться в базе: {why}", "tables named labrun_* may be left in the database: {why}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use labrun_lab::model::Lang;
+
+    #[test]
+    fn the_note_about_tables_has_the_error_in_its_own_language() {
+        let note = tables_left(labrun_observe::SqlError::TimedOut { address: "127.0.0.1:1".parse().unwrap(), ms: 5 });
+        assert!(note.get(Lang::Ru).ends_with("нет ответа за 5 мс"), "{note:?}");
+        assert!(note.en().ends_with("no answer within 5 ms"), "{note:?}");
+    }
 }

@@ -3,19 +3,20 @@
 
 use super::cluster::Cluster;
 use labrun_compose::Submission;
-use labrun_lab::model::{DcsKind, Text};
+use labrun_lab::model::DcsKind;
+use labrun_lab::text;
 use labrun_observe::ObserveError;
 use labrun_observe::dcs::Dcs;
 use labrun_observe::observer::QUESTION_LIMIT;
 
 /// `is_in_nodes` says that etcd runs in a container of Patroni.
 pub async fn hide_if_unreadable(cluster: &mut Cluster, submission: &Submission, is_in_nodes: bool) {
-    let (ru, en) = if is_in_nodes && submission.dcs().is_empty() {
-        ("работает в контейнерах PostgreSQL".to_owned(), "runs in the containers of PostgreSQL".to_owned())
+    let why = if is_in_nodes && submission.dcs().is_empty() {
+        text!("работает в контейнерах PostgreSQL", "runs in the containers of PostgreSQL")
     } else if has_credentials(submission)
         && let Some(error) = read_error(cluster).await
     {
-        (format!("не удалось прочитать ({error})"), format!("could not be read ({error})"))
+        text!("не удалось прочитать ({error})", "could not be read ({error})")
     } else {
         return;
     };
@@ -23,10 +24,10 @@ pub async fn hide_if_unreadable(cluster: &mut Cluster, submission: &Submission, 
         cluster.topology.nodes.shift_remove(&server.name);
     }
     cluster.has_hidden_store = true;
-    cluster.notes.push(Text::Each {
-        ru: format!("etcd {ru}, поэтому его ключи определены по REST API"),
-        en: format!("etcd {en}, so its keys are derived from the REST API"),
-    });
+    cluster.notes.push(text!(
+        "etcd {why}, поэтому его ключи определены по REST API",
+        "etcd {why}, so its keys are derived from the REST API"
+    ));
 }
 
 fn has_credentials(submission: &Submission) -> bool {
