@@ -341,6 +341,8 @@ fn the_rule_of_a_finding_can_be_explained_and_ignored() {
     let found: Value = serde_json::from_str(&out(&run(&["lint", "--json"]))).expect("JSON");
     assert_eq!(found["findings"][0]["rule"], "runs-as-root");
     assert!(out(&run(&["explain", "runs-as-root"])).contains("- USER root\n+ USER postgres"));
+    let pages: Value = serde_json::from_str(&out(&run(&["explain", "runs-as-root", "--json"]))).expect("JSON");
+    assert!(pages[0]["markdown"].as_str().is_some_and(|page| page.contains("+ USER postgres")), "{pages}");
     assert!(out(&run(&["explain", "LR0722"])).contains("`runs-as-root`"));
     assert_eq!(code(&run(&["lint", "--strict", "--ignore", "runs-as-root,store-server-count"])), 0);
     for unknown in [run(&["lint", "--ignore", "run-as-root"]), run(&["explain", "run-as-root"])] {

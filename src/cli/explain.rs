@@ -59,11 +59,11 @@ fn known(code: &str) -> Result<&'static str, CliError> {
 fn explain_rule(name: &str, globals: &Globals) -> Result<(), CliError> {
     let rule =
         Rule::named(name).ok_or_else(|| CliError::UnknownCode { code: name.to_owned(), help: unknown_rule(name) })?;
-    let page = reference::page(rule);
+    let page = reference::page(rule).to_string();
     if globals.json {
         return output::json(&[serde_json::json!({"code": rule.code.to_string(), "rule": name, "markdown": page})]);
     }
-    output::print(&page.to_string())
+    output::print(&page)
 }
 
 /// The help for a name that no rule has.

@@ -105,7 +105,7 @@ fn as_json(
     });
     let proxies = proxies.iter().map(|(node, view)| match view {
         Ok(view) => json!({"node": node, "servers": view.servers, "up": view.up, "down": view.down, "ports": view.ports, "trouble": null}),
-        Err(trouble) => json!({"node": node, "servers": [], "up": [], "down": [], "ports": {}, "trouble": trouble}),
+        Err(trouble) => json!({"node": node, "servers": [], "up": [], "down": [], "ports": {}, "trouble": trouble.to_string()}),
     });
     json!({
         "deployment": deployment.name,
@@ -299,6 +299,12 @@ mod tests {
         let json = as_json(&with_second_cluster(), &[], (&views, &[]), None);
         assert_eq!(json["cluster"]["members"][0]["node"], "pg-master");
         assert_eq!(json["other_clusters"]["second"]["members"][0]["role"], "standby_leader");
+    }
+
+    #[test]
+    fn the_trouble_of_a_proxy_is_a_string_in_json() {
+        let proxies = [("haproxy".to_owned(), Err(Text::new("нет ответа", "no answer")))];
+        assert_eq!(as_json(&deployment(), &[], (&[], &proxies), None)["proxies"][0]["trouble"], "no answer");
     }
 
     #[test]

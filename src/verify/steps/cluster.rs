@@ -6,7 +6,7 @@ use super::{ActionResult, Attempt, StepEnv, Trouble, haproxy, target};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::expr;
-use labrun_lab::model::ClusterStep;
+use labrun_lab::model::{ClusterStep, Text};
 use labrun_observe::ClusterView;
 use labrun_observe::table;
 use labrun_record::Source;
@@ -42,7 +42,7 @@ pub(super) fn value(view: &ClusterView) -> Value {
     let proxy = json!(view.proxy.clone().unwrap_or_default());
     let mut cluster = json!(view);
     cluster["proxy"] = proxy.clone();
-    cluster["proxy_troubles"] = json!(view.proxy_troubles);
+    cluster["proxy_troubles"] = view.proxy_troubles.iter().map(Text::en).collect();
     json!({ "cluster": cluster, "proxy": proxy })
 }
 
@@ -108,6 +108,14 @@ mod tests {
         let context = value(&view());
         assert_eq!(expr::value("proxy.up == [] and cluster.proxy.up == []", &context), Ok(json!(true)));
         assert_eq!(expr::value("cluster.leader", &context), Ok(json!("a")));
+    }
+
+    #[test]
+    fn the_troubles_of_the_proxy_are_texts_like_all_troubles() {
+        let troubles = vec![Text::new("нет связи", "no connection")];
+        let context = value(&ClusterView { troubles: troubles.clone(), proxy_troubles: troubles, ..view() });
+        assert_eq!(context["cluster"]["proxy_troubles"], json!(["no connection"]));
+        assert_eq!(expr::value("cluster.troubles == cluster.proxy_troubles", &context), Ok(json!(true)));
     }
 
     #[test]
