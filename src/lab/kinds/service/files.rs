@@ -19,16 +19,29 @@ impl<'a> NodeFiles<'a> {
         NodeFiles { site, name, service: ServiceNode { files: files.clone(), ..ServiceNode::default() } }
     }
 
+    /// The values for templates describe all nodes, so they are built only for a node that has files.
+    fn is_empty(&self) -> bool {
+        self.service.files.is_empty()
+    }
+
     pub fn validate(&self, meaning: &mut Meaning<'_>) {
-        validate::files(&self.service, meaning, self.site, self.name);
+        if !self.is_empty() {
+            validate::files(&self.service, meaning, self.site, self.name);
+        }
     }
 
     pub fn local(&self, folders: LocalFolders<'_>) -> Result<Vec<ConfigFile>, TemplateError> {
+        if self.is_empty() {
+            return Ok(Vec::new());
+        }
         Templates::new(self.site, self.name, &self.service, Some(folders)).files(&self.service)
     }
 
     /// The files of the compose project, each with its path in a container that works in `folder`.
     pub fn mounts(&self, folder: &str) -> Result<Vec<(ConfigFile, String)>, TemplateError> {
+        if self.is_empty() {
+            return Ok(Vec::new());
+        }
         let mut templates = Templates::new(self.site, self.name, &self.service, None);
         templates.private["node"]["dir"] = json!(folder);
         templates.private["node"]["certificates"] = json!(format!("{folder}/certificates"));
@@ -46,6 +59,6 @@ impl<'a> NodeFiles<'a> {
     }
 
     pub fn secrets(&self, folders: Option<LocalFolders<'_>>) -> Vec<String> {
-        if self.service.files.is_empty() { Vec::new() } else { self.service.secrets(self.site, self.name, folders) }
+        if self.is_empty() { Vec::new() } else { self.service.secrets(self.site, self.name, folders) }
     }
 }
