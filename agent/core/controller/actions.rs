@@ -2,7 +2,7 @@
 
 use super::{Controller, Effect, Rules};
 use crate::decide::requests::{Request, Restart};
-use crate::decide::{self, Action, Chore, Job, JobKind, StartAs, Upstream, Write};
+use crate::decide::{self, Action, Chore, Job, JobKind, Preparation, StartAs, Upstream, Write};
 use crate::exit;
 
 impl<R: Rules> Controller<R> {
@@ -53,6 +53,11 @@ impl<R: Rules> Controller<R> {
                 }
                 self.recheck = self.now;
             }
+            Action::Prepare(handover) => {
+                self.view.facts.preparation = Preparation::RunningSince(self.now);
+                self.effects.push(Effect::Prepare { handover, since: self.now });
+            }
+            Action::CallOff(why) => (self.view.facts.preparation, self.recheck) = (Preparation::Refused(why), self.now),
             Action::EndShutdown => {
                 if let (Some(shutdown), Some(postmaster)) = (&mut self.view.pg.shutdown, self.postmaster) {
                     shutdown.ended_by_force = Some(self.now);

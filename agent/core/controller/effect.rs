@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::CallbackEvent;
 use crate::clock::Moment;
 use crate::cluster::MemberRole;
-use crate::decide::{Action, Chore, Job, Permit, Upstream, Write, failsafe::Call, takeover};
+use crate::decide::{Action, Chore, Handover, Job, Permit, Upstream, Write, failsafe::Call, takeover};
 
 /// The configured lease, the negotiated lease and the interval of renewals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +45,8 @@ pub enum Effect {
     /// Start a slow job. `Event::JobDone`, with `id`; `Event::PostmasterStarted` and `PostmasterEnded` for each
     /// PostgreSQL that it starts.
     Run { id: u64, job: Job },
+    /// Check logical slots and the archive before this leader stops. `Event::Prepared`, with `since`.
+    Prepare { handover: Handover, since: Moment },
     /// Cancel the running job. No event follows.
     CancelJob,
     /// Do something quick in the running PostgreSQL. `Event::ChoreDone`.

@@ -63,6 +63,13 @@ pub enum Event {
         chore: Chore,
         result: Result<Option<Lsn>, Failure>,
     },
+    /// The candidates that must not take over, or why none may.
+    Prepared {
+        since: Moment,
+        unfit: Result<Vec<String>, String>,
+    },
+    /// The stop for a switchover has found a reason against it.
+    CalledOff(String),
     Peers(Peers),
     LeaderTimeline(Result<LeaderTimeline, String>),
     /// The members' answers in failsafe mode.

@@ -3,6 +3,7 @@
 use super::CRITICAL;
 use super::{CallbackEvent, Controller, Event, Rules};
 use crate::clock::Moment;
+use crate::decide::Preparation;
 use crate::{decide, exit};
 
 impl<R: Rules> Controller<R> {
@@ -30,6 +31,14 @@ impl<R: Rules> Controller<R> {
             Event::PostmasterEnded(pid) => self.postmaster_ended(pid),
             Event::JobDone { id, job, result, runs } => self.job_done(id, &job, result, runs),
             Event::ChoreDone { chore, result } => self.chore_done(chore, result),
+            Event::Prepared { since, unfit } if self.view.facts.preparation == Preparation::RunningSince(since) => {
+                if let (Err(why), true) = (&unfit, self.view.stopping) {
+                    tracing::warn!("stopping although {why}");
+                }
+                self.view.facts.preparation = unfit.map_or_else(Preparation::Refused, Preparation::Done);
+            }
+            Event::Prepared { .. } => {}
+            Event::CalledOff(why) => self.view.facts.preparation = Preparation::Refused(why),
             Event::Peers(peers) => {
                 (self.busy.asking_peers, self.busy.answers_are_new) = (false, true);
                 self.view.learn_peers(peers, now);
@@ -46,7 +55,9 @@ impl<R: Rules> Controller<R> {
             Event::Pending(found) => self.pending(found),
             Event::Terminate => {
                 tracing::info!("received a request to stop");
-                self.view.stopping = true;
+                if !std::mem::replace(&mut self.view.stopping, true) {
+                    self.view.facts.preparation = Preparation::NotBegun;
+                }
                 self.view.facts.leaving_since.get_or_insert(now);
             }
         }

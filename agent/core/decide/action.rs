@@ -71,6 +71,10 @@ pub enum Action {
     BeginScheduledRestart,
     /// Turns the shutdown in progress into an immediate one. The job that waits for it goes on.
     EndShutdown,
+    /// Checks logical slots and the archive before this leader stops.
+    Prepare(super::Handover),
+    /// Refuses the current switchover for this reason.
+    CallOff(String),
     /// Ends the agent.
     Exit { code: u8, reason: String },
 }

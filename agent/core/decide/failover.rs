@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Action, Decision, Job, JobKind, Peers, Server, StopMode, View, Write, race, sync};
+use super::{Action, Decision, Job, JobKind, Peers, Preparation, Server, StopMode, View, Write, handover, race, sync};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Failover, Member};
 use crate::config::SyncMode;
@@ -11,8 +11,8 @@ use crate::config::SyncMode;
 const STALE_AFTER: f64 = 1.5;
 /// How long the answers of candidates are valid.
 const ANSWERS_VALID: Duration = Duration::from_secs(3);
-/// How long a request waits until the voters that do not answer have left the quorum.
-const SMALLER_QUORUM: Duration = Duration::from_secs(10);
+/// How long a request waits until a candidate streams, or the voters that do not answer have left the quorum.
+const GET_READY: Duration = Duration::from_secs(10);
 
 /// The leader's reaction to a request; `None` if there is none or its time has not come. A decision that neither stops
 /// nor refuses needs the leader's regular work beside it.
@@ -40,6 +40,12 @@ pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Mo
     if able.is_empty() {
         return Some(clear(cluster, "no member can take over"));
     }
+    let unfit = match &view.facts.preparation {
+        Preparation::Refused(_) => return handover::refusal(view, cluster),
+        Preparation::RunningSince(_) => return handover::prepare(view, server),
+        Preparation::Done(unfit) => unfit.as_slice(),
+        Preparation::NotBegun => &[],
+    };
     let others = race::rivals(view, cluster, now).filter(|rival| able.iter().all(|member| member.name != rival.name));
     // A member that is not running matters only if its vote will be missing.
     let others = others.filter(|rival| rival.data.is_running() || cluster.sync().has_standby(&rival.name));
@@ -54,20 +60,43 @@ pub(super) fn requested(view: &View, cluster: &Cluster, server: &Server, now: Mo
     let Some(answers) = answers else {
         return Some(Decision::act("switchover requested: querying the candidates", Action::AskPeers(asked)));
     };
+    if !unfit.is_empty() {
+        // The race knows nothing of slots and archives.
+        let is_fit =
+            |it: &&Member| !unfit.contains(&it.name) && why_unready(view, cluster, server, answers, it).is_none();
+        let Some(best) = able.into_iter().filter(is_fit).max_by_key(|member| member.data.failover_priority()) else {
+            return Some(handover::call_off("no member that has all logical slots and a working archive is ready"));
+        };
+        let status = format!(
+            "switchover requested: choosing {}, as {} may lack a slot or the archive",
+            best.name,
+            unfit.join(", ")
+        );
+        let failover = Failover { candidate: Some(best.name.clone()), scheduled_at: None, ..failover.clone() };
+        let version = cluster.failover.as_ref().map(|key| key.version);
+        return Some(Decision::act(status, Write::Failover { failover, version }));
+    }
     let objection = |member: &&Member| {
         let why = why_unready(view, cluster, server, answers, member)
             .or_else(|| race::why_it_would_lose(view, cluster, server, answers, member, now))?;
         Some(format!("{}: {why}", member.name))
     };
     let Some(objections) = able.iter().map(objection).collect::<Option<Vec<_>>>() else {
+        if switchover && !server.in_recovery && !able.iter().any(|member| race::gets_the_rest(server, member)) {
+            return Some(match now.since(view.facts.failover_changed) < GET_READY {
+                true => Decision::wait("switchover requested: waiting until a candidate streams"),
+                false => handover::call_off("no candidate streams, so none would get the last commits"),
+            });
+        }
         let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
-        return Some(Decision::act("switchover requested: stopping PostgreSQL to hand over", stop));
+        let stop = Decision::act("switchover requested: stopping PostgreSQL to hand over", stop);
+        return handover::prepare(view, server).or(Some(stop));
     };
     let mut silent = cluster.sync().standbys;
     silent.retain(|name| is_silent_voter(view, cluster, name));
     let has_ready = able.iter().any(|member| why_unready(view, cluster, server, answers, member).is_none());
-    // A scheduled request expires by itself.
-    let has_time = failover.scheduled_at.is_some() || now.since(view.facts.failover_changed) < SMALLER_QUORUM;
+    let expires = failover.scheduled_at.is_some() && view.facts.preparation == Preparation::NotBegun;
+    let has_time = expires || now.since(view.facts.failover_changed) < GET_READY;
     if !silent.is_empty() && has_ready && has_time && sync::next_step(view, cluster, server).pending {
         let silent = silent.join(", ");
         return Some(Decision::wait(format!("switchover requested: no vote from {silent}; reducing the quorum first")));
@@ -178,6 +207,7 @@ fn due(view: &View, failover: &Failover) -> Due {
     let late = view.wall - at.as_second();
     match late {
         ..0 => Due::Later,
+        _ if view.facts.preparation != Preparation::NotBegun => Due::Now,
         // The members may need this long to answer.
         late if late as u64 <= ANSWERS_VALID.as_secs() => Due::Now,
         late if late as f64 > STALE_AFTER * view.settings.loop_wait.as_secs_f64() => Due::Stale,

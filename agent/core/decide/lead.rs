@@ -40,14 +40,16 @@ pub(super) fn with_lease(view: &View, cluster: &Cluster, server: &Server, now: M
 pub(super) fn as_primary(view: &View, cluster: &Cluster, server: &Server, status: &str, now: Moment) -> Decision {
     match failover::requested(view, cluster, server, now).filter(|decision| !retry::must_wait(view, decision, now)) {
         // If a candidate does not answer, this takes seconds, and users may repeat the request.
-        Some(ask) if matches!(ask.actions[..], [] | [Action::AskPeers(_)]) => {
-            let mut decision = upkeep(view, cluster, server, &ask.status);
-            decision.actions.splice(0..0, ask.actions);
-            decision
-        }
+        Some(ask) if matches!(ask.actions[..], [] | [Action::AskPeers(_)]) => beside_upkeep(view, cluster, server, ask),
         Some(decision) => decision,
         None => upkeep(view, cluster, server, status),
     }
+}
+
+pub(super) fn beside_upkeep(view: &View, cluster: &Cluster, server: &Server, step: Decision) -> Decision {
+    let mut decision = upkeep(view, cluster, server, &step.status);
+    decision.actions.splice(0..0, step.actions);
+    decision
 }
 
 /// We hold the lease, but the sync key does not contain this node (any more). The request for the leader key was

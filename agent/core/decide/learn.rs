@@ -3,8 +3,8 @@
 use super::sync::SyncOverride;
 use super::takeover::Versions;
 use super::{
-    Chore, FailedPromotions, Job, JobFailure, JobKind, JobView, Process, Role, Server, StartAs, StopMode, SyncSetting,
-    View, Write, slot_name,
+    Chore, FailedPromotions, Job, JobFailure, JobKind, JobView, Preparation, Process, Role, Server, StartAs, StopMode,
+    SyncSetting, View, Write, slot_name,
 };
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, MemberRole};
@@ -36,6 +36,13 @@ impl View {
         }
         if before.is_none_or(|before| before.failover != cluster.failover) {
             facts.failover_changed = now;
+            // A new request during the stop does not make up for what the consumers have missed.
+            let is_stopped = self.job.is_some_and(|job| job.kind == JobKind::Stop) || facts.handed_over;
+            let is_repeated =
+                is_stopped && cluster.failover().is_some_and(|it| it.leader.is_some() && it.scheduled_at.is_none());
+            if !matches!(facts.preparation, Preparation::Refused(_)) || (cluster.failover().is_some() && !is_repeated) {
+                facts.preparation = Preparation::NotBegun;
+            }
         }
         if self.settings.pause {
             facts.paused = Some(now);
@@ -155,6 +162,7 @@ impl View {
             self.pg.crashed = true;
             self.facts.crashes.note(now);
         }
+        self.facts.postgres_ended = now;
         self.learn_down();
     }
 
@@ -175,6 +183,10 @@ impl View {
         if super::follow::waits_for_former_timeline(self) {
             // The same comparison must not stop the next start, too.
             self.facts.leader_timeline = None;
+        }
+        let is_requested = self.dcs.cluster.as_ref().is_some_and(|cluster| cluster.failover().is_some());
+        if job.kind() == JobKind::Stop && self.job.is_none() && !is_requested {
+            self.facts.preparation = Preparation::NotBegun;
         }
         // PostgreSQL continues the promotion until the stop that replaces the job.
         self.facts.may_be_promoting |= self.job.is_some_and(|job| job.kind == JobKind::Promote);
@@ -208,6 +220,7 @@ impl View {
                     self.pg.role = Role::Demoted;
                     self.facts.handed_over = true;
                 }
+                self.facts.postgres_ended = now;
                 self.pg.crashed = !matches!(mode, StopMode::Fast { .. });
             }
             Job::Start(_) | Job::Restart(_) => {

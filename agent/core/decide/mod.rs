@@ -7,6 +7,7 @@ mod bootstrap;
 mod failover;
 pub mod failsafe;
 mod follow;
+mod handover;
 mod health;
 mod lead;
 mod learn;
@@ -34,6 +35,7 @@ use std::time::Duration;
 
 pub use action::{ANY_VERSION, Action, Chore, Decision, Job, LogicalSlot, StartAs, StopMode, Write};
 pub use bootstrap::others_may_bootstrap;
+pub use handover::{HOW_TO_FORCE, Handover, Occasion, Preparation, Successor};
 pub use lease::{Permit, Standing, Term, margin_of as margin};
 pub use loss::{KnownConfig, Loss};
 pub use publish::{final_status, member, member_needs_write};
@@ -91,19 +93,6 @@ pub fn knows_lease_end(view: &View) -> bool {
 /// How long PostgreSQL may be unresponsive before it is considered hung.
 pub fn patience(view: &View) -> Duration {
     health::patience(view)
-}
-
-/// The names and addresses of the members that may lead after this leader has stopped.
-pub fn successors(view: &View) -> Vec<(String, Option<Upstream>)> {
-    let Some(cluster) = &view.dcs.cluster else { return Vec::new() };
-    let request = cluster.failover().filter(|_| failover::hands_over(view, cluster));
-    let (named, switchover) = request.map_or((None, false), |it| (it.candidate.as_deref(), it.leader.is_some()));
-    let mut members: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
-    if members.is_empty() {
-        // They may be ready later.
-        members.extend(cluster.members.values().filter(|member| member.name != view.me.name && member.data.may_lead()));
-    }
-    members.into_iter().map(|member| (member.name.clone(), view::upstream(member))).collect()
 }
 
 /// Whether PostgreSQL is considered hung.
@@ -222,6 +211,12 @@ fn shut_down(view: &View, now: Moment) -> Decision {
     }
     if let Some(decision) = sync::waits_to_leave(view, now).filter(|_| view.job.is_none()) {
         return decision;
+    }
+    let serves = view.job.is_none() && view.leads() && view.is_current(now) && view.pg.shutdown.is_none();
+    if let (true, Some(cluster), Some(server)) = (serves, &view.dcs.cluster, &view.pg.server)
+        && let Some(step) = handover::prepare(view, server)
+    {
+        return lead::beside_upkeep(view, cluster, server, step);
     }
     if view.pg.process == Process::Up || view.job.as_ref().is_some_and(|job| job.kind != JobKind::Stop) {
         if view.job.as_ref().is_some_and(|job| job.kind == JobKind::Stop) {

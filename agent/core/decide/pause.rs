@@ -1,7 +1,7 @@
 //! Pause mode (maintenance): nothing is started, stopped or promoted automatically. A running primary keeps or acquires
 //! the lease, a standby keeps following, and explicit requests are executed.
 
-use super::{Action, race, standby};
+use super::{Action, Job, JobKind, Preparation, StartAs, handover, race, standby};
 use super::{
     DataDir, Decision, Process, Server, View, Write, bootstrap, failover, final_status, follow, lead, recover,
 };
@@ -50,6 +50,16 @@ fn foreign_data(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>) -> Opt
 /// Nothing is started, unless we have stopped it ourselves for a switchover or for a new copy.
 fn down(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>, now: Moment) -> Decision {
     if mine.is_some() {
+        if let Some(decision) = handover::after_stop(view, cluster, now).filter(|_| view.facts.handed_over) {
+            return decision;
+        }
+        let is_called_off = view.facts.handed_over && matches!(view.facts.preparation, Preparation::Refused(_));
+        if is_called_off && !view.pg.standby_signal && !view.failed(JobKind::StartPrimary) && !view.watchdog.failed {
+            return Decision::act(
+                "paused: starting again after the switchover was called off",
+                Job::Start(StartAs::Primary),
+            );
+        }
         let mut decision = Decision::wait("paused: removed leader lock because postgres is not running");
         decision.actions.extend(final_status(view, cluster).map(Action::Write));
         return decision.then(Write::ReleaseLeader);

@@ -99,7 +99,8 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         decision.then(Write::ReleaseLeader)
     };
     if failover::hands_over(view, cluster) {
-        return release("stopped for a switchover: releasing the lease");
+        return super::handover::after_stop(view, cluster, now)
+            .unwrap_or_else(|| release("stopped for a switchover: releasing the lease"));
     }
     if view.failed(JobKind::StartPrimary) || view.failed(JobKind::StartStandby) {
         return release("PostgreSQL does not start: releasing the lease");

@@ -10,10 +10,8 @@
 
 use std::time::Duration;
 
-use indexmap::IndexMap;
-
 use super::{Action, Control, ControlState, Decision, Job, JobKind, Peers, Process, StopMode, View, Write};
-use super::{failover, final_status, health};
+use super::{failover, final_status, handover, health};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member};
 
@@ -24,7 +22,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(300);
 /// An immediate shutdown ends within 5 s, unless the postmaster hangs.
 const IMMEDIATE: Duration = Duration::from_secs(8);
 /// The time for the candidates' answers, before a stalled switchover is called off.
-const LAST_ANSWERS: Duration = Duration::from_secs(3);
+pub(super) const LAST_ANSWERS: Duration = Duration::from_secs(3);
+pub(super) const WAL_IS_MISSING: &str = "no candidate has received the last WAL";
 /// A leader that cannot stay waits this many times longer for a candidate that lacks WAL: commits are at stake. With the
 /// shortest ttl that is about the default of `wal_sender_timeout`, after which PostgreSQL itself gives up on a standby.
 const PATIENCE_WITH_CANDIDATES: u32 = 4;
@@ -62,8 +61,8 @@ pub struct ShutdownReport {
     pub control: Option<Control>,
     /// A number that changes while the shutdown reads or writes. `None` if that cannot be ruled out.
     pub work: Option<u64>,
-    /// The WAL file that each sender reads, by its pid.
-    pub sending: Vec<(i32, String)>,
+    /// The oldest WAL file that is not archived, and how much of it was read.
+    pub archived: Option<(String, u64)>,
     pub awaited: Option<Awaited>,
 }
 
@@ -77,8 +76,8 @@ pub struct Shutdown {
     reported: Moment,
     /// The position of a primary's shutdown checkpoint, once it is on disk.
     checkpoint: Option<Lsn>,
-    /// The furthest WAL file of each sender. One that waits for its consumer reads the same page again and again.
-    sent: IndexMap<i32, String>,
+    /// The furthest that the archiver has got. A command that keeps trying reads the same bytes again.
+    archived: Option<(String, u64)>,
     pub awaited: Option<Awaited>,
     logged: Option<Awaited>,
     /// When it was turned into an immediate one.
@@ -94,11 +93,8 @@ impl View {
         if report.work.is_none() || report.work != shutdown.work {
             shutdown.progressed = now;
         }
-        for (pid, file) in report.sending {
-            let furthest = shutdown.sent.entry(pid).or_default();
-            if file > *furthest {
-                (*furthest, shutdown.progressed) = (file, now);
-            }
+        if report.archived > shutdown.archived {
+            (shutdown.archived, shutdown.progressed) = (report.archived, now);
         }
         (shutdown.work, shutdown.reported, shutdown.awaited) = (report.work, now, report.awaited);
         if let Some(control) = report.control.filter(|control| control.state == ControlState::ShutDown) {
@@ -212,22 +208,29 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     let candidates: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
     let has = |position| candidates.iter().any(|member| has_received(view, member, position, shutdown.since));
     let must_lose_nothing = switchover && !view.stopping;
+    if let Some(refusal) = handover::refusal(view, cluster).filter(|_| must_lose_nothing) {
+        return Some(refusal);
+    }
     // A store that grants a shorter session than ttl is no reason to give commits up earlier.
     let longest_stall = patience(view).max(view.settings.ttl * 3 / 4) * PATIENCE_WITH_CANDIDATES;
     let is_hopeless = !must_lose_nothing && stalled >= longest_stall;
     // Those whose slots the candidates have were disconnected long ago.
     let awaits_consumer = shutdown.awaited == Some(Awaited::Consumers);
     match shutdown.checkpoint {
-        Some(_) if shutdown.awaited == Some(Awaited::Archiver) => {
+        Some(_) if shutdown.awaited == Some(Awaited::Archiver) && !must_lose_nothing => {
             return release("PostgreSQL has shut down and only archives WAL: releasing the lease");
         }
         Some(checkpoint) if has(Lsn(checkpoint.0 + 1)) => {
             return release("PostgreSQL has shut down and a candidate has all WAL: releasing the lease");
         }
         Some(_) if is_hopeless => return release("PostgreSQL has shut down and sends no WAL: releasing the lease"),
-        Some(_) if now.since(shutdown.since) < LOOK_EVERY => return None,
+        Some(_) if now.since(shutdown.since) < LOOK_EVERY && shutdown.awaited != Some(Awaited::Archiver) => {
+            return None;
+        }
         Some(_) => {}
         None if stalled < patience(view) => return None,
+        // Nothing shows whether a consumer is slow or stuck, and this leader will not return for it.
+        None if awaits_consumer && view.stopping && named.is_none() && !candidates.is_empty() => {}
         None => {
             let known = view.pg.server.as_ref().map_or(cluster.optime(), |server| server.position());
             if candidates.is_empty() || is_hopeless || (has(known) && !awaits_consumer) {
@@ -235,16 +238,10 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
             }
         }
     }
-    // In a pause, nobody would start PostgreSQL again.
-    if must_lose_nothing && !view.settings.pause && stalled >= patience(view) + LAST_ANSWERS {
-        let why = match awaits_consumer {
-            true => {
-                "a logical consumer has not confirmed all changes, and the candidate may lack its slot. List the slot \
-                 under `slots`, or stop the consumer"
-            }
-            false => "no candidate has received the last WAL",
-        };
-        return Some(failover::clear(cluster, why));
+    if must_lose_nothing && stalled >= patience(view) + LAST_ANSWERS {
+        let why =
+            if awaits_consumer { "a logical consumer has not confirmed the end of the WAL" } else { WAL_IS_MISSING };
+        return Some(handover::call_off(why));
     }
     if awaits_consumer {
         return Some(Decision::wait(
@@ -260,7 +257,7 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
 }
 
 /// Whether the member has answered after `since` that it is a standby with WAL up to `position`.
-fn has_received(view: &View, member: &Member, position: Lsn, since: Moment) -> bool {
+pub(super) fn has_received(view: &View, member: &Member, position: Lsn, since: Moment) -> bool {
     let answers = view.peers.as_ref().filter(|peers| peers.asked >= since);
     let peer = answers.and_then(|peers| peers.answers.get(&member.name)?.as_ref());
     peer.is_some_and(|peer| !peer.is_primary && peer.may_lead && peer.position >= Some(position))

@@ -10,7 +10,7 @@ use crate::api::poolers::PlannedStop;
 use crate::cluster::Lsn;
 use crate::config::{Config, ReplicaMethod, Settings};
 use crate::controller;
-use crate::decide::{Chore, DataDir, Job, StartAs, StopMode, Upstream};
+use crate::decide::{Chore, DataDir, HOW_TO_FORCE, Handover, Job, StartAs, StopMode, Upstream};
 use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;
 use crate::postgres::postmaster::{self, Postmaster};
@@ -28,8 +28,7 @@ pub(super) struct Context {
     /// A user has asked for a new copy from the leader, and so not from a backup.
     pub(super) from_leader: bool,
     pub(super) archive: promote::Archive,
-    /// The members that may lead after a stop.
-    pub(super) successors: Vec<(String, Option<Upstream>)>,
+    pub(super) handover: Handover,
     /// The guard's last order, which covers this job.
     pub(super) guarded: SentOrder,
 }
@@ -59,7 +58,14 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
             if let Some(pid) = context.pid {
-                stop::stop_when(config, settings, pid, *mode, limit, &context.successors, hold_clients(planned)).await;
+                let call_off = |why| async move {
+                    let _ = context
+                        .events
+                        .send(controller::Event::CalledOff(format!("{why}. {HOW_TO_FORCE}")).into())
+                        .await;
+                };
+                let plan = stop::Plan { limit, handover: &context.handover, call_off };
+                stop::stop_when(config, settings, pid, *mode, plan, hold_clients(planned)).await;
             } else {
                 clone::clean_up(config, settings).await;
             }
@@ -201,8 +207,8 @@ async fn restart(context: &Context, how: &StartAs, planned: Option<PlannedStop>)
     let (config, settings) = (&*context.config, &context.settings);
     if let Some(pid) = context.pid {
         let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
-        stop::stop_when(config, settings, pid, StopMode::Fast { checkpoint: true }, limit, &[], hold_clients(planned))
-            .await;
+        let plan = stop::Plan { limit, handover: &Handover::default(), call_off: |_| async {} };
+        stop::stop_when(config, settings, pid, StopMode::Fast { checkpoint: true }, plan, hold_clients(planned)).await;
     } else {
         // While it exists, health checks ignore this job.
         drop(planned);
@@ -246,6 +252,10 @@ pub(super) async fn chore(config: &Config, settings: &Settings, chore: &Chore, p
         Chore::Checkpoint => chores::checkpoint(config, settings).await.map(|()| None),
         Chore::RetryStreaming { startup } => {
             postmaster::signal(*startup, nix::sys::signal::Signal::SIGHUP);
+            // The leader's promotion may have taken longer than this standby was hurried.
+            if !replay::is_hurrying() {
+                replay::hurry_to_stream(config, settings, pid);
+            }
             Ok(None)
         }
         Chore::ResumeReplay => chores::resume_replay(config, settings).await.map(|()| None),

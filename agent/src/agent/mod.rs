@@ -14,6 +14,7 @@ mod key_reader;
 mod node;
 mod perform;
 mod platform;
+mod preparation;
 mod promise;
 mod reload;
 mod requests;

@@ -61,6 +61,7 @@ impl Agent {
                 let with_limit = |(name, url, limit): (_, _, Option<_>)| (limit.unwrap_or(peers::LIMIT), name, url);
                 self.ask_peers(list.into_iter().map(with_limit).collect());
             }
+            Effect::Prepare { handover, since } => self.prepare(handover, since),
             Effect::AskFailsafe { members, call, asked } => self.ask_failsafe(members, &call, asked),
             Effect::AskStandby { call, asked } => self.ask_standby(call, asked),
             Effect::AskLeader { from, created } => self.ask_leader(from, created),
@@ -95,7 +96,7 @@ impl Agent {
         let complete = view.pg.server.as_ref().filter(|_| view.facts.has_all_commits);
         let context = jobs::Context {
             archive: complete.map_or(Archive::Needed, |server| Archive::ForTimeline(server.timeline + 1)),
-            successors: decide::successors(view),
+            handover: decide::Handover::of(view),
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,
             from_leader: self.controller.view().requests.reinitialize.is_some_and(|request| request.from_leader),

@@ -13,6 +13,17 @@ impl Agent {
             // the one that releases the lease.
             Request::Observe if self.controller.view().pg.shutdown.is_some() => {}
             Request::Observe => self.pass_on(Event::ObservationRequested),
+            Request::AskArchive(mut done) => {
+                let config = self.controller.config().clone();
+                let Some(server) = &self.controller.view().pg.server else { return };
+                let next = server.timeline + 1;
+                crate::task::spawn(async move {
+                    tokio::select! {
+                        () = crate::postgres::free_timeline::ask_in_advance(&config, next) => {}
+                        () = done.closed() => {}
+                    }
+                });
+            }
             Request::Reload(done) => self.reload(Some(done)),
             Request::Failsafe(leader, answer) => self.failsafe_asked(leader, answer),
             Request::WaitForLeader(request, answer) => {

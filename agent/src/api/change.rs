@@ -11,7 +11,7 @@ use super::{Request as Ask, Shared, http, restart, switchover};
 use crate::cluster::{Cluster, DynamicConfig};
 use crate::config::dynamic::{self, Mistake};
 use crate::decide::takeover::Readiness;
-use crate::decide::{ANY_VERSION, Write, failsafe};
+use crate::decide::{ANY_VERSION, Handover, Write, failsafe};
 
 /// How long the answer waits for a reload, which resolves the host names in the allowlist.
 const RELOAD: Duration = Duration::from_secs(2);
@@ -31,6 +31,7 @@ pub(super) enum Call {
     CancelSwitchover,
     Failsafe,
     Takeover,
+    Archive,
     Pooler,
     Citus,
     Mpp,
@@ -51,6 +52,7 @@ impl Call {
             ("DELETE", "switchover") => Call::CancelSwitchover,
             ("POST", "failsafe") => Call::Failsafe,
             ("POST", "takeover") => Call::Takeover,
+            ("POST", "archive") => Call::Archive,
             ("POST", "pooler") => Call::Pooler,
             ("POST", "citus") => Call::Citus,
             ("POST", "mpp") => Call::Mpp,
@@ -84,6 +86,15 @@ pub(super) async fn perform(call: Call, request: &mut http::Request, shared: &Sh
         Call::Citus | Call::Mpp => request.json(false).await.map(|_| Answer::text(200, "OK")),
         Call::Failsafe => failsafe(request, shared).await,
         Call::Takeover => takeover(request, shared).await,
+        Call::Archive => {
+            request.is_complete();
+            let (sender, done) = oneshot::channel();
+            let _ = shared.requests.send(Ask::AskArchive(sender)).await;
+            // By then the leader has given up.
+            let limit = Handover::of(&shared.view.borrow()).preparation_limit * 2;
+            let answered = tokio::time::timeout(limit, done).await;
+            answered.map(|_| Answer::text(200, "OK")).map_err(|_| Answer::error(503, "Service Unavailable"))
+        }
         Call::Pooler => shared.poolers.respond(request).await,
         Call::Restart => restart::restart(request, shared).await,
         Call::CancelRestart => Ok(restart::cancel(shared).await),

@@ -53,6 +53,8 @@ pub struct Shared {
 pub enum Request {
     /// Query PostgreSQL now.
     Observe,
+    /// Ask the archive for a free timeline. The sender is dropped when it has answered.
+    AskArchive(oneshot::Sender<()>),
     /// Reload the configuration, like SIGHUP. The sender is dropped when that is done.
     Reload(oneshot::Sender<()>),
     /// Read the keys as they are now. There is no answer if that fails.

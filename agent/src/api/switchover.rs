@@ -9,7 +9,7 @@ use super::answer::Answer;
 use super::{Shared, current, http, peers, schedule};
 use crate::cluster::{Cluster, Failover};
 use crate::config::SyncMode;
-use crate::decide::{ANY_VERSION, View, Write};
+use crate::decide::{ANY_VERSION, Preparation, View, Write};
 
 /// The result is awaited for twice this time, or twice loop_wait if that is longer.
 const OUTCOME_TIMEOUT: Duration = Duration::from_secs(10);
@@ -153,10 +153,21 @@ async fn watch(handover: &Handover, from: Option<&str>, shared: &Shared) -> Answ
         led_by_another(cluster) || (cluster.failover().is_none() && cluster.leader.is_some())
     });
     let (done, passive) = if handover.switchover { ("switched", "Switchover") } else { ("failed", "Failover") };
-    let leader = match tokio::time::timeout(patience, outcome).await {
-        Ok(Ok(view)) => view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader_name().map(str::to_owned)),
-        _ => return Answer::text(503, &format!("{passive} status unknown")),
+    let expires = async {
+        // The leader's checks and what follows them have their own limits.
+        let mut views = shared.view.clone();
+        tokio::time::sleep(patience).await;
+        if views.borrow().facts.preparation != Preparation::NotBegun {
+            let _ = views.wait_for(|view| !matches!(view.facts.preparation, Preparation::RunningSince(_))).await;
+            let outage = crate::decide::patience(&views.borrow());
+            tokio::time::sleep(outage + patience).await;
+        }
     };
+    let view = tokio::select! {
+        Ok(view) = async { outcome.await.map(|view| view.clone()) } => view,
+        () = expires => return Answer::text(503, &format!("{passive} status unknown")),
+    };
+    let leader = view.dcs.cluster.as_ref().and_then(Cluster::leader_name);
     let candidate = handover.candidate.as_deref();
     match leader.filter(|leader| from != Some(leader)) {
         Some(leader) if candidate.is_none_or(|candidate| candidate == leader) => {
@@ -166,7 +177,10 @@ async fn watch(handover: &Handover, from: Option<&str>, shared: &Shared) -> Answ
             let done = format!("{}{}", done[..1].to_uppercase(), &done[1..]);
             Answer::text(200, &format!("{done} over to \"{leader}\" instead of \"{}\"", candidate.unwrap_or_default()))
         }
-        None => Answer::text(503, &format!("{passive} failed")),
+        None => match &view.facts.preparation {
+            Preparation::Refused(why) => Answer::text(503, &format!("{passive} failed: {why}")),
+            _ => Answer::text(503, &format!("{passive} failed")),
+        },
     }
 }
 

@@ -103,7 +103,8 @@ async fn perform(remote: &Remote, cluster: &Cluster, request: Failover) -> Resul
     let reply = remote.call(member, &format!("POST {action}"), Some(&body), LONG_LIMIT).await?;
     if ![200, 202].contains(&reply.code) {
         say(format!("{title} failed, details: {}, {}", reply.code, reply.text))?;
-        return Err(if [412, 503].contains(&reply.code) { explained(remote, &request).await } else { Error::Reported });
+        let lacks_reason = [412, 503].contains(&reply.code) && !reply.text.starts_with(&format!("{title} failed: "));
+        return Err(if lacks_reason { explained(remote, &request).await } else { Error::Reported });
     }
     say(time::stamped(&reply.text))?;
     list::show(remote, &remote.keys().await?)?;

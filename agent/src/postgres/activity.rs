@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use super::{control, off_the_loop, postmaster, presence, progress, slots};
+use super::{archive, control, off_the_loop, postmaster, presence, progress, slots};
 use crate::config::Config;
 use crate::decide::{Awaited, ControlState, ShutdownReport};
 use crate::supervise::{Process, descendants};
@@ -52,18 +52,15 @@ pub(super) async fn shutdown(config: &Config) -> Option<ShutdownReport> {
     let look = off_the_loop(move || {
         let processes = presence::processes(&dir);
         let awaited = read.as_ref().and_then(|read| awaited(&dir, &processes, read));
-        let senders = || of("walsender", &processes);
         // A sender that waits for its logical consumer reads without end. All of these have ended before the checkpoint.
         let sends = matches!(awaited, Some(Awaited::Standbys | Awaited::StandbysAndArchiver));
-        let mut work = work(&processes, |title| {
-            let kinds = ["checkpointer", "archiver", "startup"].into_iter().chain(sends.then_some("walsender"));
-            is_session(title) || { kinds }.any(|kind| is_a(kind, title))
+        let work = work(&processes, |process| {
+            let kinds = ["checkpointer", "startup"].into_iter().chain(sends.then_some("walsender"));
+            is_session(process) || { kinds }.any(|kind| is_a(kind, &process.command))
         });
-        if awaited == Some(Awaited::Consumers) {
-            work = work.map(|work| senders().map(progress::of_sender).fold(work, u64::wrapping_add));
-        }
-        let sending = senders().filter_map(|pid| Some((pid, progress::open_wal_file(pid)?))).collect();
-        Ok(ShutdownReport { postmaster, control: read.map(|read| read.control), work, sending, awaited })
+        let all = descendants(vec![postmaster]).into_iter();
+        let archived = archive::waiting(&dir).into_iter().next().map(|file| (file, progress::wal_read(all)));
+        Ok(ShutdownReport { postmaster, control: read.map(|read| read.control), work, archived, awaited })
     });
     Some(look.await.unwrap_or(ShutdownReport { postmaster, ..ShutdownReport::default() }))
 }
@@ -77,7 +74,7 @@ fn awaited(data_dir: &Path, processes: &[Process], read: &control::Read) -> Opti
             (false, true) => Awaited::Archiver,
             (false, false) => return None,
         },
-        _ if processes.iter().any(|process| is_session(&process.command)) => Awaited::Sessions,
+        _ if processes.iter().any(is_session) => Awaited::Sessions,
         _ if runs("startup") => Awaited::Replay,
         ControlState::Unclean if !read.is_shutting_down && runs("walsender") && slots::may_have_logical(data_dir) => {
             Awaited::Consumers
@@ -86,22 +83,25 @@ fn awaited(data_dir: &Path, processes: &[Process], read: &control::Read) -> Opti
     })
 }
 
-fn is_session(title: &str) -> bool {
-    let lasting = ["checkpointer", "archiver", "walsender", "startup", "logger", "stats", "io"];
-    title.starts_with("postgres: ") && !lasting.iter().any(|kind| is_a(kind, title))
+/// The logger, whatever its name, is the process that has left the shared memory.
+fn is_session(process: &Process) -> bool {
+    let (title, lasting) = (&process.command, ["checkpointer", "archiver", "walsender", "startup", "io"]);
+    let is_detached =
+        || std::fs::read_to_string(format!("/proc/{}/maps", process.pid)).is_ok_and(|maps| !maps.contains("/SYSV"));
+    title.starts_with("postgres: ") && !lasting.iter().any(|kind| is_a(kind, title)) && !is_detached()
 }
 
 fn of(kind: &str, processes: &[Process]) -> impl Iterator<Item = i32> {
     processes.iter().filter(move |process| is_a(kind, &process.command)).map(|process| process.pid)
 }
 
-/// A number that changes while the processes with these titles or their commands work; `None` if they may work without
+/// A number that changes while these processes or the programs of their sessions work; `None` if they may work without
 /// showing it. The postmaster and the logger say nothing about progress, because they log every client that is refused.
-pub(super) fn work(processes: &[Process], is_counted: impl Fn(&str) -> bool) -> Option<u64> {
-    let pids: Vec<_> =
-        processes.iter().filter(|process| is_counted(&process.command)).map(|process| process.pid).collect();
-    let own: u64 = pids.iter().copied().map(progress::of_process).sum::<Option<_>>()?;
-    let commands: u64 = descendants(pids).into_iter().map(progress::of_command).sum();
+pub(super) fn work(processes: &[Process], is_counted: impl Fn(&Process) -> bool) -> Option<u64> {
+    let counted: Vec<_> = processes.iter().filter(|process| is_counted(process)).collect();
+    let own: u64 = counted.iter().map(|process| progress::of_process(process.pid)).sum::<Option<_>>()?;
+    let sessions = counted.iter().filter(|process| is_session(process)).map(|process| process.pid).collect();
+    let commands: u64 = descendants(sessions).into_iter().map(progress::written).sum();
     // A single fsync can take very long.
     of("checkpointer", processes).all(|pid| state(pid) != Some('D')).then_some(own + commands)
 }

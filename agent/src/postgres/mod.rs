@@ -25,6 +25,7 @@ mod control;
 pub mod custom;
 pub mod datadir;
 mod durable;
+pub mod free_timeline;
 pub mod initdb;
 pub mod inquiry;
 mod kept;

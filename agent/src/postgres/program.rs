@@ -68,8 +68,8 @@ pub(super) async fn call(line: &str, arguments: &[String], environment: &[(&str,
     run_to_completion(command, &OnceLock::new()).await
 }
 
-/// Runs a command line as PostgreSQL does: through the shell, in the data directory. It is killed when it has shown no work
-/// for `patience`; the result is `None` then.
+/// Runs a command line as PostgreSQL does: through the shell, in the data directory. It is killed when it has got no further
+/// in its WAL file for `patience`; the result is `None` then.
 pub(super) async fn shell(line: &str, data_dir: &Path, patience: Duration) -> Option<Result<(), Error>> {
     let mut command = command(Path::new("/bin/sh"));
     command.args(["-c", line]).current_dir(data_dir);
@@ -79,8 +79,8 @@ pub(super) async fn shell(line: &str, data_dir: &Path, patience: Duration) -> Op
         while since.elapsed() < patience {
             tokio::time::sleep(LOOK_EVERY).await;
             let shell = Vec::from_iter(pid.get().copied());
-            let now = descendants(shell.clone()).into_iter().chain(shell).map(progress::of_command).sum();
-            if work != now {
+            let now = progress::wal_read(descendants(shell.clone()).into_iter().chain(shell));
+            if now > work {
                 (work, since) = (now, Instant::now());
             }
         }

@@ -4,13 +4,16 @@
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use tokio::task::JoinSet;
 
 use crate::config::{Config, Settings};
 use crate::decide::StopMode;
+use crate::supervise::Process;
 
 use super::server_log::LogPosition;
 use super::{
-    Error, activity, control, kept, marks, off_the_loop, postmaster, presence, program, replay, restore, stop,
+    Error, activity, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program, replay, restore,
+    stop,
 };
 
 const LOOK: Duration = Duration::from_millis(10);
@@ -47,12 +50,15 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     if let Err(error) = marks::disown_left_timelines(&config.data_dir) {
         tracing::warn!("PostgreSQL may archive a WAL file of a former leader: {error}");
     }
+    let is_known = matches!(archive, Archive::ForTimeline(next) if free_timeline::use_answer(config, next));
+    let archive = if is_known { Archive::Unneeded } else { archive };
     let log = LogPosition::now(&config.data_dir);
     let trigger = config.data_dir.join("promote");
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
     postmaster::signal(pid, Signal::SIGUSR1);
     let begun = Instant::now();
-    let mut wait = Wait { config, settings, archive, logged: Vec::new(), work: None, progressed: begun };
+    let mut wait =
+        Wait { config, settings, archive, question: JoinSet::new(), logged: Vec::new(), work: None, progressed: begun };
     loop {
         if !postmaster::is_alive(pid) {
             if let Some(bytes) = control::read(config).await.ok().and_then(|read| read.segment_size) {
@@ -81,8 +87,8 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
             _ => {}
         }
         let limit = settings.primary_start_timeout.max(settings.ttl);
-        // In a pause, nobody would start PostgreSQL again.
-        if wait.stalled_for(text(3)).await >= limit && !settings.pause {
+        // In a pause, nobody would start PostgreSQL again. And nothing shows how far that command is.
+        if wait.stalled_for(text(3)).await >= limit && !settings.pause && text(2) != "RecoveryEndCommand" {
             // Only a stop takes the request back.
             stop::stop(config, settings, pid, StopMode::Immediate, None).await;
             return Err(Error::Other(format!("no progress for {} s; PostgreSQL was stopped", limit.as_secs())));
@@ -96,6 +102,8 @@ struct Wait<'a> {
     config: &'a Config,
     settings: &'a Settings,
     archive: Archive,
+    /// Whether the archive has the next timeline.
+    question: JoinSet<bool>,
     logged: Vec<&'static str>,
     /// The replayed position, and the bytes that the recovery has read and written.
     work: Option<(String, u64)>,
@@ -131,11 +139,12 @@ impl Wait<'_> {
             _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
             Archive::ForTimeline(next) => {
                 self.log("`restore_command`, to learn whether the archive already has the next timeline");
-                let is_taken = restore::finds_timeline(self.config, line, next, self.settings.retry_timeout).await;
-                if is_taken.is_none() {
-                    tracing::warn!("the archive does not answer: using timeline {next}, which no member has used");
+                if let Some(Ok(is_taken)) = self.question.try_join_next() {
+                    self.archive = if is_taken { Archive::Needed } else { Archive::Unneeded };
+                } else if self.question.is_empty() {
+                    let (config, line) = (self.config.clone(), line.to_owned());
+                    self.question.spawn(async move { free_timeline::history(&config, &line, next).await.is_some() });
                 }
-                self.archive = if is_taken == Some(true) { Archive::Needed } else { Archive::Unneeded };
             }
             Archive::Unneeded => match restore::interrupt(startup).await {
                 true => self.log("`restore_command`: interrupting it, because this node has all acknowledged commits"),
@@ -147,9 +156,11 @@ impl Wait<'_> {
     async fn stalled_for(&mut self, replayed: &str) -> Duration {
         if self.progressed.elapsed() >= PROGRESS {
             let dir = self.config.data_dir.clone();
-            let is_counted = |title: &str| activity::is_a("startup", title) || activity::is_a("checkpointer", title);
+            let is_counted =
+                |it: &Process| ["startup", "checkpointer"].iter().any(|kind| activity::is_a(kind, &it.command));
             let bytes = off_the_loop(move || Ok(activity::work(&presence::processes(&dir), is_counted)));
-            let work = bytes.await.ok().flatten().map(|bytes| (replayed.to_owned(), bytes));
+            let restored = self.config.data_dir.join("pg_wal/RECOVERYXLOG").metadata().map_or(0, |file| file.len());
+            let work = bytes.await.ok().flatten().map(|bytes| (replayed.to_owned(), bytes + restored));
             if work.is_none() || work != self.work {
                 (self.work, self.progressed) = (work, Instant::now());
             }

@@ -68,6 +68,10 @@ pub fn hurry_to_stream(config: &Config, settings: &Settings, postmaster: i32) {
     replace_task(Some(task.abort_handle()));
 }
 
+pub fn is_hurrying() -> bool {
+    HURRYING.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(|task| !task.is_finished())
+}
+
 /// A promotion decides for itself whether it needs the archive.
 pub(super) fn stop_hurrying() {
     replace_task(None);

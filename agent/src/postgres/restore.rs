@@ -7,20 +7,17 @@
 //! A standby skips a file in the archive that is too short, but during its promotion the same file is a fatal error. After
 //! such a crash, the command reports an incomplete file as missing.
 
-use std::os::unix::fs::DirBuilderExt;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use super::{archive, durable, off_the_loop, postmaster, program};
+use super::{durable, off_the_loop, postmaster};
 use crate::config::{Config, Settings};
 use crate::supervise::descendants;
 
 /// A process without this trap ignores the signal. (The commands of PostgreSQL cannot catch SIGURG.)
 const TRAP: &str = "trap 'exit 1' WINCH; ";
-/// PostgreSQL removes files with this prefix when it starts, and its programs do not copy them.
-const PROBE: &str = "base/pgsql_tmp/pgsql_tmp.history";
 
 /// A process that cannot be stopped is killed after this many attempts.
 const STOP_ROUNDS: usize = 100;
@@ -101,19 +98,6 @@ fn waits_with_trap(pid: i32) -> bool {
     }
     let status = read("status");
     status.contains("\nState:\tS") && status.lines().any(|line| line.strip_prefix("SigCgt:\t").is_some_and(catches))
-}
-
-/// Whether the command `line` delivers the history of `timeline`. Then that number is taken. `None` if the archive
-/// does not answer within `limit`.
-pub(super) async fn finds_timeline(config: &Config, line: &str, timeline: u32, limit: Duration) -> Option<bool> {
-    let file = config.data_dir.join(PROBE);
-    let _ = file.parent().map(|dir| std::fs::DirBuilder::new().mode(0o750).create(dir));
-    // As in PostgreSQL, this value of `%r` lets the command remove nothing.
-    let line = line.split("%%").map(|part| part.replace("%r", &"0".repeat(24))).collect::<Vec<_>>().join("%%");
-    let line = archive::expand(&line, &format!("{timeline:08X}.history"), PROBE);
-    let result = tokio::time::timeout(limit, program::shell(&line, &config.data_dir, limit)).await;
-    let is_delivered = std::fs::remove_file(file).is_ok();
-    Some(result.ok()??.is_ok() && is_delivered)
 }
 
 #[cfg(test)]

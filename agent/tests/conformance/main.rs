@@ -263,6 +263,15 @@ scenarios! {
     waits::hung_archive_in_asynchronous_mode (labrun);
     waits::slow_archive_has_the_next_timeline (labrun);
     waits::failing_archive_loses_no_wal (labrun);
+    preparation::sender_of_a_subscriber_times_out (labrun);
+    preparation::subscriber_stalls_after_the_checks (labrun);
+    preparation::slow_subscriber_on_a_socket (labrun);
+    preparation::leader_ends_after_its_subscriber (labrun);
+    preparation::only_one_candidate_shows_its_slot (labrun);
+    preparation::sender_of_the_candidate_times_out (labrun);
+    preparation::switchover_skips_a_used_timeline (labrun);
+    preparation::switchover_with_a_silent_archive (labrun);
+    preparation::archiver_only_logs_its_attempts (labrun);
     slow_waits::subscriber_inside_a_large_transaction (labrun);
     slow_waits::slow_session (labrun);
     slow_waits::slow_checkpoint (labrun);

@@ -124,7 +124,7 @@ fn faults(figures: &Figures) -> String {
 fn obstacles(figures: &Figures) -> String {
     format!(
         "labrun-agent [ends these waits](operators/waits.md): it disconnects the consumer, ends the transaction's \
-         session, and\ninterrupts `restore_command` once the archive has answered that it lacks the next timeline.\n\n\
+         session, and\ninterrupts `restore_command`, having asked the archive for a free timeline before the stop.\n\n\
          {table}\n\
          {lost} \"No recovery\" means no write within {give_up} s.\n\n\
          ### Method with obstacles\n\

@@ -43,7 +43,7 @@ pub(in super::super) fn why_it_would_lose(
 }
 
 /// Whether the WAL of the shutdown will reach this member, directly or through another standby.
-fn gets_the_rest(server: &Server, member: &Member) -> bool {
+pub(in super::super) fn gets_the_rest(server: &Server, member: &Member) -> bool {
     let data = &member.data;
     server.wal_senders.iter().any(|sender| sender.application_name == member.name)
         || (data.tags.contains_key("replicatefrom") && data.replication_state.as_deref() == Some("streaming"))

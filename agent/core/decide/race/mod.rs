@@ -17,7 +17,7 @@ pub(super) use archive::has_all_commits;
 use ballot::Verdict;
 pub(super) use ballot::rivals;
 pub(super) use fitness::{after_failed_promotion, is_overtaken, may_lead_by_sync_key, unfit};
-pub(super) use forecast::why_it_would_lose;
+pub(super) use forecast::{gets_the_rest, why_it_would_lose};
 
 /// How long the answers of other members are valid after they were requested. A member that does not answer takes 2 s
 /// of this time.

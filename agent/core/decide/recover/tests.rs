@@ -282,6 +282,8 @@ fn a_leader_stopped_for_a_switchover_publishes_its_last_position_and_releases_th
     let mut view = down(primary(), ControlState::ShutDown);
     let failover = Failover { leader: Some("pg1".into()), ..Default::default() };
     view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 0 });
+    let peer = Peer { position: Some(Lsn(620)), may_lead: true, ..Peer::default() };
+    view.peers = Some(Peers { asked: NOW, answers: [("pg2".to_owned(), Some(peer))].into() });
     let wanted = wanted(&view);
     let Action::Write(Write::Status { status, .. }) = &wanted[0] else { panic!("{wanted:?}") };
     assert_eq!(status.optime, Lsn(500));

@@ -41,6 +41,8 @@ fn releases(view: &View) -> bool {
 fn a_leader_that_only_archives_publishes_its_last_position_and_releases_the_lease() {
     let mut view = switchover(ControlState::ShutDown, 0);
     view.pg.shutdown.as_mut().unwrap().awaited = Some(Awaited::Archiver);
+    assert!(!releases(&view), "a sender that has ended has confirmed nothing");
+    answer(&mut view, "pg2", CHECKPOINT + 120);
     let actions = wanted(&view);
     let [Action::Write(Write::Status { status, .. }), Action::Write(Write::ReleaseLeader)] = &actions[..] else {
         panic!("{actions:?}")
@@ -148,6 +150,8 @@ fn a_switchover_is_called_off_if_the_candidate_does_not_get_the_wal() {
     for (state, seconds) in [(ControlState::ShutDown, 26), (ControlState::Unclean, 26), (ControlState::ShutDown, 900)] {
         let mut view = switchover(state, seconds);
         answer(&mut view, "pg2", POSITION - 1);
+        let Action::CallOff(why) = first(&view) else { panic!("it goes on") };
+        view.facts.preparation = Preparation::Refused(why);
         assert_eq!(wanted(&view), [Write::Failover { failover: Failover::default(), version: Some(1) }.into()]);
         view.dcs.cluster.as_mut().unwrap().failover = None;
         assert_eq!(first(&view), Action::EndShutdown);
@@ -173,15 +177,16 @@ fn a_former_leader_does_not_wait_for_a_stalled_standby() {
 }
 
 #[test]
-fn a_sender_makes_progress_only_when_it_reaches_another_file() {
+fn the_archiver_makes_progress_only_when_it_gets_further_than_before() {
     let mut view = stalled(primary(), Some(JobKind::Restart), ControlState::Unclean, 60);
-    let mut reads = |file: &str, at| {
-        let report = ShutdownReport { work: Some(7), sending: vec![(9, file.into())], ..ShutdownReport::default() };
+    let mut reads = |file: &str, bytes, at| {
+        let report =
+            ShutdownReport { work: Some(7), archived: Some((file.into(), bytes)), ..ShutdownReport::default() };
         view.learn_shutdown(report, at);
         wanted(&view).contains(&Action::EndShutdown)
     };
     assert_eq!(
-        [reads("0B", ago(30)), reads("0A", NOW), reads("0B", NOW), reads("0C", NOW)],
+        [reads("0B", 9, ago(30)), reads("0B", 0, NOW), reads("0B", 9, NOW), reads("0C", 0, NOW)],
         [false, true, true, false]
     );
 }
@@ -207,8 +212,10 @@ fn a_switchover_is_called_off_rather_than_cut_off_a_consumer() {
         view
     };
     assert_eq!(wanted(&waiting(23)), []);
-    assert!(matches!(first(&waiting(26)), Action::Write(Write::Failover { .. })));
-    assert!(decide(&waiting(26), NOW).status.contains("List the slot under `slots`"));
+    assert!(matches!(first(&waiting(26)), Action::CallOff(_)));
+    let mut ending = View { stopping: true, ..waiting(900) };
+    ending.dcs.cluster.as_mut().unwrap().failover = None;
+    assert_eq!(wanted(&ending), []);
 }
 
 #[test]
@@ -216,7 +223,7 @@ fn a_candidate_that_still_receives_wal_is_waited_for() {
     let mut view = switchover(ControlState::ShutDown, 26);
     answer(&mut view, "pg2", POSITION - 2);
     let before = view.peers.clone();
-    assert!(matches!(first(&view), Action::Write(Write::Failover { .. })));
+    assert!(matches!(first(&view), Action::CallOff(_)));
     answer(&mut view, "pg2", POSITION - 1);
     let later = std::mem::replace(&mut view.peers, before).unwrap();
     view.learn_peers(later, NOW);

@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use super::super::failsafe::FailsafePromise;
 use super::super::sync::SyncOverride;
 use super::super::takeover::{Promise, Succession, Versions};
-use super::super::{FailedWrites, KnownConfig, Loss, StopMode};
+use super::super::{FailedWrites, KnownConfig, Loss, Preparation, StopMode};
 use super::{Control, JobKind, Upstream};
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
@@ -31,6 +31,9 @@ pub struct Facts {
     pub leader_changed: Moment,
     /// When the request for a switchover or failover last changed.
     pub failover_changed: Moment,
+    pub preparation: Preparation,
+    /// When PostgreSQL last ended.
+    pub postgres_ended: Moment,
     /// The last job that failed, until one of its kind succeeds.
     pub failure: Option<JobFailure>,
     pub crashes: Crashes,

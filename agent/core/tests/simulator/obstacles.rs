@@ -134,7 +134,7 @@ impl World {
                 postmaster: epoch as i32,
                 control: self.nodes[node].data.control(&self.wal),
                 work: Some(0),
-                sending: Vec::new(),
+                archived: None,
                 awaited: Some(match self.server(node).and_then(|server| server.shutdown) {
                     None => Awaited::Sessions,
                     Some(_) if self.only_archives(node) => Awaited::Archiver,

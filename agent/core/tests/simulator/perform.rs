@@ -55,6 +55,7 @@ impl World {
                 }
                 self.start_job(node, id, job);
             }
+            Effect::Prepare { .. } => unreachable!("the models have no logical slots and no archive"),
             Effect::CancelJob => self.cancel_job(node),
             Effect::Chore { chore, postmaster } => {
                 let delay = self.random.delay(1, 10);

@@ -105,6 +105,9 @@ impl<'a> Plan<'a> {
         let address = self.stage.next_address();
         let mut yaml = settings::base(&self.scope, &name, address, &dir);
         yaml[self.stage.store.kind().section()] = json!({"hosts": self.store});
+        if std::env::var_os("LABRUN_CONFORMANCE_COLLECTOR").is_some() {
+            settings::merge(&mut yaml, &settings::collected_log());
+        }
         for (_, patch) in self.patches.iter().filter(|(of, _)| of.is_none_or(|of| of == index)) {
             settings::merge(&mut yaml, patch);
         }

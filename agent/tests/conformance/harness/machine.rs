@@ -21,6 +21,8 @@ pub fn unprivileged_user() -> Option<User> {
 pub fn as_server(command: &mut Command, cwd: &Path, log: &Path) {
     let log = OpenOptions::new().create(true).append(true).open(log).unwrap();
     command.current_dir(cwd).process_group(0).stdin(Stdio::null());
+    // PostgreSQL's logging collector may open it too.
+    std::os::unix::fs::fchown(&log, unprivileged_user().map(|user| user.uid.as_raw()), None).unwrap();
     command.stdout(log.try_clone().unwrap()).stderr(log);
     if let Some(user) = unprivileged_user() {
         command.uid(user.uid.as_raw()).gid(user.gid.as_raw()).env("HOME", cwd).env("USER", &user.name);

@@ -18,7 +18,10 @@ pub const SLOT: &str = "feed";
 pub fn settings() -> Value {
     // It writes nothing while it waits, not even to a pipe.
     let delay = |file| {
-        format!("i=0; while test -e ../{file} && read n <../{file} && test $i -lt $n; do sleep 1; i=$((i+1)); done")
+        let spared = "case %f in *.history) test ! -e ../histories;; esac";
+        format!(
+            "i=0; while {spared} && test -e ../{file} && read n <../{file} && test $i -lt $n; do sleep 1; i=$((i+1)); done"
+        )
     };
     let store = "mkdir -p ../../archive && cp %p ../new && mv ../new ../../archive/%f";
     json!({
@@ -101,6 +104,11 @@ impl Obstacle {
             let _session = session;
             std::future::pending().await
         }))
+    }
+
+    /// The archive is not [slow](Self::slow) for the histories of timelines.
+    pub fn spare_histories(cluster: &Cluster) -> Obstacle {
+        Obstacle::slow(cluster, &["histories"], Duration::ZERO)
     }
 
     /// Each call of these commands takes `delay`, on all nodes.

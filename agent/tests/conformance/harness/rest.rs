@@ -53,7 +53,7 @@ impl<'a> Ask<'a> {
 
     /// Sets a long time limit, for requests that are answered only when the work is done.
     pub fn patient(self) -> Ask<'a> {
-        Ask { limit: Duration::from_secs(90), ..self }
+        Ask { limit: Duration::from_secs(120), ..self }
     }
 
     /// Sends the request without TLS.

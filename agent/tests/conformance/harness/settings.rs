@@ -70,6 +70,11 @@ pub fn own_log() -> Value {
     }}})
 }
 
+/// Turns the logging collector on. Its lines still appear among the agent's.
+pub fn collected_log() -> Value {
+    json!({"postgresql": {"parameters": {"logging_collector": "on", "log_directory": "..", "log_filename": "agent.log"}}})
+}
+
 /// Merges `patch` into `value`: mappings are merged, null removes, and everything else replaces.
 pub fn merge(value: &mut Value, patch: &Value) {
     match (value, patch) {

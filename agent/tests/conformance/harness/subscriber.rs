@@ -13,7 +13,9 @@ use super::{Cluster, Node, Stage, machine, sql, until};
 pub const FEED: &str = "feed";
 
 const TABLE: &str = "create table feed (batch int, payload text)";
-const SLOW: &str = "create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(0.001); return new; end'; \
+/// On a busy machine, many short sleeps would take several times as long.
+const SLOW: &str = "create sequence applied; \
+    create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(0.05) where nextval(''public.applied'') % 50 = 0; return new; end'; \
     create trigger slow before insert on feed for each row execute function slow(); \
     alter table feed enable always trigger slow";
 const BATCHES: &str = "select batch, count(*) from feed group by batch order by batch";
@@ -32,6 +34,12 @@ pub struct Subscriber {
 impl Subscriber {
     /// It streams from whichever node is the primary.
     pub async fn start(stage: &Stage, cluster: &Cluster, leader: usize) -> Subscriber {
+        let hosts: Vec<_> = cluster.nodes.iter().map(|node| node.address.to_string()).collect();
+        Subscriber::through(&hosts.join(","), stage, cluster, leader).await
+    }
+
+    /// `hosts` may be the folder of a Unix socket.
+    pub async fn through(hosts: &str, stage: &Stage, cluster: &Cluster, leader: usize) -> Subscriber {
         let (dir, address, leader) = (stage.folder("subscriber"), stage.next_address(), &cluster[leader]);
         let mut initdb = Command::new(machine::postgres_bin().join("initdb"));
         initdb.current_dir(&dir).args(["-D", "data", "-U", sql::SUPERUSER, "-A", "trust", "--locale=C", "--no-sync"]);
@@ -48,8 +56,7 @@ impl Subscriber {
         let create =
             format!("select pg_create_logical_replication_slot('{FEED}', 'pgoutput') where not exists (select {slot})");
         leader.execute(&create).await;
-        let hosts: Vec<_> = cluster.nodes.iter().map(|node| node.address.to_string()).collect();
-        let (hosts, password) = (hosts.join(","), sql::SUPERUSER_PASSWORD);
+        let password = sql::SUPERUSER_PASSWORD;
         let subscription = format!(
             "create subscription {FEED} \
              connection 'host={hosts} target_session_attrs=primary user=postgres password={password} dbname=postgres' \
@@ -61,6 +68,13 @@ impl Subscriber {
         publish(leader, 0, 1).await;
         subscriber.catches_up(leader).await;
         subscriber
+    }
+
+    /// It applies no row until this session is dropped.
+    pub async fn block(&self) -> tokio_postgres::Client {
+        let session = sql::connect(self.address, sql::PORT, LIMIT).await.unwrap();
+        session.batch_execute("begin; lock table feed").await.unwrap();
+        session
     }
 
     /// Waits until it has every row of `leader`. After a failover it may get some twice.

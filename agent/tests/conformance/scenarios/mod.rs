@@ -35,6 +35,7 @@ pub mod overload;
 pub mod own_ctl;
 pub mod pause;
 pub mod pooler;
+pub mod preparation;
 pub mod priority;
 pub mod promotion;
 pub mod quorum;

@@ -98,17 +98,23 @@ pub async fn consumer_does_not_confirm(stage: &Stage) {
     cluster.nothing_lost(writer, 1).await;
 }
 
-/// The candidate lacks the slot, so the leader returns with the changes that the consumer has not confirmed.
+/// The candidate lacks the slot, so the leader does not stop. The way that the refusal names works.
 pub async fn consumer_would_lose_its_slot(stage: &Stage) {
     let cluster = started(stage, 2, Mode::Asynchronous, json!({})).await;
     let _consumer = Obstacle::consumer(&cluster, 0).await;
     cluster[0].execute("create table unconfirmed as select 1 as n").await;
-    request(&cluster, 0, 1).await;
-    cluster[0].logs("List the slot under `slots`", 1).await;
-    let changes = format!("pg_logical_slot_peek_changes('{SLOT}', null, null)");
-    cluster.shows(0, &format!("select count(*) from {changes} where data ~ 'unconfirmed'"), "1").await;
-    assert_eq!(cluster.ready().await, 0);
-    assert!(cluster[0].log().contains("because pg2 has no readable copy of it"));
+    let postmaster = cluster[0].postmaster();
+    let refused = cluster[0].call("POST", "/switchover", &json!({"leader": "pg1"})).await;
+    assert!(
+        refused.status == 503 && refused.body.contains("pg2 has no readable copy of slot feed"),
+        "{}",
+        refused.body
+    );
+    assert!(refused.body.contains("ctl failover") && cluster[0].postmaster() == postmaster);
+    cluster.dcs.put("failover", r#"{"member":"pg2"}"#).await;
+    cluster.leads(1).await;
+    cluster.streams(0).await;
+    assert!(!cluster[0].log().contains("immediate shutdown"));
 }
 
 /// The agent does not know the consumers of a shutdown that it has not begun, but sees that they make no progress.
@@ -156,7 +162,8 @@ pub async fn takeover_with_blocked_replay(stage: &Stage) {
     cluster.nothing_lost(writer, leader).await;
 }
 
-/// Neither the promotion nor the standby that has to confirm commits waits for the archive.
+/// The promotion waits until the archive has said that the timeline is free. Neither it nor the standby that has to confirm
+/// commits waits for WAL from there.
 pub async fn takeover_with_a_hung_archive(stage: &Stage) {
     let cluster = started(stage, 3, Mode::Synchronous, json!({"synchronous_mode_strict": true})).await;
     let writer = cluster.writer(0).await;
@@ -164,13 +171,17 @@ pub async fn takeover_with_a_hung_archive(stage: &Stage) {
     let postmasters = || [1, 2].map(|index| cluster[index].postmaster());
     let (_hung, before) = (Obstacle::slow(&cluster, &["restore_command"], FOREVER), postmasters());
     cluster[0].kill();
-    let leader = cluster.new_leader(0).await;
+    let asks = |index: &usize| cluster[*index].log().contains("whether the archive already has the next timeline");
+    let leader = until("the promotion asks", async || [1, 2].into_iter().find(asks).ok_or_else(String::new)).await;
+    let waits = async || ensure(cluster[leader].is_primary().await.is_err(), || "it is a primary".to_owned());
+    holds(Duration::from_secs(12), "the promotion waits longer than the standby is hurried", waits).await;
+    let _histories = Obstacle::spare_histories(&cluster);
     writer.progresses().await;
     assert_eq!(postmasters(), before);
     cluster.nothing_lost(writer, leader).await;
 }
 
-/// In asynchronous mode, a switchover does without the archive. A failover waits for it, and gets a commit from there,
+/// In asynchronous mode, a switchover needs no WAL from the archive. A failover waits for it, and gets a commit from there,
 /// although the promotion stalls and is begun again.
 pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     let dcs = json!({"maximum_lag_on_failover": 1 << 30, "primary_start_timeout": 20});
@@ -178,6 +189,7 @@ pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     make_slot_permanent(&cluster).await;
     let writer = cluster.writer(0).await;
     let hung = Obstacle::slow(&cluster, &["restore_command", "archive_command"], FOREVER);
+    let _histories = Obstacle::spare_histories(&cluster);
     let last = cluster[0].value("select pg_walfile_name(pg_current_wal_lsn())").await.unwrap();
     // It delays the checkpoint until the health checks find no recent answer of PostgreSQL any more.
     let _consumer = Obstacle::consumer(&cluster, 0).await;
