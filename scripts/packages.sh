@@ -44,6 +44,7 @@ if [ "$wanted" != reference ]; then
     { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
     # For the agent's conformance tests.
     { command -v nft >/dev/null 2>&1 || [ -x /usr/sbin/nft ]; } || missing="$missing nftables"
+    command -v etcdctl >/dev/null 2>&1 || missing="$missing etcd-client"
     # For the base images of labs in containers.
     if [ -n "${DOCKER_HOST:-}" ] || [ -S /var/run/docker.sock ]; then
         command -v mmdebstrap >/dev/null 2>&1 || missing="$missing mmdebstrap"

@@ -55,20 +55,15 @@ pub fn identity(
     Ok(Arc::new(CertifiedKey::new(chain, key).into()))
 }
 
-/// The trusted CAs: those in `path`, or those of the system.
-pub fn authorities(path: Option<&Path>) -> Result<RootCertStore, Error> {
+/// The trusted certificates, also as CAs: those in `path`, or those of the system.
+pub(super) fn authorities(path: Option<&Path>) -> Result<(Vec<CertificateDer<'static>>, RootCertStore), Error> {
+    let all = path.map_or_else(|| Ok(rustls_native_certs::load_native_certs().certs), certificates)?;
     let mut roots = RootCertStore::empty();
+    let (_, damaged) = roots.add_parsable_certificates(all.iter().cloned());
     match path {
-        Some(path) => {
-            for certificate in certificates(path)? {
-                roots.add(certificate).map_err(|_| unusable(path, "it contains a damaged certificate"))?;
-            }
-        }
-        None => {
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        }
+        Some(path) if damaged > 0 => Err(unusable(path, "it contains a damaged certificate")),
+        _ => Ok((all, roots)),
     }
-    Ok(roots)
 }
 
 /// The private key in `path`, decrypted with `password` if it is encrypted.

@@ -1,5 +1,5 @@
 //! Certificate verification. A certificate is accepted if a trusted CA signed it, as webpki checks it, or, as in
-//! OpenSSL, if the CA file contains the certificate itself. The latter is needed for a self-signed certificate from
+//! OpenSSL, if it is itself among the trusted certificates. The latter is needed for a self-signed certificate from
 //! `openssl req -x509` that is used as server certificate, client certificate and CA: webpki does not accept a CA
 //! certificate as a server's or client's own. Neither does it accept [`legacy`] certificates.
 
@@ -28,8 +28,8 @@ pub struct Trust {
 impl Trust {
     /// The contents of `path`, or the CAs of the system.
     pub fn new(path: Option<&Path>) -> Result<Trust, Error> {
-        let named = path.map(pem::certificates).transpose()?.unwrap_or_default();
-        Ok(Trust { roots: Arc::new(pem::authorities(path)?), named, has_revocations: false })
+        let (named, roots) = pem::authorities(path)?;
+        Ok(Trust { roots: Arc::new(roots), named, has_revocations: false })
     }
 
     /// These certificates; `None` if none of them is valid.

@@ -123,10 +123,11 @@ fn state_during(view: &View, job: Option<JobKind>) -> PgState {
         _ => {}
     }
     let empty = matches!(view.pg.data, DataDir::Empty | DataDir::Unfinished);
-    if empty && view.requests.reinitialize.is_some() {
+    let failed = view.facts.failure.as_ref().map(|failure| failure.kind);
+    // Whoever waits for the copy must see that it has failed.
+    if empty && view.requests.reinitialize.is_some() && failed != Some(JobKind::Clone) {
         return PgState::CreatingReplica;
     }
-    let failed = view.facts.failure.as_ref().map(|failure| failure.kind);
     match (view.pg.process, &view.pg.server) {
         (Process::Up, _) if view.pg.shutdown.is_some() => PgState::Stopping,
         (Process::Up, Some(_)) => PgState::Running,

@@ -45,6 +45,7 @@ pub struct OperatorAccess {
     pub namespace: String,
     pub dcs: Dcs,
     pub peers: PeerAccess,
+    pub warnings: Vec<Warning>,
 }
 
 /// A store that replaces the configured one.
@@ -58,10 +59,15 @@ pub struct StoreAddress {
 }
 
 pub(super) fn of_operator(r: &Reader) -> Result<OperatorAccess, Error> {
+    if r.get(&["citus", "group"]).is_some() {
+        return Err(r.wrong(&["citus"], "is not supported: use Patroni's patronictl for a cluster with Citus"));
+    }
+    let mut warnings = Vec::new();
     Ok(OperatorAccess {
         scope: r.text(&["scope"])?,
         namespace: r.text(&["namespace"])?.unwrap_or_else(|| "service".into()),
-        dcs: dcs::dcs(r, &mut Vec::new())?,
+        dcs: dcs::dcs(r, &mut warnings)?,
         peers: restapi::peers(r)?,
+        warnings,
     })
 }

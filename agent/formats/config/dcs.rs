@@ -43,23 +43,28 @@ impl Dcs {
 /// Sections that Patroni supports and this agent does not.
 const UNSUPPORTED: [&str; 5] = ["etcd", "consul", "kubernetes", "raft", "exhibitor"];
 const SUPPORTED: &str = "labrun-agent supports ZooKeeper (`zookeeper`) and etcd 3.4 or later (`etcd3`)";
+/// Why `etcd` is refused.
+pub const ETCD_V2: &str = "means API v2 of etcd, which is not supported. Renaming it to `etcd3` on a running cluster can \
+                           create a second primary: follow docs/operators/etcd-v2.md";
 
 pub(super) fn dcs(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Dcs, Error> {
     let (zookeeper, etcd) = (r.get(&["zookeeper"]).is_some(), r.get(&["etcd3"]).is_some());
-    if zookeeper && etcd {
-        let text = "`etcd3` is ignored, because `zookeeper` is configured too. Patroni would use `etcd3`: remove the \
-                    section that the cluster does not use";
-        warnings.extend(Warning::of(r.wrong(&["etcd3"], "")).map(|place| Warning { text: text.into(), ..place }));
+    let used = if zookeeper { "zookeeper" } else { "etcd3" };
+    // Of several stores, Patroni takes the first in the alphabet.
+    let first = UNSUPPORTED.into_iter().chain(["etcd3"]).filter(|section| r.get(&[section]).is_some()).min();
+    if let Some(other) = first.filter(|first| (zookeeper || etcd) && *first < used) {
+        let text = format!(
+            "`{other}` is ignored, because `{used}` is configured too. Patroni would use `{other}`: remove the \
+             section that the cluster does not use"
+        );
+        warnings.extend(Warning::of(r.wrong(&[other], "")).map(|place| Warning { text, ..place }));
     }
     // An empty section counts only if there is no other, so that the message is about what is missing in it.
     let named = |section: &str| r.get(&[section]).is_some() || r.nearest(&[section]).is_some();
     match UNSUPPORTED.into_iter().find(|section| named(section)) {
         _ if zookeeper => zookeeper::zookeeper(r).map(Dcs::ZooKeeper),
         _ if etcd => etcd::etcd(r, warnings).map(Dcs::Etcd),
-        Some("etcd") => Err(r.wrong(
-            &["etcd"],
-            &format!("means API v2 of etcd, which is not supported: all nodes must use `etcd3`. {SUPPORTED}"),
-        )),
+        Some("etcd") => Err(r.wrong(&["etcd"], ETCD_V2)),
         Some(section) => Err(r.wrong(&[section], &format!("is not supported: {SUPPORTED}"))),
         None if named("zookeeper") => zookeeper::zookeeper(r).map(Dcs::ZooKeeper),
         None if named("etcd3") => etcd::etcd(r, warnings).map(Dcs::Etcd),
@@ -97,6 +102,8 @@ mod tests {
         let (name, warnings) = store("zookeeper: {hosts: a}\netcd3: {host: a}").unwrap();
         assert_eq!(name, "ZooKeeper");
         assert!(warnings.iter().any(|text| text.starts_with("`etcd3` is ignored")), "{warnings:?}");
+        let (_, warnings) = store("etcd: {host: a}\netcd3: {host: a}").unwrap();
+        assert!(warnings.iter().any(|text| text.contains("Patroni would use `etcd`:")), "{warnings:?}");
     }
 
     #[test]

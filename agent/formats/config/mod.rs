@@ -40,7 +40,7 @@ mod zookeeper;
 pub use address::Address;
 pub use cluster::{ClusterAccess, OperatorAccess, StoreAddress};
 pub use connect::{CONNECT_OPTIONS, ConnectOptions};
-pub use dcs::Dcs;
+pub use dcs::{Dcs, ETCD_V2};
 pub use env::{environment, is_in_environment, is_patroni_variable};
 pub use error::{Error, Invalid, Warning};
 pub use etcd::{Domain, Endpoint, Etcd};
@@ -110,7 +110,7 @@ pub fn operator(
         file => texts(file.unwrap_or(Path::new("")), environment)?,
     };
     if let (Some(StoreAddress { section, host, namespace }), Value::Object(all)) = (store, &mut found.value) {
-        all.retain(|key, _| key != "zookeeper" && key != "etcd3");
+        all.retain(|key, _| key != "zookeeper" && !keys::OTHER_STORES.contains(&key.as_str()));
         all.insert(section.into(), serde_json::json!({"hosts": [host]}));
         all.extend(namespace.map(|namespace| ("namespace".into(), namespace.into())));
     }

@@ -52,8 +52,8 @@ pub async fn edit(remote: &Remote, options: &EditConfig) -> Result<(), Error> {
 
 /// The settings after the options.
 fn changed(before: &Settings, options: &EditConfig) -> Result<Settings, Error> {
-    let mut settings = options.replace.as_deref().map_or_else(|| Ok(before.clone()), read)?;
-    if let Some(file) = &options.apply {
+    let mut settings = if options.replace.is_some() { Settings::new() } else { before.clone() };
+    for file in options.replace.iter().chain(&options.apply) {
         json::merge(&mut settings, &read(file)?);
     }
     let parameters = options.pg.iter().map(|text| format!("postgresql.parameters.{}", text.trim_start()));
@@ -69,7 +69,7 @@ fn changed(before: &Settings, options: &EditConfig) -> Result<Settings, Error> {
 fn read(file: &Path) -> Result<Settings, Error> {
     let name = file.display().to_string();
     match config::document(&name, &terminal::read(file)?)? {
-        Value::Object(settings) if !settings.is_empty() => Ok(settings),
+        Value::Object(settings) => Ok(settings),
         _ => Err(Error::Refused(format!("{name} has no settings: it must have lines such as `ttl: 30`"))),
     }
 }
@@ -83,10 +83,17 @@ async fn store(
     if after == before.value.0 {
         return if options.quiet { Ok(()) } else { terminal::say("Not changed") };
     }
+    if after.is_empty() {
+        return Err(Error::refused("nothing was changed: the configuration would have no settings"));
+    }
     check(&before.value.0, &after)?;
     if !options.quiet {
         let (old, new) = (text(&before.value.0), text(&after));
         terminal::say(similar::TextDiff::from_lines(&old, &new).unified_diff().header("", "").to_string().trim_end())?;
+    }
+    // Standard input is used up, so no answer can come.
+    if !options.force && options.replace.iter().chain(&options.apply).any(|file| file == Path::new("-")) {
+        return terminal::say("Use --force option to apply changes");
     }
     if !options.force && !terminal::confirm("Apply these changes?")? {
         return Ok(());

@@ -4,6 +4,7 @@ mod edit;
 mod error;
 mod format;
 mod handover;
+mod libpq;
 mod list;
 mod members;
 mod obstacles;
@@ -57,9 +58,16 @@ pub fn run(options: Options) -> u8 {
     exit::FAILURE
 }
 
+/// An environment variable. An empty one counts as unset.
+fn variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
+}
+
 async fn perform(options: &Options) -> Result<(), Error> {
-    if options.group.is_some() {
-        return Err(Error::refused("--group is an option for Citus, which labrun-agent does not support"));
+    if options.group.is_some() || variable("PATRONI_CITUS_GROUP").is_some() {
+        return Err(Error::refused(
+            "--group and PATRONI_CITUS_GROUP are for Citus, which labrun-agent does not support",
+        ));
     }
     let remote = |name: Option<&String>| Remote::new(options, name.map(String::as_str));
     let several = |names: &[String]| match names {

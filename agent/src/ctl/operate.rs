@@ -15,6 +15,8 @@ use crate::cluster::{Cluster, Member};
 
 /// How long a member that is initialized again may be stopped or silent.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// How often it may begin to copy, and how often to start.
+const ATTEMPTS: usize = 3;
 
 /// Shows the cluster, and selects members.
 pub fn shown<'c>(
@@ -100,19 +102,28 @@ pub async fn reinit(remote: &Remote, options: &Reinit) -> Result<(), Error> {
     unless_failed(started.len() < selected.len())
 }
 
-/// A copy may take any time.
+/// A copy may take any time. The REST API reports no failures, but a state that begins again is another attempt.
 async fn until_running(remote: &Remote, member: &Member) -> Result<(), Error> {
-    let mut busy_at = Instant::now();
+    let (mut busy_at, mut states) = (Instant::now(), Vec::<String>::new());
+    // The member answers the request before it stops PostgreSQL.
+    tokio::time::sleep(Duration::from_secs(2)).await;
     loop {
-        // The member answers the request before it stops PostgreSQL.
-        tokio::time::sleep(Duration::from_secs(2)).await;
         let state = remote.status(member).await.map(|status| status["state"].as_str().unwrap_or_default().to_owned());
+        states.extend(state.as_ref().ok().cloned());
+        states.dedup();
         match state.as_deref() {
             Ok("running") => return Ok(()),
+            Ok(step @ ("creating replica" | "starting"))
+                if states.iter().filter(|it| *it == step).count() > ATTEMPTS =>
+            {
+                let name = &member.name;
+                return Err(Error::Refused(format!("{name} is `{step}` again after {ATTEMPTS} failures; see its log")));
+            }
             Ok("creating replica" | "starting" | "stopping") => busy_at = Instant::now(),
             _ if busy_at.elapsed() < PATIENCE => {}
             _ => return Err(Error::Refused(format!("{} is `{}`; its log has the reason", member.name, state?))),
         }
+        tokio::time::sleep(Duration::from_millis(250)).await;
     }
 }
 

@@ -10,13 +10,15 @@ use super::members::Role;
 
 /// List the members of a cluster, switch over, change its settings and more, like patronictl.
 #[derive(Parser)]
+#[command(args_override_self = true)]
 pub struct Options {
-    /// The configuration, such as that of a node [default: ~/.config/patroni/patronictl.yaml, or
-    /// /etc/labrun-agent/config.yml]
-    #[arg(short, long, env = "PATRONICTL_CONFIG_FILE")]
+    /// The configuration, such as that of a node [default: $PATRONICTL_CONFIG_FILE, ~/.config/patroni/patronictl.yaml,
+    /// or /etc/labrun-agent/config.yml]
+    #[arg(short, long)]
     pub(super) config_file: Option<PathBuf>,
-    /// The store, instead of the configured one: zookeeper://HOST:PORT/NAMESPACE or etcd3://HOST:PORT/NAMESPACE.
-    #[arg(short, long, visible_alias = "dcs", env = "DCS_URL", hide_env_values = true)]
+    /// The store, instead of the configured one: zookeeper://HOST:PORT/NAMESPACE or etcd3://HOST:PORT/NAMESPACE
+    /// [default: $DCS_URL]
+    #[arg(short, long, visible_alias = "dcs")]
     pub(super) dcs_url: Option<String>,
     /// Do not verify the certificates of the REST API.
     #[arg(short = 'k', long)]
@@ -84,6 +86,14 @@ pub enum Command {
     },
     /// Turn a cluster into a standby cluster.
     DemoteCluster(Demote),
+}
+
+impl Command {
+    pub fn uses_rest_api(&self) -> bool {
+        use Command::{Dsn, EditConfig, History, List, Query, Remove, ShowConfig, Topology};
+        let only_reads_keys = matches!(self, List(_) | Topology { .. } | History { .. } | ShowConfig { .. } | Dsn(_));
+        !only_reads_keys && !matches!(self, EditConfig(_) | Remove { .. } | Query(_))
+    }
 }
 
 #[derive(Args)]
@@ -254,7 +264,7 @@ pub struct Query {
     #[command(flatten)]
     pub server: Server,
     /// The SQL.
-    #[arg(short, long)]
+    #[arg(short, long, allow_hyphen_values = true)]
     pub command: Option<String>,
     /// A file with the SQL; `-` is standard input.
     #[arg(short, long)]

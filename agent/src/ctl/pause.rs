@@ -48,8 +48,15 @@ async fn until_noticed(remote: &Remote, pause: bool, seconds: u64) -> Result<(),
             return Ok(());
         }
         if tokio::time::Instant::now() >= end {
-            let late = members::names(&late);
-            return Err(Error::Refused(format!("the change is stored, but {late} did not notice it in {seconds} s")));
+            let text = format!("the change is stored, but {} did not notice it in {seconds} s", members::names(&late));
+            // A replica that is down reads the setting when it starts. A silent leader may yet stop its PostgreSQL.
+            for member in late {
+                if cluster.leader_name() == Some(&member.name) || remote.status(member).await.is_ok() {
+                    return Err(Error::Refused(text));
+                }
+            }
+            warn(&format!("Warning: {text}, and cannot be reached"));
+            return Ok(());
         }
         tokio::time::sleep(Duration::from_millis(500)).await;
     }

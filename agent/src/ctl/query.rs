@@ -11,7 +11,7 @@ use super::format::Rows;
 use super::members::{self, Role};
 use super::options::{Query, Server};
 use super::remote::Remote;
-use super::{Error, terminal};
+use super::{Error, libpq, terminal, variable};
 use crate::postgres::inquiry::Address;
 use crate::postgres::sql::Connection;
 
@@ -46,22 +46,34 @@ pub async fn query(remote: &Remote, options: &Query) -> Result<(), Error> {
     };
     let asked =
         options.password.then(crate::agent::ask_for_password).transpose().map_err(Error::io("read the password"))?;
-    let variable = |name: &str| {
+    let wanted = libpq::wanted(|name| {
         let given = match name {
             "PGUSER" => options.username.clone(),
             "PGDATABASE" => options.dbname.clone(),
             "PGPASSWORD" => asked.clone(),
             _ => None,
         };
-        given.or_else(|| std::env::var(name).ok())
+        given.filter(|text| !text.is_empty()).or_else(|| Some(variable(name)?.to_string_lossy().into_owned()))
+    })?;
+    // The role in the store can be out of date.
+    let role = match options.server.role {
+        Some(Role::Primary) => "primary",
+        Some(Role::Replica | Role::Standby | Role::StandbyLeader) => "standby",
+        Some(Role::Leader | Role::Any) | None => "any",
     };
-    let login = Address::new("", variable).map_err(|error| Error::Refused(error.to_string()))?;
     let run = async || {
         let (host, port) = address(remote, &options.server).await?;
-        let mut target = Address { host, port, ..login.clone() };
+        let mut target = Address { host, port, ..wanted.login.clone() };
         target.user.password = target.user.password.take().or_else(|| stored_password(&target));
         let failed = |reason: String| Error::Refused(format!("{}:{}: {reason}", target.host, target.port));
-        let session = Connection::of_user(&target).await.map_err(|error| failed(error.to_string()))?;
+        let session = Connection::of_user(&target, &wanted.options, wanted.application.as_deref()).await;
+        let session = session.map_err(|error| failed(error.to_string()))?;
+        for (source, kind) in [("--role", role), ("PGTARGETSESSIONATTRS", wanted.kind.as_deref().unwrap_or("any"))] {
+            let Some(condition) = libpq::condition(kind) else { continue };
+            if session.text(condition).await.map_err(|error| failed(error.to_string()))?.as_deref() != Some("t") {
+                return Err(failed(format!("it is not a {kind} server, as {source} requires")));
+            }
+        }
         let rows = rows(&session, &statement).await.map_err(|error| match error.as_db_error() {
             Some(error) => failed(format!("SQLSTATE {}: {}", error.code().code(), error.message())),
             None => failed(error.to_string()),
@@ -104,7 +116,7 @@ fn typed(text: &str, of: Option<&Type>) -> Value {
 
 /// The password in libpq's file, which counts only if it is private.
 fn stored_password(target: &Address) -> Option<String> {
-    let variable = |name| std::env::var_os(name).map(PathBuf::from);
+    let variable = |name| variable(name).map(PathBuf::from);
     let file = variable("PGPASSFILE").or_else(|| Some(variable("HOME")?.join(".pgpass")))?;
     file.metadata().ok().filter(|found| found.permissions().mode() & 0o077 == 0)?;
     let wanted = [&*target.host, &target.port.to_string(), &target.database, &target.user.username];

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{Error, Options};
+use super::{Error, Options, terminal, variable};
 use crate::api::peers::{self, Access};
 use crate::cluster::{Cluster, Member, Paths, json};
-use crate::config::{self, Dcs, StoreAddress};
+use crate::config::{self, Dcs, PeerAccess, StoreAddress};
 use crate::dcs::visit;
 use crate::decide::Write;
 
@@ -34,24 +34,28 @@ pub struct Reply {
 impl Remote {
     /// By default, the cluster is the one in the configuration.
     pub fn new(options: &Options, name: Option<&str>) -> Result<Remote, Error> {
-        let store = options.dcs_url.as_deref().map(store_address).transpose()?;
+        let url = options.dcs_url.clone().or_else(|| Some(variable("DCS_URL")?.to_string_lossy().into_owned()));
+        let store = url.as_deref().map(store_address).transpose()?;
         let environment = config::environment();
         let has_settings = store.is_some() || environment.iter().any(|(name, _)| name.starts_with("PATRONI_"));
-        let file = match &options.config_file {
-            Some(file) if std::fs::File::open(file).is_err() => {
+        let file = match options.config_file.clone().or_else(|| variable("PATRONICTL_CONFIG_FILE").map(PathBuf::from)) {
+            Some(file) if std::fs::File::open(&file).is_err() => {
                 return Err(Error::Refused(format!(
                     "Provided config file {} not existing or no read rights. Check the -c/--config-file parameter",
                     file.display()
                 )));
             }
-            Some(file) => Some(file.clone()),
+            Some(file) => Some(file),
             None => default_file(has_settings),
         };
         if file.is_none() && !has_settings {
             return Err(Error::refused("there is no configuration: name a node's file with -c, or the store with -d"));
         }
         let mut found = config::operator(file.as_deref(), environment, store)?;
+        found.warnings.iter().for_each(|warning| terminal::warn(&format!("Warning: {warning}")));
         found.peers.insecure |= options.insecure;
+        // A user who only watches the cluster may be unable to read the private key.
+        let peers = if options.command.uses_rest_api() { found.peers } else { PeerAccess::default() };
         let name = name.map(str::to_owned).or(found.scope);
         let name = name.ok_or_else(|| Error::refused("name the cluster, or set `scope` in the configuration"))?;
         // The path would be that of all clusters.
@@ -59,7 +63,7 @@ impl Remote {
             return Err(Error::refused("the name of the cluster is empty"));
         }
         let paths = Paths::new(&found.namespace, &name);
-        Ok(Remote { name, dcs: found.dcs, paths, access: Access::new(&found.peers)? })
+        Ok(Remote { name, dcs: found.dcs, paths, access: Access::new(&peers)? })
     }
 
     pub async fn keys(&self) -> Result<Cluster, Error> {
@@ -107,7 +111,7 @@ impl Remote {
 }
 
 fn default_file(has_settings: bool) -> Option<PathBuf> {
-    let variable = |name| std::env::var_os(name).map(PathBuf::from);
+    let variable = |name| variable(name).map(PathBuf::from);
     let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
     let own = folder.map(|folder| folder.join("patroni/patronictl.yaml"));
     own.into_iter().chain((!has_settings).then(|| OF_PACKAGE.into())).find(|file| file.exists())
@@ -126,7 +130,8 @@ fn store_address(url: &str) -> Result<StoreAddress, Error> {
         ("zookeeper", _) | ("", Some("2181")) => ("zookeeper", "2181"),
         ("etcd3", _) => ("etcd3", "2379"),
         ("", _) => return Err(Error::refused("-d must begin with zookeeper:// or etcd3://")),
-        ("etcd" | "consul" | "exhibitor" | "kubernetes" | "raft", _) => {
+        ("etcd", _) => return Err(Error::Refused(format!("etcd:// {}", config::ETCD_V2))),
+        ("consul" | "exhibitor" | "kubernetes" | "raft", _) => {
             return Err(Error::Refused(format!("the store `{scheme}` is not supported: use zookeeper:// or etcd3://")));
         }
         _ => return Err(Error::Refused(format!("Unknown dcs scheme: {scheme}"))),

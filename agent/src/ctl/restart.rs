@@ -41,12 +41,13 @@ pub async fn restart(remote: &Remote, options: &Restart) -> Result<(), Error> {
             has_failed |= cancel_restart(remote, member).await?;
         }
         let (name, reply) = (&member.name, remote.call(member, "POST restart", Some(&body), LONG_LIMIT).await?);
-        has_failed |= reply.code >= 300;
+        // A member that --pending or --pg-version excludes has nothing to do.
+        has_failed |= reply.code >= 300 && reply.text != "restart conditions are not satisfied";
         match reply.code {
             200 => say(format!("Success: restart on member {name}"))?,
             202 => say(format!("Success: restart scheduled on member {name}"))?,
             409 => say(format!("Failed: another restart is already scheduled on member {name}"))?,
-            _ => has_failed |= report("restart", member, &reply)?,
+            _ => _ = report("restart", member, &reply)?,
         }
     }
     unless_failed(has_failed)

@@ -29,6 +29,14 @@ pub fn schedule(given: Option<&str>, force: bool, question: &str) -> Result<Opti
     if text.is_empty() || text == "now" {
         return Ok(None);
     }
+
+    #[test]
+    fn a_named_zone_is_obeyed_or_refused() {
+        let parsed = |text| parse(text, TimeZone::fixed(jiff::tz::offset(7)));
+        assert_eq!(parsed("2199-01-01T10:00[Asia/Tokyo]").as_deref(), Some("2199-01-01T10:00:00+09:00"));
+        assert_eq!(parsed("2199-01-01T10:00+03[Asia/Tokyo]"), None);
+        assert_eq!(parsed("2199-01-01T10:00[Asia/Nowhere]"), None);
+    }
     parse(&text, TimeZone::system()).map(Some).ok_or_else(|| {
         Error::Refused(format!(
             "Unable to parse scheduled timestamp ({text}). It should be in an unambiguous format (e.g. ISO 8601)"
@@ -36,13 +44,16 @@ pub fn schedule(given: Option<&str>, force: bool, question: &str) -> Result<Opti
     })
 }
 
-/// A time without an offset is in the zone `local`.
+/// A time without an offset or the name of a zone is in the zone `local`.
 fn parse(text: &str, local: TimeZone) -> Option<String> {
     // `date` prints such times.
     let text = text.trim().replace(" UTC", "Z").replace(" +", "+").replace(" -", "-");
     let pieces = DateTimeParser::new().parse_pieces(&text).ok()?;
     let zone = pieces.to_numeric_offset().map_or(local, TimeZone::fixed);
-    let at = pieces.date().to_datetime(pieces.time().unwrap_or_default()).to_zoned(zone).ok()?;
+    let at = match pieces.time_zone_annotation() {
+        Some(_) => text.parse::<Zoned>().ok()?,
+        None => pieces.date().to_datetime(pieces.time().unwrap_or_default()).to_zoned(zone).ok()?,
+    };
     let format = if at.subsec_nanosecond() == 0 { "%Y-%m-%dT%H:%M:%S%:z" } else { "%Y-%m-%dT%H:%M:%S.%6f%:z" };
     Some(at.strftime(format).to_string())
 }

@@ -68,9 +68,9 @@ impl Connection {
     }
 
     /// Connects for a user's own statements, which must not get the agent's settings.
-    pub async fn of_user(address: &Address) -> Result<Connection, Error> {
+    pub async fn of_user(address: &Address, options: &str, application: Option<&str>) -> Result<Connection, Error> {
         let target = Target::here(&address.host, address.port, &address.database);
-        connect(&Target { location: Location::Remote, options: "", ..target }, &address.user, QUICK).await
+        connect(&Target { location: Location::Remote, options, application, ..target }, &address.user, QUICK).await
     }
 
     pub fn client(&self) -> &Client {
@@ -116,12 +116,13 @@ struct Target<'a> {
     port: u16,
     database: &'a str,
     location: Location,
-    options: &'static str,
+    options: &'a str,
+    application: Option<&'a str>,
 }
 
 impl<'a> Target<'a> {
     fn here(host: &'a str, port: u16, database: &'a str) -> Target<'a> {
-        Target { host, port, database, location: Location::Local, options: OPTIONS }
+        Target { host, port, database, location: Location::Local, options: OPTIONS, application: None }
     }
 }
 
@@ -191,7 +192,7 @@ async fn attempt(target: &Target<'_>, user: &Credentials, mode: SslMode, limit: 
         .port(target.port)
         .dbname(target.database)
         .user(&user.username)
-        .application_name("labrun-agent")
+        .application_name(target.application.unwrap_or("labrun-agent"))
         .ssl_mode(mode)
         .channel_binding(match user.options.get("channel_binding") {
             Some("require") => ChannelBinding::Require,

@@ -14,7 +14,7 @@ use labrun_tls::{pem, provider, trust};
 
 pub use check::health_check;
 pub use client::{client, zookeeper};
-pub use pem::{authorities, certificates, key};
+pub use pem::{certificates, key};
 pub use postgres::postgres;
 pub use server::server;
 

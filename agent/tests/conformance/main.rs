@@ -104,6 +104,18 @@ scenarios! {
     ctl::ctl_remove (ctl);
     own_ctl::same_output_as_patronictl (labrun, ctl);
     own_ctl::own_ctl_refusals (labrun);
+    ctl_query::query_obeys_variables (ctl);
+    ctl_query::query_refuses_variables (labrun);
+    ctl_query::query_checks_the_role (ctl);
+    ctl_scripts::ctl_script_habits (ctl);
+    ctl_scripts::ctl_without_the_key (ctl);
+    ctl_scripts::ctl_trusts_the_system (ctl);
+    ctl_scripts::ctl_unmet_condition (ctl);
+    ctl_scripts::ctl_named_zone (labrun);
+    ctl_scripts::ctl_foreign_sections (labrun);
+    ctl_waits::pause_with_a_lost_member (labrun);
+    ctl_waits::reinit_that_keeps_failing (mixed);
+    ctl_waits::reinit_that_is_slow (labrun);
     schedule::scheduled_switchover;
     schedule::scheduled_restart;
     schedule::schedule_refused;
@@ -336,6 +348,8 @@ scenarios! {
     etcd_client::etcd_certificate (labrun, etcd);
     etcd::etcd_server_lost (labrun, etcd);
     etcd::etcd_with_patroni (labrun, etcd, ctl);
+    etcd_v2::moved_from_etcd_v2 (labrun, etcd, ctl, etcdctl);
+    etcd_v2::moved_from_etcd_v2_with_mistakes (labrun, etcd, ctl, etcdctl);
     etcd_loss::etcd_leader_hangs (labrun, etcd);
     etcd_loss::etcd_answer_is_lost (labrun, etcd);
     machines::machine_of_a_standby_lost (labrun, etcd, network, root);

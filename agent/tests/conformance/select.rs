@@ -36,6 +36,8 @@ pub struct Traits {
     pub zookeeper: bool,
     /// It is about etcd itself.
     pub etcd: bool,
+    /// It runs etcdctl, which is in another package than the server.
+    pub etcdctl: bool,
     /// It cuts nodes off, so it gets a network of its own where that is possible.
     pub network: bool,
     /// It cannot run without root and its right to create namespaces, which a container may lack.
@@ -54,6 +56,7 @@ impl Traits {
         ctl: false,
         zookeeper: false,
         etcd: false,
+        etcdctl: false,
         network: false,
         root: false,
         overload: false,
@@ -118,6 +121,7 @@ pub fn trials(scenarios: &'static [Scenario], level: Level, stores: &[Kind]) -> 
             for scenario in scenarios.iter().filter(|scenario| is_selected(&scenario.traits)) {
                 let skip = !has_store || ((cast.has_patroni() || scenario.traits.ctl) && !has_patroni);
                 let skip = skip || (scenario.traits.root && !is_root);
+                let skip = skip || (scenario.traits.etcdctl && machine::program("etcdctl").is_none());
                 skipped += usize::from(skip);
                 let unwanted = scenario.traits.overload && std::env::var_os("LABRUN_OVERLOAD_MINUTES").is_none();
                 let unwanted = unwanted || (scenario.traits.released && released_agent().is_none());

@@ -69,7 +69,7 @@ pub async fn own_ctl_refusals(stage: &Stage) {
     let rule = "pg2 cannot take over: synchronous_mode allows only a synchronous standby";
     refused("switchover --force --candidate pg2", "", rule).await;
     refused(&format!("restart {scope} pg2 nobody --force"), "", "nobody is not a member").await;
-    refused(&format!("restart {scope} pg2 --force --pg-version 9.5.2"), "", "Failed: restart for member pg2").await;
+    refused(&format!("restart {scope} pg2 --force --timeout soon"), "", "Failed: restart for member pg2").await;
     refused("query -U postgres -c 'select 1 / 0'", "", "SQLSTATE 22012: division by zero").await;
     refused("list --group 1", "", "Citus").await;
     refused(&format!("-d zookeeper://{}:1 list", cluster[0].address), "", "cannot use ZooKeeper at").await;
