@@ -24,6 +24,7 @@ impl<R: Rules> Controller<R> {
                 (pg.can_rewind, pg.recovering_since, *refusals) = (can_rewind, None, Default::default());
                 self.report_lost_slots(&server);
                 self.view.learn_server(*server, asked);
+                self.report_names();
                 if streams && is_set_aside && !std::mem::replace(&mut self.busy.removing_old_data, true) {
                     self.effects.push(Effect::RemoveOldData);
                 }
@@ -61,6 +62,13 @@ impl<R: Rules> Controller<R> {
         (self.view.pg.shutdown, self.view.pg.recovering_since) = (None, None);
         self.busy.own_refusals = Default::default();
         self.busy.chore_backoff.clear();
+    }
+
+    fn report_names(&mut self) {
+        let known = std::mem::replace(&mut self.busy.name_warnings, decide::name_warnings(&self.view));
+        for warning in self.busy.name_warnings.iter().filter(|warning| !known.contains(warning)) {
+            tracing::warn!("{warning}");
+        }
     }
 
     fn report_lost_slots(&self, server: &Server) {

@@ -119,6 +119,8 @@ struct Busy {
     asking_leader: bool,
     checking_for_duplicate: bool,
     removing_old_data: bool,
+    /// Those that have been logged and still apply.
+    name_warnings: Vec<String>,
     chores: HashSet<&'static str>,
     chore_backoff: backoff::Chores,
     /// Of this node's PostgreSQL, and of the leader's.

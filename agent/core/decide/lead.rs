@@ -317,13 +317,13 @@ mod tests {
         assert!(often(&view), "it catches up");
         let mut view = primary();
         add_member(&mut view, "pg3", "127.0.1.3");
-        assert!(often(&view), "it runs and does not stream yet");
         let data = |view: &mut View, change: &dyn Fn(&mut MemberData)| {
             change(&mut view.dcs.cluster.as_mut().unwrap().members["pg3"].data);
         };
         data(&mut view, &|data| data.replication_state = Some("streaming".into()));
         assert!(!often(&view), "it streams from another one");
         data(&mut view, &|data| data.replication_state = None);
+        assert!(often(&view), "it runs and does not stream yet");
         data(&mut view, &|data| drop(data.tags.insert("nostream".into(), true.into())));
         assert!(!often(&view), "it will never stream");
     }

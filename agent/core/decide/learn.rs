@@ -134,7 +134,9 @@ impl View {
             self.facts.failed_promotions = FailedPromotions::default();
         }
         self.facts.sync_override.take_if(|known| known.in_force != server.sync_names);
-        (pg.observed, pg.server) = (asked, Some(server));
+        pg.observed = asked;
+        super::sync::learn_senders(self, &server, asked);
+        self.pg.server = Some(server);
     }
 
     /// PostgreSQL has not answered the query that was sent at `asked` in time.
@@ -318,7 +320,7 @@ mod tests {
         let mut view = replica();
         let mut next = cluster(&view);
         assert!(!view.learn_cluster(next.clone(), Moment(NOW.0 + 1)));
-        next.members["pg2"].data.replication_state = Some("streaming".into());
+        next.members["pg2"].data.replication_state = None;
         assert!(view.learn_cluster(next.clone(), Moment(NOW.0 + 2)));
         assert_eq!(view.facts.leaderless_since, None);
         next.leader = None;

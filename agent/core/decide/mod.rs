@@ -45,6 +45,7 @@ pub use retry::FailedWrites;
 pub use shutdown::{Awaited, Shutdown, ShutdownReport};
 pub use slots::{needs_feedback, newly_lost, slot_name};
 pub use standby::{remote, upstream_slot};
+pub use sync::name_warnings;
 pub use view::{
     Control, ControlState, Crashes, DataDir, Dcs, Facts, FailedPromotions, JobFailure, JobKind, JobView,
     LeaderTimeline, Me, ParameterChange, Peer, Peers, Pg, Phase, Process, Role, Server, Slot, SyncSetting, Upstream,

@@ -1,6 +1,6 @@
 //! Determines whether a data directory has diverged from the leader's timeline, so that it needs pg_rewind.
 
-use super::{Control, ControlState, LeaderTimeline};
+use super::{Control, ControlState, LeaderTimeline, Upstream, View};
 use crate::cluster::Lsn;
 use crate::config::Settings;
 
@@ -37,6 +37,14 @@ pub fn needed_while_running(timeline: u32, position: Lsn, leader: &LeaderTimelin
     diverged(timeline, position, false, leader)
 }
 
+/// Whether the next pg_rewind or copy would have another source than `from`. Nothing is known about a remote cluster.
+pub fn is_source_replaced(view: &View, from: &Upstream) -> bool {
+    let Some(cluster) = &view.dcs.cluster else { return false };
+    let offered = cluster.members.values().filter(|member| member.data.tag("clonefrom") && member.data.is_running());
+    let mut others = offered.filter_map(super::view::upstream).chain(super::remote(&view.settings));
+    view.leader_upstream(cluster).is_some_and(|leader| leader != *from) && others.all(|other| other != *from)
+}
+
 /// Whether a new copy may replace data that pg_rewind has not repaired. `has_failed` means that it has run and failed.
 pub(super) fn may_replace(settings: &Settings, has_failed: bool) -> bool {
     settings.replace_if_diverged
@@ -61,7 +69,7 @@ fn diverged(timeline: u32, position: Lsn, record_begins: bool, leader: &LeaderTi
 
 #[cfg(test)]
 mod tests {
-    use super::super::Upstream;
+    use super::super::testing::*;
     use super::*;
     use crate::cluster::History;
 
@@ -115,6 +123,20 @@ mod tests {
         unknown.history.0.clear();
         assert_eq!(needed(&control(ControlState::ShutDown, 2, 1), &unknown), Need::Yes);
         assert_eq!(needed(&control(ControlState::ShutDown, 3, 9999), &leader(3)), Need::No);
+    }
+
+    #[test]
+    fn a_source_is_replaced_only_if_another_node_leads_and_it_offers_no_copies() {
+        let mut view = replica();
+        let from = view.leader_upstream(view.dcs.cluster.as_ref().unwrap()).unwrap();
+        assert!(!is_source_replaced(&view, &from));
+        view.dcs.cluster.as_mut().unwrap().leader = None;
+        assert!(!is_source_replaced(&view, &from));
+        add_member(&mut view, "pg3", "127.0.1.3");
+        lead_by(&mut view, "pg3");
+        assert!(is_source_replaced(&view, &from));
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data.tags.insert("clonefrom".into(), true.into());
+        assert!(!is_source_replaced(&view, &from));
     }
 
     #[test]

@@ -36,6 +36,7 @@ pub fn primary() -> View {
             application_name: "pg2".into(),
             state: "streaming".into(),
             sync_state: "sync".into(),
+            slot: Some("pg2".into()),
             flushed: Lsn(POSITION),
             ..WalSender::default()
         }],
@@ -140,6 +141,7 @@ pub fn add_member(view: &mut View, name: &str, host: &str) {
         state: "running".into(),
         role: "replica".into(),
         version: "4.1.5".into(),
+        replication_state: Some("streaming".into()),
         timeline: Some(1),
         ..MemberData::default()
     };

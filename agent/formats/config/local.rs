@@ -107,12 +107,26 @@ impl Config {
 /// The name that stands for no standby in `synchronous_standby_names`; Patroni's next version uses the same.
 pub const NOBODY: &str = "__patroni_strict_sync_replica_placeholder__";
 
+/// Why a node with this name cannot be a synchronous standby.
+pub fn standby_name_fault(name: &str) -> Option<&'static str> {
+    if name.len() > 63 {
+        return Some("has more than the 63 bytes that PostgreSQL keeps");
+    }
+    if name.chars().any(|c| !matches!(c, ' '..='~')) {
+        return Some("has other characters than printable ASCII, which PostgreSQL replaces");
+    }
+    (name == "*" || name.contains(',')).then_some("would stand for several standbys")
+}
+
 pub(super) fn from_value(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Config, Error> {
     let scope = r.required(&["scope"])?;
     let name = r.required(&["name"])?;
     // PostgreSQL ignores the case of standby names.
     if name.eq_ignore_ascii_case(NOBODY) {
         return Err(r.wrong(&["name"], "is reserved for strict synchronous mode: choose another one"));
+    }
+    if let Some(fault) = standby_name_fault(&name) {
+        warnings.extend(Warning::of(r.wrong(&["name"], &format!("{fault}: this node cannot be synchronous"))));
     }
     let dcs = dcs::dcs(r, warnings)?;
     let mut postgresql = r.map(&["postgresql"])?;

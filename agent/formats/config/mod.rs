@@ -44,7 +44,7 @@ pub use dcs::Dcs;
 pub use env::{environment, is_in_environment, is_patroni_variable};
 pub use error::{Error, Invalid, Warning};
 pub use etcd::{Domain, Endpoint, Etcd};
-pub use local::{Authentication, Bootstrap, Config, Credentials, NOBODY};
+pub use local::{Authentication, Bootstrap, Config, Credentials, NOBODY, standby_name_fault};
 pub use log::{Json, Level, Log};
 pub use options::ListOption;
 pub use parameters::{CMDLINE_OPTIONS, Parameters};

@@ -36,7 +36,8 @@ const CONTROLLED: &[(&str, &str, Rule)] = &[
     ("max_wal_senders", "10", Rule::AtLeast(3)),
     ("wal_keep_size", "128MB", Rule::Megabytes(16)),
     ("max_prepared_transactions", "0", Rule::AtLeast(0)),
-    ("max_locks_per_transaction", "64", Rule::AtLeast(32)),
+    // Its default depends on the version of the data directory, and is added when the files are written.
+    ("max_locks_per_transaction", "", Rule::AtLeast(32)),
     ("track_commit_timestamp", "off", Rule::Bool),
     ("max_replication_slots", "10", Rule::AtLeast(4)),
     ("max_worker_processes", "8", Rule::AtLeast(2)),
@@ -88,7 +89,7 @@ pub(super) fn effective(dynamic: &Map<String, Value>, local: &[&Map<String, Valu
         }
     }
     keep_segments_become_keep_size(&mut parameters);
-    for (name, default, _) in CONTROLLED {
+    for (name, default, _) in CONTROLLED.iter().filter(|(_, default, _)| !default.is_empty()) {
         parameters.entry((*name).to_owned()).or_insert_with(|| (*default).to_owned());
     }
     let [listen_addresses, port, cluster_name] = own;
@@ -253,7 +254,7 @@ mod tests {
     fn every_command_line_option_is_controlled() {
         assert!(CMDLINE_OPTIONS.iter().all(|name| CONTROLLED.iter().any(|(controlled, ..)| controlled == name)));
         let p = parameters(json!({}), json!({}));
-        assert!(CMDLINE_OPTIONS.iter().all(|name| p.contains_key(*name)));
+        assert!(CMDLINE_OPTIONS.iter().all(|name| p.contains_key(*name) != (*name == "max_locks_per_transaction")));
     }
 
     #[test]

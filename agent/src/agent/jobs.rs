@@ -10,7 +10,8 @@ use crate::api::poolers::PlannedStop;
 use crate::cluster::Lsn;
 use crate::config::{Config, ReplicaMethod, Settings};
 use crate::controller;
-use crate::decide::{Chore, DataDir, Job, StartAs, StopMode, Upstream};
+use crate::decide::rewind::is_source_replaced;
+use crate::decide::{Chore, DataDir, Job, StartAs, StopMode, Upstream, View};
 use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;
 use crate::postgres::postmaster::{self, Postmaster};
@@ -22,6 +23,7 @@ pub(super) struct Context {
     pub(super) config: Arc<Config>,
     pub(super) settings: Settings,
     pub(super) events: Sender<Event>,
+    pub(super) views: tokio::sync::watch::Receiver<Arc<View>>,
     /// The PID of the running PostgreSQL.
     pub(super) pid: Option<i32>,
     pub(super) synchronous: bool,
@@ -47,14 +49,15 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
     if matches!(job, Job::Promote | Job::Start(StartAs::Primary) | Job::Restart(StartAs::Primary)) {
         context.guarded.clone().confirmed().await;
     }
+    let is_replaced = |from: &Upstream| is_source_replaced(&context.views.borrow(), from);
     match job {
         Job::Bootstrap { created } => bootstrap(context, *created).await,
         Job::Clone { from, created, .. } if context.from_leader => {
             let replica_methods = vec![ReplicaMethod::Basebackup];
             let settings = Settings { replica_methods, standby_cluster: None, ..settings.clone() };
-            clone::clone(config, &settings, from.as_ref(), *created).await
+            clone::clone(config, &settings, from.as_ref(), *created, &is_replaced).await
         }
-        Job::Clone { from, created, .. } => clone::clone(config, settings, from.as_ref(), *created).await,
+        Job::Clone { from, created, .. } => clone::clone(config, settings, from.as_ref(), *created, &is_replaced).await,
         Job::Start(how) => start(context, how).await,
         Job::Stop { mode } => {
             let limit = settings.primary_stop_timeout.filter(|_| context.synchronous);
@@ -70,7 +73,7 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
             None => Err(Error::Other("PostgreSQL is down".into())),
         },
         Job::CrashRecover => rewind::crash_recover(config, settings).await,
-        Job::Rewind { from, .. } => rewind::rewind(config, settings, from).await,
+        Job::Rewind { from, .. } => rewind::rewind(config, settings, from, &is_replaced).await,
         Job::SetAside => {
             postmaster::wait_for_orphans(&config.data_dir).await?;
             unarchived::keep(config).await;

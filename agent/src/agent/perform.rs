@@ -101,6 +101,7 @@ impl Agent {
             from_leader: self.controller.view().requests.reinitialize.is_some_and(|request| request.from_leader),
             settings,
             events: self.events.clone(),
+            views: self.published.subscribe(),
             pid: self.controller.postmaster(),
             guarded: self.guard.last(),
         };

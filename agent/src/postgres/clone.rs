@@ -6,6 +6,7 @@ use crate::decide::Upstream;
 use super::conf_files::ConfFiles;
 use super::datadir::Filler;
 use super::login::{self, Login};
+use super::source::{self, IsReplaced};
 use super::{Error, conninfo, datadir, durable, pgpass, program, tablespaces};
 
 /// Options that the agent sets itself.
@@ -31,6 +32,7 @@ pub async fn clone(
     settings: &Settings,
     from: Option<&Upstream>,
     created: Option<i64>,
+    is_replaced: IsReplaced<'_>,
 ) -> Result<(), Error> {
     let mut outside = Vec::new();
     if let Some(from) = from {
@@ -46,7 +48,8 @@ pub async fn clone(
                 (script.name.as_str(), datadir::fill(config, filler, created, &outside, running).await)
             }
             (ReplicaMethod::Basebackup, Some(from)) => {
-                let (filler, running) = (Filler::builtin(&settings.basebackup), basebackup(config, settings, from));
+                let (filler, running) =
+                    (Filler::builtin(&settings.basebackup), basebackup(config, settings, from, is_replaced));
                 let made = datadir::fill(config, filler, created, &outside, running).await;
                 ("basebackup", login::note(Login::replication(config, from), made))
             }
@@ -95,7 +98,12 @@ fn environment(config: &Config) -> Vec<(&'static str, String)> {
 /// A source whose machine is lost closes no connection. After a minute, `wal_sender_timeout` would also end the copy.
 const KEEPALIVES: &str = " keepalives_idle=30 keepalives_interval=10 keepalives_count=3";
 
-async fn basebackup(config: &Config, settings: &Settings, from: &Upstream) -> Result<(), Error> {
+async fn basebackup(
+    config: &Config,
+    settings: &Settings,
+    from: &Upstream,
+    is_replaced: IsReplaced<'_>,
+) -> Result<(), Error> {
     let mut command = program::command(&config.program("pg_basebackup"));
     command.arg(format!("--pgdata={}", config.data_dir.display())).args(["-X", "stream"]);
     command.arg(format!("--dbname={}{KEEPALIVES}", conninfo::source(config, from))).envs(environment(config));
@@ -110,7 +118,7 @@ async fn basebackup(config: &Config, settings: &Settings, from: &Upstream) -> Re
     }
     command.args(options.map(ListOption::argument)).arg("--no-password");
     tracing::debug!("calling pg_basebackup with {:?}", command.as_std().get_args().collect::<Vec<_>>());
-    program::run(command).await?;
+    source::run(command, from, settings.ttl, is_replaced).await?;
     if flush {
         durable::flush(&config.data_dir).await?;
     }
@@ -219,16 +227,16 @@ mod tests {
             "/bin/sh -c 'mkdir {dir} {dir}/global && touch {dir}/PG_VERSION {dir}/global/pg_control {dir}/promote'"
         );
         settings.replica_methods = vec![ReplicaMethod::Basebackup, method(fails.clone(), true), method(works, true)];
-        super::clone(&config, &settings, None, None).await.unwrap();
+        super::clone(&config, &settings, None, None, &|_| false).await.unwrap();
         assert!(config.data_dir.join("PG_VERSION").exists() && !config.data_dir.join("promote").exists());
 
         std::fs::remove_dir_all(&config.data_dir).unwrap();
         settings.replica_methods = vec![method(fails, true)];
-        assert!(super::clone(&config, &settings, None, None).await.is_err());
+        assert!(super::clone(&config, &settings, None, None, &|_| false).await.is_err());
         assert_eq!(std::fs::read_dir(&config.data_dir).unwrap().count(), 0);
         settings.replica_methods = vec![ReplicaMethod::Basebackup];
         assert!(
-            super::clone(&config, &settings, None, None)
+            super::clone(&config, &settings, None, None, &|_| false)
                 .await
                 .unwrap_err()
                 .to_string()

@@ -10,7 +10,7 @@ use crate::decide::{self, Upstream};
 
 use super::conf_files::ConfFiles;
 use super::own_files::{self, Purpose};
-use super::{Error, accept, auto_conf, conninfo, durable, off_the_loop, pgpass, restore};
+use super::{Error, accept, auto_conf, conninfo, durable, off_the_loop, pgpass, restore, version};
 
 /// What the files contain in addition to the settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -114,7 +114,7 @@ pub fn set_standby_signal(data_dir: &Path, standby: bool) -> Result<(), Error> {
 /// The command-line arguments of the postmaster.
 pub fn arguments(config: &Config, settings: &Settings, wanted: &Wanted) -> Vec<String> {
     // These parameters have already been validated and are always accepted.
-    let parameters = raised(&settings.parameters, wanted);
+    let parameters = raised(config, &settings.parameters, wanted);
     let mut arguments = vec![
         "-D".to_owned(),
         config.data_dir.display().to_string(),
@@ -163,7 +163,7 @@ pub(super) fn lines(parameters: &Parameters) -> String {
 }
 
 fn text(config: &Config, settings: &Settings, parameters: &Parameters, wanted: &Wanted) -> String {
-    let mut parameters = raised(parameters, wanted);
+    let mut parameters = raised(config, parameters, wanted);
     parameters.shift_remove("synchronous_standby_names");
     if !wanted.sync_names.is_empty() {
         parameters.insert("synchronous_standby_names".into(), wanted.sync_names.clone());
@@ -241,8 +241,8 @@ fn recovery(config: &Config, settings: &Settings, upstream: Option<&Upstream>) -
     recovery
 }
 
-fn raised(parameters: &Parameters, wanted: &Wanted) -> Parameters {
-    let mut parameters = parameters.clone();
+fn raised(config: &Config, parameters: &Parameters, wanted: &Wanted) -> Parameters {
+    let mut parameters = version::with_defaults(parameters, &config.data_dir);
     for (name, least) in &wanted.at_least {
         if let Some(value) = parameters.get_mut(*name).filter(|value| value.parse::<u64>().is_ok_and(|v| v < *least)) {
             *value = least.to_string();

@@ -50,12 +50,14 @@ pub mod server_log;
 mod silent_clients;
 pub mod slot_wal;
 pub mod slots;
+mod source;
 pub mod sql;
 pub mod start;
 pub mod stop;
 mod tablespaces;
 pub mod timeline;
 pub mod unarchived;
+mod version;
 
 use std::path::PathBuf;
 
@@ -81,6 +83,8 @@ pub enum Error {
     /// The server did not respond in time.
     #[error("SQL: no {what} within {} s", .limit.as_secs_f32())]
     Silent { what: &'static str, limit: std::time::Duration },
+    #[error("the source {}:{} does not answer, and another node is the leader", .0.host, .0.port)]
+    SourceLost(crate::decide::Upstream),
     #[error("{0}")]
     Other(String),
 }

@@ -10,7 +10,7 @@ use crate::config::{Config, Settings};
 use crate::controller::Observation;
 use crate::decide::{Server, Slot, WalReceiver, WalSender};
 
-use super::{Error, activity, conninfo, datadir, kept, missed_switch, postmaster};
+use super::{Error, activity, conninfo, datadir, kept, missed_switch, postmaster, version};
 
 /// The parts of the result that do not belong to [`Server`].
 struct Observed {
@@ -42,6 +42,7 @@ SELECT r.rec::text,
       CASE WHEN latest_end_lsn IS NOT NULL THEN received_tli END)) FROM pg_stat_get_wal_receiver()),
   (SELECT json_agg(json_build_object('pid', pid, 'user', pg_get_userbyid(usesysid),
       'application_name', application_name,
+      'slot', (SELECT min(slot_name::text) FROM pg_get_replication_slots() WHERE active_pid = w.pid),
       'client_addr', host(client_addr), 'state', w.state, 'sync_state', sync_state, 'sync_priority', sync_priority,
       'written', write_lsn, 'flushed', flush_lsn, 'replayed', replay_lsn))
    FROM pg_stat_get_activity(NULL) JOIN pg_stat_get_wal_senders() AS w USING (pid)),
@@ -89,6 +90,7 @@ async fn query(config: &Config, settings: &Settings, limit: Duration) -> Result<
     let row = rows.first().ok_or_else(|| Error::Sql("no row returned".into()))?;
     let mut observed = read(row, config);
     let server = &mut observed.server;
+    version::warn_if_untested(server.version);
     if !server.in_recovery && server.timeline > 1 {
         server.history = history(config, server.timeline);
     }
@@ -164,6 +166,7 @@ struct SenderRow {
     user: Option<String>,
     application_name: Option<String>,
     client_addr: Option<String>,
+    slot: Option<String>,
     state: Option<String>,
     sync_state: Option<String>,
     sync_priority: Option<i32>,
@@ -182,6 +185,7 @@ impl From<SenderRow> for WalSender {
             flushed: position(&row.flushed),
             replayed: position(&row.replayed),
             client_addr: row.client_addr,
+            slot: row.slot,
             state: row.state.unwrap_or_default(),
             sync_state: row.sync_state.unwrap_or_default(),
             sync_priority: row.sync_priority.unwrap_or(0),

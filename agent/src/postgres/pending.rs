@@ -8,7 +8,7 @@ use crate::decide::ParameterChange;
 
 use super::conf_files::ConfFiles;
 use super::sql::{Connection, literal};
-use super::{Error, kept, program};
+use super::{Error, kept, program, version};
 
 /// Settings that the agent changes itself; Patroni excludes the same ones.
 const OWN: [&str; 18] = [
@@ -43,7 +43,7 @@ struct Row {
 /// Queries the running server. `settings` contains the values that a restart would apply.
 pub async fn look(config: &Config, settings: &Settings) -> Result<IndexMap<String, ParameterChange>, Error> {
     let connection = kept::connection(config, settings).await?;
-    let parameters = settings.accepted.get().unwrap_or(&settings.parameters);
+    let parameters = &version::with_defaults(settings.accepted.get().unwrap_or(&settings.parameters), &config.data_dir);
     let mut changes = IndexMap::new();
     for row in rows(&connection, parameters).await? {
         if let Some(change) = change(config, parameters, &row).await {

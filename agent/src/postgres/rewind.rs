@@ -7,6 +7,7 @@ use crate::decide::{StartAs, Upstream};
 
 use super::conf_files::ConfFiles;
 use super::login::{self, Login};
+use super::source::{self, IsReplaced};
 use super::sql::Connection;
 use super::{Error, archive, conf, conninfo, datadir, durable, pending, pgpass, postmaster, program, start};
 use super::{repair, rewind_user, timeline};
@@ -45,7 +46,12 @@ const SESSION: &str = "-c statement_timeout=0 -c synchronous_commit=local -c jit
 const CHECKPOINT: Duration = Duration::from_secs(600);
 
 /// Runs pg_rewind on the data directory, which must have been stopped cleanly.
-pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Result<(), Error> {
+pub async fn rewind(
+    config: &Config,
+    settings: &Settings,
+    from: &Upstream,
+    is_replaced: IsReplaced<'_>,
+) -> Result<(), Error> {
     postmaster::wait_for_orphans(&config.data_dir).await?;
     repair::data_directory(config, true).await?;
     repair::for_rewind(config).await?;
@@ -72,7 +78,7 @@ pub async fn rewind(config: &Config, settings: &Settings, from: &Upstream) -> Re
     command.args(super::rewind_options::arguments(config, settings).await);
     // If pg_rewind is interrupted, this directory must not be started, even after a restart of the agent.
     datadir::mark_rewinding(config, false).await?;
-    let result = match tokio::time::timeout(LONGEST, program::run(command)).await {
+    let result = match tokio::time::timeout(LONGEST, source::run(command, from, settings.ttl, is_replaced)).await {
         Ok(Ok(_)) => durable::flush(&config.data_dir).await,
         Ok(Err(error)) => Err(error),
         Err(_) => Err(Error::Other("pg_rewind did not finish within a day".into())),

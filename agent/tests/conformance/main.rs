@@ -68,6 +68,12 @@ scenarios! {
     sync::odd_names;
     sync_names::synchronous_names_by_alter_system (labrun);
     sync_names::strict_mode_does_not_count_on_nosync (labrun);
+    name_clashes::same_name_in_standby_site (labrun);
+    name_clashes::same_name_without_slots (labrun);
+    name_clashes::same_name_in_a_quorum (labrun);
+    name_clashes::same_name_in_strict_mode (labrun);
+    name_clashes::own_sender_without_a_slot (labrun);
+    name_clashes::long_member_name (labrun);
     handover::failover_to_an_asynchronous_standby;
     handover::scheduled_switchover_with_a_slow_shutdown;
     handover::switchover_right_after_failsafe_mode (labrun);
@@ -197,6 +203,10 @@ scenarios! {
     data_rewinds::adopted_standby_has_diverged (labrun);
     data_rewinds::standby_receives_a_timeline_that_it_cannot_replay (labrun);
     data_rewinds::output_of_a_failed_crash_recovery (labrun);
+    lost_source::source_of_a_rewind_hangs (labrun);
+    lost_source::source_of_a_copy_hangs (labrun);
+    lost_source::slow_rewind_from_a_living_source (labrun);
+    server_version::defaults_of_the_servers_version (labrun);
     data_restores::custom_bootstrap_keeps_access_rules (labrun);
     data_restores::point_in_time_recovery (labrun);
     data_restores::replica_from_a_backup (labrun);

@@ -11,6 +11,7 @@ mod priority;
 mod quorum;
 #[cfg(test)]
 mod safety;
+mod senders;
 mod setting;
 mod strict;
 
@@ -20,6 +21,8 @@ use super::{Action, Chore, Decision, Process, Role, Server, View, Write};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Sync};
 use crate::config::SyncMode;
+pub use senders::name_warnings;
+pub(super) use senders::{Clash, learn_senders};
 pub(super) use strict::status_note;
 
 /// The agent has written `synchronous_standby_names`, but PostgreSQL keeps another value: one from ALTER SYSTEM, or
@@ -47,8 +50,10 @@ pub(super) fn next_step(view: &View, cluster: &Cluster, server: &Server) -> Step
     if let Some(write) = reset_if_outdated(view, cluster) {
         return Step::act(write);
     }
-    // Somebody else has changed the setting, so the standbys in the key may lack commits.
-    if !quorum::is_covered(&cluster.sync(), &server.sync_names) && view.settings.sync_mode != SyncMode::Off {
+    // Somebody else has changed the setting or confirmed commits, so each standby in the key may lack some.
+    let sync = cluster.sync();
+    let is_bypassed = view.facts.has_foreign_confirmations && !sync.standbys.is_empty();
+    if (is_bypassed || !quorum::is_covered(&sync, &server.sync_names)) && view.settings.sync_mode != SyncMode::Off {
         return Step::act(reset(view, cluster));
     }
     let step = match view.settings.sync_mode {

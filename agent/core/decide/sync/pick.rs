@@ -2,6 +2,7 @@
 
 use super::super::{View, WalSender, failover};
 use super::names::Names;
+use super::senders::{objection, reports_streaming};
 use crate::cluster::{Cluster, Lsn, Member};
 
 /// A standby that streams from this node and may be synchronous.
@@ -28,7 +29,7 @@ pub(super) fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, sende
     };
     let members: Vec<_> = cluster.members.values().filter(eligible).collect();
     let member = |name: &str| members.iter().find(|member| member.name.eq_ignore_ascii_case(name)).copied();
-    let streams = |sender: &&WalSender| sender.state == "streaming";
+    let streams = |sender: &&WalSender| sender.state == "streaming" && sender.flushed > Lsn(0);
     let connected: Names = senders.iter().filter(streams).map(|sender| &sender.application_name).collect();
     let mut able: Vec<_> = senders
         .iter()
@@ -39,16 +40,11 @@ pub(super) fn able<'a>(view: &'a View, cluster: &'a Cluster, written: Lsn, sende
         })
         // A connection reports no position at first, and that of a backup program may never do so.
         .filter(|able| able.position > Lsn(0) && !cascades(&members, &connected, able.member))
+        .filter(|able| reports_streaming(able.member) && objection(view, &able.member.name).is_none())
         .collect();
     able.sort_by_key(|able| {
         let data = &able.member.data;
         std::cmp::Reverse((data.may_lead(), data.sync_priority(), rank(able.sync_state), able.position))
-    });
-    let mut seen: Vec<&str> = Vec::new();
-    able.retain(|able| {
-        let first = !seen.contains(&able.member.name.as_str());
-        seen.push(&able.member.name);
-        first
     });
     if let Some(limit) = view.settings.maximum_lag_on_syncnode {
         // A single standby is compared with the primary, because otherwise its lag would always be zero, even if it
@@ -175,8 +171,8 @@ mod tests {
             names(&view)[0].clone()
         };
         assert_eq!(newest("on", 0, POSITION + 1, 0), "pg4");
-        assert_eq!(newest("remote_write", POSITION + 1, 0, 0), "pg4");
-        assert_eq!(newest("remote_apply", 0, 0, POSITION + 1), "pg4");
+        assert_eq!(newest("remote_write", POSITION + 1, 1, 0), "pg4");
+        assert_eq!(newest("remote_apply", 0, 1, POSITION + 1), "pg4");
         assert_eq!(newest("remote_apply", 0, POSITION + 1, 0), "pg2");
     }
 
@@ -207,11 +203,10 @@ mod tests {
     }
 
     #[test]
-    fn names_are_compared_without_case_and_two_connections_of_one_node_count_once() {
+    fn names_are_compared_without_case() {
         let mut view = three();
         sender(&mut view, "pg3").application_name = "PG3".into();
-        sender(&mut view, "pg4").application_name = "pg3".into();
-        assert_eq!(names(&view), ["pg2", "pg3"]);
+        assert_eq!(names(&view), ["pg2", "pg3", "pg4"]);
     }
 
     #[test]

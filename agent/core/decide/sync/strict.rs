@@ -2,6 +2,7 @@
 
 use super::super::View;
 use super::names::Names;
+use super::senders::objection;
 use super::setting::{self, Promise};
 use crate::cluster::Cluster;
 use crate::config::{NOBODY, SyncMode};
@@ -17,7 +18,8 @@ pub(super) fn names(view: &View) -> String {
     // A standby can keep streaming while its agent is down and has no member key.
     let former = view.pg.server.as_ref().map(|server| setting::promise(&server.sync_names).of).unwrap_or_default();
     let known = members().map(|member| &member.name).chain(former.iter()).map(String::as_str);
-    setting::any_of(&Promise { count: 1, of: known.filter(|name| !excluded.contains(name)).chain([NOBODY]).collect() })
+    let usable = known.filter(|name| !excluded.contains(name) && objection(view, name).is_none());
+    setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
 }
 
 /// An addition to the leader's status that explains why clients hang.

@@ -3,7 +3,7 @@
 use indexmap::IndexMap;
 
 use super::super::failsafe::FailsafePromise;
-use super::super::sync::SyncOverride;
+use super::super::sync::{Clash, SyncOverride};
 use super::super::takeover::{Promise, Succession, Versions};
 use super::super::{FailedWrites, KnownConfig, Loss, StopMode};
 use super::{Control, JobKind, Upstream};
@@ -51,6 +51,12 @@ pub struct Facts {
     pub sync_setting: Option<SyncSetting>,
     /// The last change had no effect.
     pub sync_override: Option<SyncOverride>,
+    /// The names, in lower case, in which others than a member may confirm commits.
+    pub name_clashes: IndexMap<String, Clash>,
+    /// Since when there has been a sender with the name of a member that does not report that it streams.
+    pub unclaimed_senders: IndexMap<String, Moment>,
+    /// Commits have waited for such a name, so the standbys in the sync key may lack them.
+    pub has_foreign_confirmations: bool,
     /// When the member key and the status key were last written.
     pub member_written: Moment,
     pub status_written: Moment,

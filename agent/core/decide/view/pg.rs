@@ -213,6 +213,8 @@ pub struct WalSender {
     pub user: String,
     pub application_name: String,
     pub client_addr: Option<String>,
+    /// The slot that it uses.
+    pub slot: Option<String>,
     pub state: String,
     pub sync_state: String,
     pub sync_priority: i32,

@@ -59,6 +59,7 @@ impl World {
                 state: if sender.streaming { "streaming" } else { "catchup" }.into(),
                 sync_state: sync_state.into(),
                 sync_priority,
+                slot: self.uses_slot_on(node).then(|| self.names[sender.to].clone()),
                 written: sender.flushed,
                 flushed: sender.flushed,
                 replayed: sender.flushed,
