@@ -73,8 +73,8 @@ pub enum Event {
         asked: Moment,
         answer: Option<takeover::Readiness>,
     },
-    /// The URL of another running node with our name, if there is one.
-    DuplicateChecked(Option<String>),
+    /// Who answers at this address under our name.
+    DuplicateChecked(String, decide::Responder),
     /// Whether the job may start. It may not if the watchdog is required and cannot be armed.
     WatchdogArmed {
         job: Job,

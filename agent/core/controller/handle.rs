@@ -1,9 +1,8 @@
 //! Processes events.
 
-use super::CRITICAL;
 use super::{CallbackEvent, Controller, Event, Rules};
 use crate::clock::Moment;
-use crate::{decide, exit};
+use crate::decide;
 
 impl<R: Rules> Controller<R> {
     /// Processes an event. Its effects are in [`Controller::take_effects`].
@@ -37,7 +36,7 @@ impl<R: Rules> Controller<R> {
             Event::LeaderTimeline(result) => self.leader_timeline(result),
             Event::Failsafe(answers) => self.failsafe_answered(answers),
             Event::StandbyAnswered { call, asked, answer } => self.standby_answered(&call, asked, answer),
-            Event::DuplicateChecked(found) => self.duplicate_checked(found),
+            Event::DuplicateChecked(url, responder) => self.duplicate_checked(url, responder),
             Event::WatchdogArmed { job, armed } => self.watchdog_armed(job, armed),
             Event::ObservationRequested => self.need.observation = self.is_up(),
             Event::Configured(config) => self.configured(config),
@@ -48,17 +47,6 @@ impl<R: Rules> Controller<R> {
                 tracing::info!("received a request to stop");
                 self.view.stopping = true;
                 self.view.facts.leaving_since.get_or_insert(now);
-            }
-        }
-    }
-
-    fn duplicate_checked(&mut self, found: Option<String>) {
-        match found {
-            None => self.busy.checking_for_duplicate = false,
-            Some(url) => {
-                let name = &self.view.me.name;
-                tracing::error!(target: CRITICAL, "Can't start; there is already a node named '{name}' running ({url})");
-                self.exit = Some(exit::ALREADY_RUNNING);
             }
         }
     }

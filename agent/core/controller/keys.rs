@@ -20,6 +20,7 @@ impl<R: Rules> Controller<R> {
             timeout.as_secs_f64()
         );
         self.is_disconnected = false;
+        self.view.facts.identity.add_session(session);
         let key_until = self.view.key_until();
         let dcs = &mut self.view.dcs;
         // The previous session ends only after this one has taken over its keys, so that the lease is never free.
@@ -74,19 +75,22 @@ impl<R: Rules> Controller<R> {
         self.members = cluster.members.keys().cloned().collect();
         // A primary that was adopted, ran during a pause or is being bootstrapped needs time to acquire a lease.
         let needed_no_lease = self.view.dcs.cluster.is_none() || self.view.settings.pause || self.view.pg.data.is_new();
-        if self.view.dcs.cluster.is_none() {
-            self.check_for_duplicate(&cluster);
+        // Even a session of this very node may belong to an agent that still runs.
+        if let Some(member) = cluster.members.get(&self.view.me.name).filter(|_| self.view.dcs.cluster.is_none()) {
+            self.check_for_duplicate(member.data.api_url.clone());
         }
         let damage = self.rules.learn_config(&mut self.view, &mut cluster);
         self.apply_dynamic_config(&cluster);
         self.save_dynamic_config();
-        for warning in [self.rules.learn_loss(&mut self.view, &mut cluster, self.now), damage].into_iter().flatten() {
+        let loss = self.rules.learn_loss(&mut self.view, &mut cluster, self.now);
+        for warning in [loss, damage].into_iter().flatten() {
             tracing::warn!("{}: {warning}", self.view.dcs.name);
         }
         self.apply_topology(&cluster);
         self.end_former_session(&cluster);
         // After some changes, such as a new leader, PostgreSQL must be observed, too.
         self.need.observation |= self.view.learn_cluster(cluster, self.now);
+        self.check_identity(loss.is_some());
         // Our own new cluster may be known now. The next inspection of the directory may be far away.
         let data = std::mem::take(&mut self.view.pg.data);
         self.view.pg.data = self.finish_bootstrap(data);
@@ -122,14 +126,6 @@ impl<R: Rules> Controller<R> {
             tracing::warn!("cannot read the keys: {reason}");
             self.unreachable = reason.to_owned();
         }
-    }
-
-    /// Another running node with our name must keep its keys, so nothing is decided before this is checked.
-    fn check_for_duplicate(&mut self, cluster: &Cluster) {
-        let Some(member) = cluster.members.get(&self.view.me.name) else { return };
-        let Some(session) = self.view.dcs.session.filter(|session| *session != member.session) else { return };
-        self.busy.checking_for_duplicate = true;
-        self.effects.push(Effect::CheckForDuplicate { api_url: member.data.api_url.clone(), session });
     }
 }
 

@@ -18,6 +18,7 @@ mod callbacks;
 mod effect;
 mod event;
 mod handle;
+mod identity;
 mod keys;
 mod lease;
 mod observations;
@@ -144,12 +145,15 @@ impl<R: Rules> Controller<R> {
     pub fn step(&mut self, now: Moment, wall: i64) {
         self.now = now;
         self.refresh();
+        self.check_identity(false);
         self.remove_ended_promise();
         self.confirm_leadership();
         (self.view.wall, self.view.created_at) = (wall, now);
         self.apply_role();
         self.callback_for_role();
         if self.is_settled() {
+            let identity = &mut self.view.facts.identity;
+            identity.has_used_name |= identity.claim.is_none() && self.view.dcs.cluster.is_some();
             self.log_lost_race();
             let decision = self.rules.decide(&self.view, now);
             self.recheck = now + decision.recheck.min(LONGEST_PAUSE).min(self.observation_interval());

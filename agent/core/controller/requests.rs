@@ -114,6 +114,7 @@ impl<R: Rules> Controller<R> {
 /// What is already in progress, in Patroni's words.
 fn in_progress(view: &View) -> Option<String> {
     let action = match () {
+        () if view.facts.identity.claim.is_some() => "check for another node with this name",
         () if view.requests.restart.is_some() => "restart",
         () if view.requests.reinitialize.is_some() => "reinitialize",
         () => decide::describe(view.job?.kind),

@@ -23,6 +23,8 @@ pub struct Found {
     pub standby_of: Option<Option<Upstream>>,
     /// The promise that this node gave to a leader in failsafe mode before the agent was restarted.
     pub failsafe_promise: Option<FailsafePromise>,
+    /// The sessions that former agents of this very node have opened.
+    pub sessions: Vec<i64>,
 }
 
 impl<R: Rules> Controller<R> {
@@ -69,7 +71,7 @@ impl<R: Rules> Controller<R> {
 }
 
 fn view(config: &Config, found: Found, now: Moment) -> View {
-    let Found { inspection, postmaster, dynamic, initialize_created, standby_of, failsafe_promise } = found;
+    let Found { inspection, postmaster, dynamic, initialize_created, standby_of, failsafe_promise, sessions } = found;
     let known = KnownConfig::at_start(dynamic, DynamicConfig(config.bootstrap.dcs.clone()));
     let settings = Settings::new(config, &known.value.0);
     let pg = Pg {
@@ -101,6 +103,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         pg,
         job: None,
         facts: Facts {
+            identity: decide::Identity::with_sessions(sessions),
             config: known,
             initialize_created,
             standby_of,

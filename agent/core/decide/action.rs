@@ -126,6 +126,8 @@ pub enum Write {
     /// The sync key gets a new version, so that a pending change by the earlier session is rejected after we have
     /// started to rely on the key. Without a sync key, the status key serves instead.
     ReclaimLeader {
+        /// That session. The key may have gone to another node with this name since it was read.
+        owner: i64,
         sync: Option<i64>,
         status: Option<i64>,
     },
@@ -289,7 +291,7 @@ impl Write {
     pub fn reclaim(cluster: &Cluster) -> Write {
         let sync = cluster.sync.as_ref().map(|sync| sync.version);
         let status = cluster.status.as_ref().map(|status| status.version).filter(|_| sync.is_none());
-        Write::ReclaimLeader { sync, status }
+        Write::ReclaimLeader { owner: cluster.leader.as_ref().map_or(0, |key| key.session), sync, status }
     }
 }
 

@@ -213,17 +213,19 @@ pub fn answer(view: &View) -> Result<Option<Lsn>, &'static str> {
 pub(super) fn promised_leader(view: &View, now: Moment) -> Option<&Call> {
     let promise = view.facts.failsafe_promise.as_ref().filter(|_| view.settings.failsafe_mode)?;
     let lasts = |given: Moment| now < given + view.settings.ttl;
-    let is_released = has_stepped_down(view, &promise.leader.name) && !view.facts.replaced_promise.is_some_and(lasts);
+    let is_released = has_stepped_down(view, &promise.leader) && !view.facts.replaced_promise.is_some_and(lasts);
     (lasts(promise.at) && !is_released).then_some(&promise.leader)
 }
 
 /// Whether a leader has released the lease and stopped its primary, for example in a switchover right after the outage.
 /// One that still relies on our promise has both of its keys or neither, because they end with the same session.
-fn has_stepped_down(view: &View, name: &str) -> bool {
+fn has_stepped_down(view: &View, leader: &Call) -> bool {
     let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable) else { return false };
     let roles = [MemberRole::Demoted, MemberRole::Replica].map(MemberRole::as_str);
-    let demoted = cluster.members.get(name).is_some_and(|member| roles.contains(&member.data.role.as_str()));
-    demoted && cluster.leader_name() != Some(name)
+    // At another address, it may be another node with that name.
+    let member = cluster.members.get(&leader.name).filter(|member| member.data.api_url == leader.api_url);
+    member.is_some_and(|member| roles.contains(&member.data.role.as_str()))
+        && cluster.leader_name() != Some(&leader.name)
 }
 
 /// The leader cannot reach the DCS, and we follow it because of our promise. Slots are advanced to the positions that

@@ -290,8 +290,8 @@ mod tests {
     fn a_promotion_by_the_previous_agent_is_stopped_before_the_lease_is_released() {
         let mut view = winner();
         view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().session = 99;
-        assert_eq!(first(&view), Write::ReclaimLeader { sync: Some(0), status: None }.into());
-        view.learn_written(&Write::ReclaimLeader { sync: Some(0), status: None }, None, NOW);
+        assert_eq!(first(&view), Write::ReclaimLeader { owner: 99, sync: Some(0), status: None }.into());
+        view.learn_written(&Write::ReclaimLeader { owner: 99, sync: Some(0), status: None }, None, NOW);
         lead_by(&mut view, "pg1");
         fail(&mut view, JobKind::Promote);
         assert_eq!(first(&view), Job::Stop { mode: StopMode::Fast { checkpoint: false } }.into());
@@ -367,9 +367,9 @@ mod tests {
     fn a_lease_of_an_earlier_session_is_taken_over_first() {
         let mut view = primary();
         view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().session = 99;
-        assert_eq!(first(&view), Write::ReclaimLeader { sync: Some(0), status: None }.into());
+        assert_eq!(first(&view), Write::ReclaimLeader { owner: 99, sync: Some(0), status: None }.into());
         view.dcs.cluster.as_mut().unwrap().sync = None;
-        assert_eq!(first(&view), Write::ReclaimLeader { sync: None, status: Some(0) }.into());
+        assert_eq!(first(&view), Write::ReclaimLeader { owner: 99, sync: None, status: Some(0) }.into());
     }
 
     #[test]
@@ -386,7 +386,7 @@ mod tests {
         for change in changes {
             let mut view = view.clone();
             change(&mut view);
-            assert_eq!(first(&view), Write::ReclaimLeader { sync: Some(0), status: None }.into());
+            assert_eq!(first(&view), Write::ReclaimLeader { owner: 1, sync: Some(0), status: None }.into());
             assert!(view.holds_lease(Moment(NOW.0 + 19_999)) && !view.holds_lease(Moment(NOW.0 + 20_000)));
         }
     }

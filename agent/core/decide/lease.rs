@@ -69,6 +69,7 @@ fn until(view: &View) -> Moment {
 pub(super) fn standing(view: &View, now: Moment) -> Standing {
     let granted = now < view.dcs.failsafe_until && !view.dcs.reachable;
     let in_time = match view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref()) {
+        _ if view.facts.identity.is_displaced() => return Standing::Others,
         Some(leader) if view.is_mine(leader) || (granted && leader.name == view.me.name) => Standing::Held,
         Some(leader) if leader.name != view.me.name => return Standing::Others,
         _ => Standing::Free,
@@ -121,7 +122,7 @@ pub(super) fn permit(view: &View) -> Permit {
     }
     let leader = view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref());
     let end = match leader {
-        Some(leader) if leader.name != view.me.name => Moment::default(),
+        Some(leader) if leader.name != view.me.name || view.facts.identity.is_displaced() => Moment::default(),
         _ => until(view),
     };
     let before = |step: Duration| Moment(end.0.saturating_sub(step.as_millis() as u64));
@@ -183,6 +184,9 @@ pub(super) fn guard(view: &View, now: Moment) -> Option<Decision> {
             (StopMode::Kill, "PostgreSQL does not stop, and the lease may have expired: killing it")
         }
         (Standing::Over, _) => (StopMode::Immediate, "the lease may have expired: demoting immediately"),
+        (Standing::Others, _) if view.facts.identity.is_displaced() => {
+            (StopMode::Immediate, "another node with this node's name has taken the leader key: demoting immediately")
+        }
         (Standing::Others, _) => (StopMode::Immediate, "another node holds the lease: demoting immediately"),
     };
     (severity(mode) > running_stop(view).map_or(0, severity)).then(|| Decision::act(why, Job::Stop { mode }))

@@ -8,6 +8,7 @@ mod failover;
 pub mod failsafe;
 mod follow;
 mod health;
+mod identity;
 mod lead;
 mod learn;
 mod lease;
@@ -34,6 +35,7 @@ use std::time::Duration;
 
 pub use action::{ANY_VERSION, Action, Chore, Decision, Job, LogicalSlot, StartAs, StopMode, Write};
 pub use bootstrap::others_may_bootstrap;
+pub use identity::{Identity, Responder};
 pub use lease::{Permit, Standing, Term, margin_of as margin};
 pub use loss::{KnownConfig, Loss};
 pub use publish::{final_status, member, member_needs_write};
@@ -120,6 +122,10 @@ pub fn guard(view: &View, now: Moment) -> Option<Decision> {
 fn policy(view: &View, now: Moment) -> Decision {
     if let Some(decision) = guard(view, now) {
         return decision;
+    }
+    if let Some(decision) = identity::stand_back(view) {
+        return shutdown::watch(view, now)
+            .unwrap_or_else(|| if view.stopping { shut_down(view, now) } else { decision });
     }
     let current = view.dcs.cluster.as_ref().filter(|_| view.is_current(now));
     if let Some(decision) = current.and_then(|cluster| loss::repair(view, cluster, now)) {

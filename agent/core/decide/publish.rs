@@ -6,6 +6,9 @@ use crate::cluster::{Cluster, MemberData, MemberRole, PATRONI_VERSION, PgState, 
 
 /// Adds the writes of the member key and the status key that are due.
 pub(super) fn add(view: &View, now: Moment, decision: &mut Decision) {
+    if view.facts.identity.claim.is_some() {
+        return;
+    }
     let ends = decision.actions.iter().any(|action| matches!(action, Action::Exit { .. }));
     let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable && !ends) else { return };
     if decision.actions.iter().any(|action| matches!(action, Action::Write(Write::Member(_)))) {

@@ -101,7 +101,12 @@ pub fn replica() -> View {
             ..Pg::default()
         },
         job: None,
-        facts: Facts { member_written: NOW, status_written: NOW, ..Facts::default() },
+        facts: Facts {
+            identity: Identity::with_sessions(vec![SESSION]),
+            member_written: NOW,
+            status_written: NOW,
+            ..Facts::default()
+        },
         watchdog: Watchdog::default(),
         requests: UserRequests::default(),
         peers: None,

@@ -1,7 +1,5 @@
 //! Failsafe mode: asking the members, and answering a leader that asks.
 
-use std::path::PathBuf;
-
 use indexmap::IndexMap;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -12,7 +10,7 @@ use crate::api::peers::{self, Access};
 use crate::clock::{self, Moment};
 use crate::cluster::Lsn;
 use crate::controller::Event;
-use crate::decide::failsafe::{Answers, Call, FailsafePromise};
+use crate::decide::failsafe::{Answers, Call};
 
 impl Agent {
     /// Asks all members for a promise. Each of them must agree.
@@ -42,27 +40,20 @@ impl Agent {
     pub(super) fn failsafe_asked(&mut self, leader: Call, answer: oneshot::Sender<Result<Option<Lsn>, &'static str>>) {
         match self.controller.agree_to_follow(leader, clock::now()) {
             Ok((position, promise)) => {
-                let file = promise::path(self.controller.config());
-                crate::task::spawn(answer_when_stored(file, promise, position, answer));
+                let (file, flushed) = (promise::path(self.controller.config()), self.promise_flushed.clone());
+                let answer = move |stored: std::io::Result<()>| {
+                    if let Err(error) = &stored {
+                        tracing::warn!(
+                            "refusing the leader's request in failsafe mode, because the promise cannot be stored: {error}"
+                        );
+                    }
+                    let _ = answer.send(stored.map(|()| position).map_err(|_| "cannot store the promise"));
+                };
+                tokio::task::spawn_blocking(move || promise::keep(&file, &promise, &flushed, answer));
             }
             Err(why) => drop(answer.send(Err(why))),
         }
     }
-}
-
-/// Stores the promise before the answer is sent, so that a restarted agent also keeps it.
-async fn answer_when_stored(
-    file: PathBuf,
-    promise: FailsafePromise,
-    position: Option<Lsn>,
-    answer: oneshot::Sender<Result<Option<Lsn>, &'static str>>,
-) {
-    let stored = tokio::task::spawn_blocking(move || promise::store(&file, &promise)).await;
-    let failed = stored.map_or_else(|error| Some(error.to_string()), |done| done.err().map(|error| error.to_string()));
-    if let Some(error) = &failed {
-        tracing::warn!("refusing the leader's request in failsafe mode, because the promise cannot be stored: {error}");
-    }
-    let _ = answer.send(if failed.is_some() { Err("cannot store the promise") } else { Ok(position) });
 }
 
 /// Asks one member. Returns its WAL position if it agrees and reports one; otherwise why it does not agree. Like

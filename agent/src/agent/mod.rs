@@ -8,6 +8,7 @@ mod by_hand;
 mod callbacks;
 mod error;
 mod failsafe;
+mod identity;
 mod inquire;
 mod jobs;
 mod key_reader;

@@ -38,6 +38,7 @@ pub(super) struct Agent {
     pub(super) peers: watch::Sender<peers::Access>,
     /// The REST request that waits for the requested restart.
     pub(super) restart_answer: Option<oneshot::Sender<Result<(), String>>>,
+    pub(super) promise_flushed: Arc<super::promise::Flushed>,
     pub(super) ttl: watch::Sender<Duration>,
     /// The settings for connections to the DCS.
     pub(super) dcs: watch::Sender<Dcs>,
@@ -110,7 +111,8 @@ impl Agent {
                 let (session, timeout) = (store.session(), store.timeout());
                 self.leave_former();
                 self.former = self.store.replace(store);
-                controller::Event::Connected { session, timeout }
+                self.pass_on(controller::Event::Connected { session, timeout });
+                return self.record_sessions();
             }
             dcs::Event::Changed => controller::Event::KeysChanged,
             dcs::Event::Disconnected => controller::Event::Disconnected,

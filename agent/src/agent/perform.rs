@@ -70,6 +70,7 @@ impl Agent {
             Effect::RemoveBootstrapMarker => self.remove_bootstrap_marker(),
             Effect::RemoveOldData => self.remove_old_data(),
             Effect::RemovePromise(given) => {
+                self.promise_flushed = Default::default();
                 let file = promise::path(self.controller.config());
                 tokio::task::spawn_blocking(move || promise::remove(&file, given));
             }

@@ -16,6 +16,7 @@ use crate::clock::Moment;
 use crate::config::Config;
 use crate::decide::failsafe::{Call, FailsafePromise};
 use crate::postgres::datadir::side_file;
+use crate::postgres::durable;
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -33,15 +34,41 @@ pub(super) fn path(config: &Config) -> PathBuf {
     side_file(config, "labrun-failsafe")
 }
 
-fn boot() -> String {
+pub(super) fn boot() -> String {
     std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
 }
 
 /// Only one promise is written at a time. On a slow disk, the leader may ask again before the last one is written.
 static WRITING: Mutex<()> = Mutex::new(());
 
-/// Stores the promise. This blocks for a moment.
-pub(super) fn store(path: &Path, promise: &FailsafePromise) -> std::io::Result<()> {
+/// When the last promise was given that is certainly on the disk.
+pub(super) type Flushed = Mutex<Option<Moment>>;
+
+/// For how long a promise on the disk also covers later ones, because [`load`] starts it anew after a power loss.
+const COVERS: Duration = Duration::from_secs(60);
+
+/// Stores the promise, and calls `answer` as soon as it would bind this node after a power loss. A renewal does not wait
+/// for its flush, so a slow disk here does not end the leader's lease.
+pub(super) fn keep(
+    path: &Path,
+    promise: &FailsafePromise,
+    flushed: &Flushed,
+    answer: impl FnOnce(std::io::Result<()>),
+) {
+    let last = || flushed.lock().unwrap_or_else(PoisonError::into_inner);
+    let flush = || durable::flush_with_name(path).map(|()| *last() = Some(promise.at));
+    let is_covered = path.exists() && last().is_some_and(|at| promise.at < at + COVERS);
+    match store(path, promise) {
+        Ok(()) if is_covered => {
+            answer(Ok(()));
+            // If this keeps failing, a later promise is refused with the reason.
+            let _ = flush();
+        }
+        stored => answer(stored.and_then(|()| flush())),
+    }
+}
+
+fn store(path: &Path, promise: &FailsafePromise) -> std::io::Result<()> {
     let _lock = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
     let leader = serde_json::from_str(&promise.leader.to_json())?;
     let text = serde_json::to_vec(&Stored { boot: boot(), at: promise.at.0, leader })?;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::callbacks::Callbacks;
 use super::node::{Agent, QUEUE};
 use super::tasks::inspection;
-use super::{Error, Event, by_hand, jobs, key_reader, platform, promise, systemd, upkeep};
+use super::{Error, Event, by_hand, identity, jobs, key_reader, platform, promise, systemd, upkeep};
 use crate::api::{self, Rest, Shared, peers};
 use crate::clock;
 use crate::cluster::{DynamicConfig, Paths};
@@ -61,6 +61,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         initialize_created: datadir::bootstrap_of(&config),
         standby_of: chores::standby(&config),
         failsafe_promise: promise::load(&promise::path(&config), now),
+        sessions: identity::recorded_sessions(&config).unwrap_or_default(),
     };
     let guard = Guard::start(&config.data_dir);
     let watchdog = Watchdog::new(config.watchdog.clone());
@@ -96,6 +97,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         rest,
         peers,
         restart_answer: None,
+        promise_flushed: Arc::default(),
         ttl,
         dcs,
         job: None,

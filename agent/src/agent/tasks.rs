@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::jobs;
 use super::node::{Agent, failure};
+use super::{identity, jobs};
 use crate::api::peers;
 use crate::clock::Moment;
 use crate::controller::{Event, Inspection};
@@ -52,10 +52,20 @@ impl Agent {
     }
 
     pub(super) fn check_for_duplicate(&self, api_url: String, session: i64) {
-        let access = self.peers.borrow().clone();
+        let (access, config) = (self.peers.borrow().clone(), self.controller.config().clone());
         self.report(async move {
-            let liveness = format!("{}/liveness?not={session:x}", api_url.trim_end_matches("/patroni"));
-            Event::DuplicateChecked(peers::is_alive(&access, &liveness).await.then_some(api_url))
+            let responder = identity::responder(&access, &api_url, &config.name, session).await;
+            Event::DuplicateChecked(api_url, responder)
+        });
+    }
+
+    pub(super) fn record_sessions(&self) {
+        let (config, sessions) =
+            (self.controller.config().clone(), self.controller.view().facts.identity.sessions.clone());
+        tokio::task::spawn_blocking(move || {
+            if let Err(error) = identity::record_sessions(&config, &sessions) {
+                tracing::info!("cannot record the session for the next agent: {error}");
+            }
         });
     }
 

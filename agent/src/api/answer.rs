@@ -72,7 +72,8 @@ fn reading(path: &str, query: &Query, health: &Health, scope: &str, published: M
     let view = health.view;
     let cluster = view.dcs.cluster.as_ref();
     Some(match path.trim_start_matches('/').split('/').next().unwrap_or_default() {
-        "liveness" => Answer::status(code(health.liveness(published) && !health.is_excluded(query))),
+        "liveness" if health.is_excluded(query) => Answer::status(super::OWN_REQUEST),
+        "liveness" => Answer::status(code(health.liveness(published))),
         "readiness" => Answer::status(code(health.readiness(query))),
         "patroni" => Answer::json(200, &status(health, scope)),
         "cluster" => {
@@ -234,9 +235,9 @@ mod tests {
     #[test]
     fn liveness_excludes_the_session_that_asks() {
         let (mut leader, _) = pair();
-        leader.dcs.session = Some(0x1f);
+        leader.facts.identity.add_session(0x1f);
         let code = |query: &str| answer("GET", "/liveness", query, &leader, "golden", clock::now()).code;
-        assert_eq!((code("not=1f"), code("not=1e"), code("")), (503, 200, 200));
+        assert_eq!((code("not=1f"), code("not=1e"), code("")), (508, 200, 200));
     }
 
     #[test]

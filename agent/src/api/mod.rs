@@ -35,6 +35,9 @@ use crate::decide::requests::{Filter, ScheduledRestart};
 use crate::decide::takeover;
 use crate::decide::{View, Write};
 
+/// "Loop Detected": the status with which an agent answers its own search for another node with its name.
+pub const OWN_REQUEST: u16 = 508;
+
 /// Data shared between the request handlers and the agent's main loop.
 #[derive(Clone)]
 pub struct Shared {

@@ -75,11 +75,6 @@ pub async fn ask(access: &Access, peers: Vec<(Duration, String, String)>) -> Pee
     Peers { asked, answers }
 }
 
-/// Whether a server answers on `url`.
-pub async fn is_alive(access: &Access, url: &str) -> bool {
-    call(access, "GET", url, None).await.is_some_and(|reply| reply.code == 200)
-}
-
 /// Sends a request with our credentials, with a time limit of 2 s. `body` is JSON.
 pub async fn call(access: &Access, method: &str, url: &str, body: Option<String>) -> Option<Reply> {
     call_within(LIMIT, access, method, url, body).await

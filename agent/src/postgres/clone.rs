@@ -42,7 +42,11 @@ pub async fn clone(
         let (name, made) = match (method, from) {
             (ReplicaMethod::Script(script), _) => {
                 let filler = if script.keep_data { Filler::Incremental } else { Filler::Script };
-                let running = run_script(config, script, from);
+                let running = async {
+                    run_script(config, script, from).await?;
+                    // The copy counts as complete from now on, whether the script has flushed it or not.
+                    durable::flush(&config.data_dir).await
+                };
                 (script.name.as_str(), datadir::fill(config, filler, created, &outside, running).await)
             }
             (ReplicaMethod::Basebackup, Some(from)) => {

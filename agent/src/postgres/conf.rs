@@ -152,6 +152,10 @@ pub(super) fn replace(path: &Path, text: &(impl AsRef<[u8]> + ?Sized)) -> Result
         });
     written.map_err(Error::file("write", &fresh))?;
     std::fs::rename(&fresh, path).map_err(Error::file("replace", path))?;
+    // Signal files are written on the agent's loop, which must not wait for the disk. Their callers flush them.
+    if !text.is_empty() {
+        durable::flush_name(path).map_err(Error::file("flush", path))?;
+    }
     Ok(true)
 }
 

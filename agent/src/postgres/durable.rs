@@ -1,4 +1,4 @@
-//! Flushes a whole data directory to disk quickly.
+//! Flushes files to disk, and a whole data directory quickly.
 //!
 //! initdb, pg_basebackup and pg_rewind flush all files one after the other at the end, and so does a start after a
 //! crash at its beginning. These are about a thousand flushes, which take a second or more. If they run in parallel,
@@ -82,6 +82,21 @@ fn flush_all(files: VecDeque<PathBuf>) -> Result<(), Error> {
         work();
     });
     failure.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner()).map_or(Ok(()), Err)
+}
+
+/// Flushes a file or a folder that was created or renamed. This blocks.
+pub fn flush_with_name(path: &Path) -> Result<(), IoError> {
+    std::fs::File::open(path)?.sync_all()?;
+    flush_name(path)
+}
+
+/// Flushes the folder of `path`. Until then, a power loss can undo that it was created, renamed or removed.
+pub(super) fn flush_name(path: &Path) -> Result<(), IoError> {
+    match flush_one(&path.with_file_name(".")) {
+        // Some file systems cannot flush folders.
+        Err(error) if error.kind() == ErrorKind::InvalidInput => Ok(()),
+        result => result,
+    }
 }
 
 /// Like PostgreSQL, ignores files that are not readable or no longer exist.

@@ -24,7 +24,7 @@ pub mod consumers;
 mod control;
 pub mod custom;
 pub mod datadir;
-mod durable;
+pub mod durable;
 pub mod initdb;
 pub mod inquiry;
 mod kept;

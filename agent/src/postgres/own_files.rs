@@ -9,7 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::{Error, conf, control, datadir, off_the_loop, pgpass, postmaster};
+use super::{Error, conf, control, datadir, durable, off_the_loop, pgpass, postmaster};
 use crate::config::Config;
 use crate::decide::ControlState;
 
@@ -92,7 +92,7 @@ fn write_again(path: &Path, text: String) -> Result<(), Error> {
     conf::replace(path, &text)?;
     tracing::warn!("repaired {}: it was lost, and is written again", path.display());
     files().restored.insert(path.into(), text);
-    Ok(())
+    durable::flush_name(path).map_err(Error::file("flush", path))
 }
 
 /// A file may have been missing because somebody was emptying the data directory. It must not stay behind then: the

@@ -45,6 +45,11 @@ pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Res
     if wanted.restored.is_none() {
         conf::set_standby_signal(&config.data_dir, wanted.standby.is_some())?;
     }
+    if wanted.standby.is_some() {
+        // Without this file, the data would pass for a primary's after a power loss.
+        let signal = config.data_dir.join("standby.signal");
+        super::off_the_loop(move || super::durable::flush_name(&signal).map_err(Error::file("flush", &signal))).await?;
+    }
     postmaster::spawn(config, settings, wanted)
 }
 

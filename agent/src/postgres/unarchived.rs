@@ -53,7 +53,7 @@ fn copy(wal: &Path, names: &[String], folder: &Path) -> io::Result<()> {
         File::open(&incomplete)?.sync_all()?;
         std::fs::rename(&incomplete, folder.join(name))?;
     }
-    File::open(folder)?.sync_all()
+    super::durable::flush_with_name(folder)
 }
 
 /// Removes the copy of a file that is in the archive now.

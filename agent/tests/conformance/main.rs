@@ -203,6 +203,8 @@ scenarios! {
     data_restores::standby_cluster_resumes_and_rewinds (labrun);
     slow_disk::standby_with_a_slow_disk (labrun);
     slow_disk::agent_with_a_slow_disk (labrun);
+    flushes::promise_is_flushed (labrun);
+    flushes::synchronous_standbys_are_flushed (labrun);
     outage::short_outage;
     outage::outage_within_lease;
     outage::ensemble;
@@ -239,6 +241,10 @@ scenarios! {
     zookeeper::zookeeper_chroot (zookeeper);
     zookeeper::zookeeper_garbage (zookeeper);
     bad::duplicate_name;
+    identity::twin_of_a_stalled_leader (labrun);
+    identity::leader_key_taken_by_a_twin (labrun);
+    identity::leader_returns_with_evidence (labrun);
+    identity::leader_returns_without_evidence (labrun);
     bad::foreign_system_identifier;
     bad::foreign_folder;
     bad::wrong_replication_password;

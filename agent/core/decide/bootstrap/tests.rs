@@ -87,7 +87,7 @@ fn a_node_without_data_releases_its_lease_even_that_of_an_earlier_session() {
     lead_by(&mut view, "pg1");
     assert_eq!(first(&view), Write::ReleaseLeader.into());
     view.dcs.cluster.as_mut().unwrap().leader.as_mut().unwrap().session = 99;
-    assert_eq!(first(&view), Write::ReclaimLeader { sync: Some(0), status: None }.into());
+    assert_eq!(first(&view), Write::ReclaimLeader { owner: 99, sync: Some(0), status: None }.into());
 }
 
 #[test]

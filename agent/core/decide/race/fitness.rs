@@ -1,6 +1,6 @@
 //! Checks whether this node may acquire the lease at all, independent of the other members.
 
-use super::super::{JobKind, Server, View, failover, failsafe};
+use super::super::{JobKind, Server, View, failover, failsafe, identity};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
 use crate::config::SyncMode;
@@ -42,6 +42,9 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
     // The timelines of a standby cluster are created in the remote cluster.
     let check_timeline = view.settings.check_timeline && view.settings.standby_cluster.is_none();
     let forced = failover::is_forced(cluster, &view.me.name);
+    if !forced && identity::lacks_claimed_wal(view, server) {
+        return Some("the node that had this name had more WAL; `labrun-agent ctl failover` accepts the loss".into());
+    }
     if is_overtaken(cluster, server) && ((check_timeline && !has_all && !forced) || !server.in_recovery) {
         let newest = newest_timeline(cluster);
         return Some(format!("My timeline {} is behind last known cluster timeline {newest}", server.timeline));

@@ -138,13 +138,14 @@ pub fn why_race_was_lost(view: &View, now: Moment) -> Option<String> {
 
 /// Whether other members may get our WAL position in a leader race. In quorum mode it is a vote: we have not
 /// acknowledged anything beyond it and will not do so. Therefore it is withheld until we have read all our WAL, and
-/// while a primary that kept running during a pause still sends us WAL.
+/// while a primary that kept running during a pause still sends us WAL. Nor does a node vote for another with its name.
 pub fn may_report_position(view: &View, now: Moment) -> bool {
     let Some(server) = &view.pg.server else { return true };
     // In that mode, nodes that are not in the key also need votes, even if those in the key need none.
     let by_votes = |sync: Sync| sync.quorum > 0 || matches!(view.settings.sync_mode, SyncMode::Quorum { .. });
     let votes = view.dcs.cluster.as_ref().is_some_and(|c| c.leader.is_none() && by_votes(c.sync()));
-    server.known_position().is_some() && !(votes && fitness::streams_after_pause(view, server, now))
+    let is_unsafe = fitness::streams_after_pause(view, server, now) || super::identity::lacks_claimed_wal(view, server);
+    server.known_position().is_some() && !(votes && is_unsafe)
 }
 
 /// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has

@@ -220,7 +220,7 @@ fn a_standby_leader_keeps_the_lease_in_a_pause_also_when_its_agent_is_restarted(
 #[test]
 fn a_standby_leader_that_has_reconnected_is_not_stopped_in_an_outage_of_the_store() {
     let mut view = leader();
-    view.learn_written(&Write::ReclaimLeader { sync: None, status: Some(0) }, None, NOW);
+    view.learn_written(&Write::ReclaimLeader { owner: 99, sync: None, status: Some(0) }, None, NOW);
     (view.dcs.reachable, view.dcs.session_until) = (false, NOW);
     assert_eq!(wanted(&view), []);
 }

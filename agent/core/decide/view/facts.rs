@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use super::super::failsafe::FailsafePromise;
 use super::super::sync::SyncOverride;
 use super::super::takeover::{Promise, Succession, Versions};
-use super::super::{FailedWrites, KnownConfig, Loss, StopMode};
+use super::super::{FailedWrites, Identity, KnownConfig, Loss, StopMode};
 use super::{Control, JobKind, Upstream};
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
@@ -13,6 +13,7 @@ use crate::cluster::{History, Lsn};
 /// Facts from earlier events that are still relevant and cannot be queried again.
 #[derive(Debug, Clone, Default)]
 pub struct Facts {
+    pub identity: Identity,
     /// What this node knows of the keys, in case the store loses them.
     pub config: KnownConfig,
     pub loss: Loss,

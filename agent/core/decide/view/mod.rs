@@ -178,6 +178,7 @@ impl View {
     /// Whether we hold the lease and it cannot have expired, or all members have promised to follow us.
     pub fn holds_lease(&self, now: Moment) -> bool {
         let granted = now < self.dcs.failsafe_until
+            && !self.facts.identity.is_displaced()
             && self.dcs.cluster.as_ref().is_some_and(|cluster| cluster.leader_name() == Some(&self.me.name));
         granted || (self.leads() && now < self.key_until())
     }
@@ -188,7 +189,8 @@ impl View {
         self.dcs.reachable && now < self.dcs.session_until
     }
 
-    /// Whether the leader key contains our name but belongs to an earlier session.
+    /// Whether the leader key contains our name but belongs to an earlier session. The rules get this far only
+    /// with evidence that the session was this node's.
     pub fn held_by_earlier_session(&self, cluster: &Cluster) -> bool {
         cluster.leader.as_ref().is_some_and(|leader| leader.name == self.me.name && !self.is_mine(leader))
     }

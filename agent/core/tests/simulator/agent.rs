@@ -82,6 +82,7 @@ impl World {
         let running = at.server.as_ref().map(|server| server.epoch);
         let now = self.clock(node);
         let found = Found {
+            sessions: at.sessions.clone(),
             inspection: self.inspect(node),
             postmaster: running.map(|epoch| epoch as i32),
             dynamic: at.dynamic.clone().filter(|_| self.plan.mutation != Some(Mutation::ForgetsTheSavedConfig)),
@@ -93,7 +94,8 @@ impl World {
                 .filter(|_| self.plan.mutation != Some(Mutation::ForgetsItsWord)),
         };
         let rules = SimulatedRules::new(self.plan.mutation, self.trace.is_on());
-        let mut config = config(node, &self.plan.dynamic);
+        let mut config = config(at.addressed_as.unwrap_or(node), &self.plan.dynamic);
+        config.name.clone_from(self.name_in_file(node));
         if self.plan.etcd {
             config.dcs = Dcs::Etcd(Etcd::default());
         }

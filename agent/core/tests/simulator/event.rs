@@ -190,8 +190,8 @@ pub enum Event {
         created: i64,
         answer: Option<(u32, History, bool)>,
     },
-    /// No other running node has this node's name.
-    NoDuplicate,
+    /// Who answers at this address under this node's name.
+    DuplicateChecked(String, labrun_agent_core::decide::Responder),
     /// No parameter needs a restart.
     Pending,
     /// SIGTERM.

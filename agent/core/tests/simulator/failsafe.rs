@@ -25,6 +25,8 @@ pub struct FailsafeRound {
 /// The agent's time limit (`api::peers::LIMIT`), and how often a member is asked.
 const LIMIT: u64 = 2000;
 const TRIES: u32 = 2;
+/// How long the kernel keeps a new file in memory if nobody flushes it.
+const WRITEBACK: u64 = 5000;
 
 impl World {
     pub fn ask_failsafe(&mut self, node: usize, members: &[(String, String)], call: Call, asked: Moment) {
@@ -67,7 +69,10 @@ impl World {
         agent.awake = true;
         let answer = agent.controller.agree_to_follow(leader, at).map(|(position, promise)| {
             self.nodes[node].promised_to.insert(by, world);
-            self.nodes[node].stored_promise = Some(promise);
+            if self.nodes[node].stored_promise.replace(promise).is_none() {
+                let flushes = self.plan.mutation != Some(Mutation::AnswersBeforeTheFlush);
+                self.nodes[node].promise_flushed_at = if flushes { world } else { world + WRITEBACK };
+            }
             position
         });
         self.log_node(node, || format!("answer to node {} in failsafe mode: {answer:?}", by + 1));

@@ -177,7 +177,7 @@ impl World {
                 self.nodes[node].guards.clear();
                 self.kill_agent(node, u64::MAX);
                 self.kill_server(node, true);
-                self.nodes[node].off = true;
+                self.nodes[node].lose_power(self.now);
                 repair(self, Repair::Power(node));
             }
             Fault::Wipe(node) => self.wipe(node),

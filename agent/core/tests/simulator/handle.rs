@@ -70,7 +70,7 @@ impl World {
             Event::LeaderTimeline { upstream, created, answer } => {
                 self.leader_timeline(node, upstream, created, answer)
             }
-            Event::NoDuplicate => self.inform(node, controller::Event::DuplicateChecked(None)),
+            Event::DuplicateChecked(url, who) => self.inform(node, controller::Event::DuplicateChecked(url, who)),
             Event::Pending => self.inform(node, controller::Event::Pending(Ok(Default::default()))),
             Event::Terminate => self.inform(node, controller::Event::Terminate),
             other => unreachable!("{other:?} does not happen to an agent"),
@@ -82,6 +82,7 @@ impl World {
             None => return,
             Some(ClientEvent::Answer { id, reply }) => return self.answered(node, id, reply),
             Some(ClientEvent::Connected { session, timeout }) => {
+                self.nodes[node].sessions.push(session);
                 let timeout = std::time::Duration::from_millis(timeout);
                 (Vec::new(), controller::Event::Connected { session, timeout })
             }

@@ -41,6 +41,7 @@ mod store_invariants;
 mod succession;
 mod sync_lag;
 mod trace;
+mod twins;
 mod wal;
 mod world;
 mod zookeeper;

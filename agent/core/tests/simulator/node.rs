@@ -39,6 +39,13 @@ pub struct Node {
     pub promised_to: std::collections::BTreeMap<usize, u64>,
     /// The same promise as the agent has stored it (agent: `agent::promise`).
     pub stored_promise: Option<FailsafePromise>,
+    /// When that file is on the disk. A power loss before that removes it.
+    pub promise_flushed_at: u64,
+    /// The sessions that its agents have recorded. They are never flushed.
+    pub sessions: Vec<i64>,
+    /// The other node whose name, and whose `connect_address`, its file has.
+    pub named_as: Option<usize>,
+    pub addressed_as: Option<usize>,
     /// The versions of the sync key and of the configuration in the last binding request to a standby.
     pub bound_by: (i64, i64),
     /// When the agent stopped PostgreSQL because a standby could have taken over, although it did not.
@@ -84,6 +91,10 @@ impl Node {
             jobs: 0,
             promised_to: Default::default(),
             stored_promise: None,
+            promise_flushed_at: 0,
+            sessions: Vec::new(),
+            named_as: None,
+            addressed_as: None,
             bound_by: (0, 0),
             stopped_in_vain: None,
             read_new_sync_key: 0,
@@ -99,6 +110,13 @@ impl Node {
             off: false,
             unguarded_until: 0,
         }
+    }
+
+    /// The agent's files that were not flushed are lost.
+    pub fn lose_power(&mut self, now: u64) {
+        self.off = true;
+        self.sessions.clear();
+        self.stored_promise.take_if(|_| now < self.promise_flushed_at);
     }
 
     /// A PostgreSQL without a lease should have been stopped by now.

@@ -30,10 +30,7 @@ impl World {
         match effect {
             Effect::ReadKeys { .. } => self.ask_zookeeper(node, Purpose::Snapshot { sent: now }, Request::Read),
             Effect::Write { writes, then } => self.write(node, writes.into(), then),
-            Effect::CheckForDuplicate { .. } => {
-                let delay = self.random.delay(1, 20);
-                self.after(delay, target, Event::NoDuplicate);
-            }
+            Effect::CheckForDuplicate { api_url, .. } => self.check_for_duplicate(node, api_url),
             Effect::Observe { asked, limit } => self.take_observation(node, asked.0, limit.as_millis() as u64),
             Effect::Inspect => {
                 let delay = self.random.delay(1, 20);
@@ -135,7 +132,8 @@ impl World {
 
     /// Sends the next write of the list.
     pub fn next_write(&mut self, node: usize, writes: Box<Writes>) {
-        let request = Request::Write { name: self.names[node].clone(), write: writes.now.clone() };
+        self.watch_twin(node, &writes.now);
+        let request = Request::Write { name: self.name_in_file(node).clone(), write: writes.now.clone() };
         self.ask_zookeeper(node, Purpose::Writes(writes), request);
     }
 

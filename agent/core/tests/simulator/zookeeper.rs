@@ -254,10 +254,11 @@ impl ZooKeeper {
                 }
                 free
             }
-            Write::ReclaimLeader { sync, status } => {
+            Write::ReclaimLeader { owner, sync, status } => {
                 let unchanged = (sync.is_none() || keys.sync.as_ref().map(|key| key.version) == *sync)
                     && (status.is_none() || keys.status.as_ref().map(|key| key.version) == *status);
-                let mine = unchanged && keys.leader.as_ref().is_some_and(|old| old.name == name);
+                let is_meant = |old: &LeaderKey| old.name == name && [*owner, session].contains(&old.session);
+                let mine = unchanged && keys.leader.as_ref().is_some_and(is_meant);
                 if mine {
                     keys.leader = Some(leader());
                     keys.sync
@@ -395,7 +396,7 @@ mod tests {
         let sync = |version| Write::Sync { sync: Sync::new("pg1", []), version };
         assert!(write(&mut server, former, Write::AcquireLeader { sync: None, status: None, config: None }));
         assert!(write(&mut server, former, sync(None)));
-        let reclaim = |version| Write::ReclaimLeader { sync: Some(version), status: None };
+        let reclaim = |version| Write::ReclaimLeader { owner: former, sync: Some(version), status: None };
         assert!(!write(&mut server, new, reclaim(1)) && write(&mut server, new, reclaim(0)));
         assert!(!write(&mut server, former, sync(Some(0))) && write(&mut server, new, sync(Some(1))));
         assert_eq!(server.keys.leader.as_ref().map(|leader| leader.session), Some(new));

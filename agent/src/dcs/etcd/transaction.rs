@@ -53,7 +53,8 @@ fn effect(key: &str, transaction: &Value, seen: i64) -> Option<Vec<Value>> {
     ];
     effect.extend(put.get("lease").map(|lease| json!({"key": key, "target": "LEASE", "lease": lease})));
     // A new leader writes the sync key with the same value. Its predecessor must not take that for its own write.
-    effect.extend(compare.iter().filter(|condition| condition["target"] == "LEASE").cloned());
+    effect
+        .extend(compare.iter().filter(|condition| condition["target"] == "LEASE" && condition["key"] != key).cloned());
     Some(effect)
 }
 
@@ -83,6 +84,6 @@ mod tests {
         assert_eq!(targets(&[("a", "MOD"), ("b", "LEASE")], put).unwrap(), ["a MOD", "a VALUE", "b LEASE"]);
         let takeover =
             json!([{"request_put": {"key": "a", "value": "1", "lease": "5"}}, {"request_put": {"key": "b"}}]);
-        assert_eq!(targets(&[("b", "MOD")], takeover).unwrap(), ["a MOD", "a VALUE", "a LEASE"]);
+        assert_eq!(targets(&[("a", "LEASE"), ("b", "MOD")], takeover).unwrap(), ["a MOD", "a VALUE", "a LEASE"]);
     }
 }

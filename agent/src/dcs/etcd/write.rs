@@ -43,7 +43,7 @@ impl Store {
                 self.commit("leader", &compare, puts).await?;
                 self.leads.store(true, Ordering::Relaxed);
             }
-            Write::ReclaimLeader { sync, status } => self.reclaim(*sync, *status).await?,
+            Write::ReclaimLeader { owner, sync, status } => self.reclaim(*owner, *sync, *status).await?,
             Write::TakeOver { leader, sync, config, is_synchronous } => {
                 let compare = [("leader", leader), ("sync", sync), ("config", config)]
                     .map(|(key, at)| self.is_at(key, Some(*at)));
@@ -86,9 +86,10 @@ impl Store {
     }
 
     /// Replaces a leader key that an earlier session of this node owns, and gives the sync key a new version.
-    async fn reclaim(&self, sync: Option<i64>, status: Option<i64>) -> Result<(), Error> {
+    async fn reclaim(&self, owner: i64, sync: Option<i64>, status: Option<i64>) -> Result<(), Error> {
         let value = base64::encode(self.name.as_bytes());
         let mut compare = vec![json!({"key": self.key("leader"), "target": "VALUE", "value": value})];
+        compare.push(json!({"key": self.key("leader"), "target": "LEASE", "lease": owner.to_string()}));
         let mut puts = self.put_owned("leader", &self.name);
         let (key, version) = if sync.is_some() { ("sync", sync) } else { ("status", status) };
         compare.extend(version.map(|version| self.is_at(key, Some(version))));

@@ -33,7 +33,7 @@ impl Store {
             }
             Write::Config { json, version } => self.put("config", json.as_bytes(), *version).await?,
             Write::AcquireLeader { sync, status, config } => self.acquire(*sync, *status, *config).await?,
-            Write::ReclaimLeader { sync, status } => self.reclaim(*sync, *status).await?,
+            Write::ReclaimLeader { owner, sync, status } => self.reclaim(*owner, *sync, *status).await?,
             Write::TakeOver { leader, sync, config, is_synchronous } => {
                 self.take_over(*leader, *sync, *config, &Write::sync_after_takeover(&self.name, *is_synchronous))
                     .await?;
@@ -186,10 +186,10 @@ impl Store {
     }
 
     /// Replaces a leader key that an earlier session of this node created, and gives the sync key a new version.
-    async fn reclaim(&self, sync: Option<i64>, status: Option<i64>) -> Result<(), Error> {
+    async fn reclaim(&self, owner: i64, sync: Option<i64>, status: Option<i64>) -> Result<(), Error> {
         let path = self.paths.key("leader");
         let (data, stat) = self.settle("leader", within(self.client.get(&path)).await)?;
-        if data != self.name.as_bytes() {
+        if data != self.name.as_bytes() || ![owner, self.session()].contains(&stat.owner) {
             return Err(Error::Conflict { key: "leader".into() });
         }
         if stat.owner == self.session() {

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::places::{beside, beside_pgpass, has_writable_parent, is_movable, real, side_file, with_suffix};
 use crate::config::Config;
 use crate::postgres::Error;
+use crate::postgres::durable::flush_name;
 
 const SUFFIX: &str = "labrun";
 const ATTRIBUTE: &str = "user.labrun";
@@ -130,7 +131,7 @@ impl Marker {
         let written = std::fs::write(&fresh, text)
             .and_then(|()| flush(&fresh))
             .and_then(|()| std::fs::rename(&fresh, &path))
-            .and_then(|()| flush_parent(&path));
+            .and_then(|()| flush_name(&path));
         written.map_err(Error::file("write the marker", &path))?;
         remove_attribute(dir)?;
         files(config).iter().filter(|file| **file != path).try_for_each(|file| remove_file(file))
@@ -159,7 +160,7 @@ fn remove_file(path: &Path) -> Result<(), Error> {
         return Ok(());
     }
     let removed = match std::fs::remove_file(path) {
-        Ok(()) => flush_parent(path),
+        Ok(()) => flush_name(path),
         // Its folder has become read-only. An empty file is no marker.
         Err(_) => std::fs::File::create(path).and_then(|file| file.sync_all()),
     };
@@ -168,8 +169,4 @@ fn remove_file(path: &Path) -> Result<(), Error> {
 
 fn flush(path: &Path) -> std::io::Result<()> {
     std::fs::File::open(path)?.sync_all()
-}
-
-fn flush_parent(path: &Path) -> std::io::Result<()> {
-    flush(path.parent().unwrap_or(Path::new("/")))
 }

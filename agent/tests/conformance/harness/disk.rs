@@ -59,11 +59,22 @@ impl SlowDisk {
         node.environment("LD_PRELOAD", library.to_str().unwrap());
         node.environment("LABRUN_DISK_STALLS", sign.to_str().unwrap());
         node.environment("LABRUN_DISK_DELAY", sign.with_extension("delay").to_str().unwrap());
+        node.environment("LABRUN_DISK_FLUSHED", sign.with_extension("flushed").to_str().unwrap());
         SlowDisk(sign)
     }
 
     pub fn delay_writes(&self, milliseconds: u32) {
         std::fs::write(self.0.with_extension("delay"), milliseconds.to_string()).unwrap();
+    }
+
+    pub fn record_flushes(&self) {
+        let record = std::fs::File::create(self.0.with_extension("flushed")).unwrap();
+        record.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666)).unwrap();
+    }
+
+    /// The files and folders that were flushed since then, in their order.
+    pub fn flushed(&self) -> Vec<PathBuf> {
+        std::fs::read_to_string(self.0.with_extension("flushed")).unwrap().lines().map(PathBuf::from).collect()
     }
 
     pub fn stall(&self) {

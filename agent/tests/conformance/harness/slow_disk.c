@@ -1,14 +1,31 @@
 /* A preloaded library that makes every flush wait while the file in LABRUN_DISK_STALLS exists. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+/* Appends the file's path to the file in LABRUN_DISK_FLUSHED, if that exists. */
+static void record(int file) {
+    const char *list = getenv("LABRUN_DISK_FLUSHED");
+    int out = list ? open(list, O_WRONLY | O_APPEND) : -1;
+    char link[32], path[4096] = "";
+    if (out < 0) {
+        return;
+    }
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    if (readlink(link, path, sizeof path - 1) > 0) {
+        dprintf(out, "%s\n", path);
+    }
+    close(out);
+}
 
 int fsync(int file) {
     const char *sign = getenv("LABRUN_DISK_STALLS");
     while (sign && access(sign, F_OK) == 0) {
         usleep(10000);
     }
+    record(file);
     return 0;
 }
 

@@ -82,6 +82,18 @@ pub enum Mutation {
     BreaksItsWord,
     /// A member forgets its promise when its agent is restarted.
     ForgetsItsWord,
+    /// A member answers before its promise is on the disk.
+    AnswersBeforeTheFlush,
+    /// A leader key with a node's name is its own, unless another agent answers at once.
+    TakesItsNameForProof,
+    /// The same for a member key.
+    TakesALiveMemberKey,
+    /// A name is free if only the failsafe key has it.
+    JoinsBesideAFailsafeLeader,
+    /// A leader takes its key back from a session that it did not open.
+    TakesItsKeyBack,
+    /// The sync key applies to whoever has the name now.
+    RacesInAnothersName,
     /// In failsafe mode, a member that does not answer counts as one that has promised.
     TakesSilenceForConsent,
     /// Commits wait for a standby no matter how far it lags behind.

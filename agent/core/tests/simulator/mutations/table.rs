@@ -2,7 +2,9 @@
 
 use super::Mutation;
 use crate::focus::Focus;
-use crate::scenarios::{absences, data, others, requests, restarts, restores, standby, stragglers, takeovers};
+use crate::scenarios::{
+    absences, data, identities, others, requests, restarts, restores, standby, stragglers, takeovers,
+};
 
 impl Mutation {
     /// The focus without which the mutation would rarely matter.
@@ -10,6 +12,13 @@ impl Mutation {
         match self {
             Mutation::NeedsOneVoteLess | Mutation::VotesByAnOldLook | Mutation::VotesUnread => Focus::Votes,
             Mutation::BreaksItsWord | Mutation::ForgetsItsWord | Mutation::TakesSilenceForConsent => Focus::Failsafe,
+            Mutation::AnswersBeforeTheFlush => Focus::Scenario(&identities::POWER_LOSS),
+            Mutation::TakesItsNameForProof => Focus::Scenario(&identities::TWIN_OF_LEADER),
+            Mutation::TakesALiveMemberKey | Mutation::RacesInAnothersName => {
+                Focus::Scenario(&identities::TWIN_OF_STANDBY)
+            }
+            Mutation::JoinsBesideAFailsafeLeader => Focus::Scenario(&identities::TWIN_IN_FAILSAFE),
+            Mutation::TakesItsKeyBack => Focus::Scenario(&identities::KEY_TAKEN),
             Mutation::ForgetsAPromotion => Focus::Promotions,
             Mutation::VotesAcrossTimelines => Focus::Timelines,
             Mutation::WaitsForTheExcluded => Focus::Excluded,
@@ -164,6 +173,12 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TellsNoLastPosition, "bytes behind the last leader", 4086),
         (BreaksItsWord, "accepts writes while", 29),
         (ForgetsItsWord, "accepts writes while", 347),
+        (AnswersBeforeTheFlush, "accepts writes while", 0),
+        (TakesItsNameForProof, "accepts writes while", 0),
+        (TakesALiveMemberKey, "a twin replaces the member key", 0),
+        (JoinsBesideAFailsafeLeader, "a twin joins", 0),
+        (TakesItsKeyBack, "whose key was taken goes on", 0),
+        (RacesInAnothersName, "without the commit acknowledged", 0),
         (TakesSilenceForConsent, "accepts writes while", 7),
         (WaitsForWhoLags, "which lags too far behind", 826),
         (ForgetsAPromotion, "accepts writes while", 427),

@@ -63,6 +63,11 @@ impl Mutation {
             Mutation::ForgetsAPromotion if view.job.is_some_and(|job| job.kind == JobKind::Stop) => {
                 seen.facts.may_be_promoting = false;
             }
+            Mutation::TakesItsNameForProof
+            | Mutation::TakesALiveMemberKey
+            | Mutation::JoinsBesideAFailsafeLeader
+            | Mutation::TakesItsKeyBack => seen.facts.identity = Default::default(),
+            Mutation::RacesInAnothersName => seen.facts.identity.claimed_position = None,
             Mutation::BreaksItsWord => seen.facts.failsafe_promise = None,
             Mutation::VotesAcrossTimelines => {
                 let answers = seen.peers.iter_mut().flat_map(|peers| peers.answers.values_mut()).flatten();

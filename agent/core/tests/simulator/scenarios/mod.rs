@@ -4,6 +4,7 @@
 
 pub mod absences;
 pub mod data;
+pub mod identities;
 pub mod others;
 pub mod requests;
 pub mod restarts;
@@ -47,6 +48,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         requests::ALL,
         others::ALL,
         data::ALL,
+        identities::ALL,
         standby::ALL,
         takeovers::ALL,
     ]

@@ -1,0 +1,257 @@
+//! A name is not an identity: a copied file gives it to a second node. Keys with this node's name are its own only with
+//! evidence. Without it, the node writes no key and starts nothing until they have expired.
+
+use std::time::Duration;
+
+use super::{Decision, Job, JobKind, Process, Server, StopMode, View, lease};
+use crate::clock::Moment;
+use crate::cluster::{Cluster, Lsn};
+use crate::config::SyncMode;
+use crate::exit;
+
+/// The pause between two requests to the address of a claim.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
+/// How many sessions are remembered. The older ones have expired.
+const SESSIONS: usize = 256;
+
+/// What this node knows about who uses its name.
+#[derive(Debug, Clone, Default)]
+pub struct Identity {
+    /// The sessions that are known to be this node's, also those of its former agents.
+    pub sessions: Vec<i64>,
+    /// This process has acted under the name.
+    pub has_used_name: bool,
+    pub claim: Option<Claim>,
+    /// The last address that was asked, who has answered there, and when.
+    pub checked: Option<(String, Responder, Moment)>,
+    /// The WAL position that was last published with a claim. The sync key means a node that has it.
+    pub claimed_position: Option<Lsn>,
+    first_read: Option<Moment>,
+}
+
+/// A key with this node's name that may belong to another node.
+#[derive(Debug, Clone)]
+pub struct Claim {
+    /// `None` for an entry in the failsafe key.
+    session: Option<i64>,
+    api_url: Option<String>,
+    position: Option<Lsn>,
+    has_leader_key: bool,
+}
+
+/// Who answers at an address under this node's name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Responder {
+    ThisAgent,
+    AnotherAgent,
+    Unknown,
+}
+
+impl Identity {
+    pub fn with_sessions(sessions: Vec<i64>) -> Identity {
+        Identity { sessions, ..Identity::default() }
+    }
+
+    pub fn add_session(&mut self, session: i64) {
+        self.sessions.push(session);
+        self.sessions.drain(..self.sessions.len().saturating_sub(SESSIONS));
+    }
+
+    /// Whether another node has taken the leader key in the name that this process was using.
+    pub fn is_displaced(&self) -> bool {
+        self.has_used_name && self.claim.as_ref().is_some_and(|claim| claim.has_leader_key)
+    }
+
+    /// The address to ask now.
+    pub fn address_to_check(&self, now: Moment) -> Option<String> {
+        let is_due = self.checked.as_ref().is_none_or(|(_, _, at)| now >= *at + ASK_AGAIN);
+        self.claim.as_ref().filter(|_| is_due)?.api_url.clone()
+    }
+
+    fn responder(&self, claim: &Claim) -> Responder {
+        let checked = self.checked.as_ref().filter(|(url, ..)| Some(url) == claim.api_url.as_ref());
+        checked.map_or(Responder::Unknown, |(_, responder, _)| *responder)
+    }
+}
+
+impl View {
+    /// Weighs the evidence again. `is_restored`: the store has just gone back, and may have revived old sessions.
+    pub fn learn_identity(&mut self, is_restored: bool, now: Moment) {
+        let Some(cluster) = &self.dcs.cluster else { return };
+        self.facts.identity.first_read.get_or_insert(now);
+        let mut found = claim(self, cluster, now);
+        while let Some(Claim { session: Some(own), .. }) = found.take_if(|it| is_own(self, cluster, it, is_restored)) {
+            self.facts.identity.add_session(own);
+            self.facts.identity.claimed_position = None;
+            found = claim(self, cluster, now);
+        }
+        let identity = &mut self.facts.identity;
+        if let Some(claim) = &found {
+            identity.claimed_position = claim.position.or(identity.claimed_position);
+        } else if identity.has_used_name {
+            identity.checked = None;
+            identity.claimed_position.take_if(|_| self.pg.is_primary() || !cluster.sync().names(&self.me.name));
+        }
+        identity.claim = found;
+    }
+}
+
+fn claim(view: &View, cluster: &Cluster, now: Moment) -> Option<Claim> {
+    let (identity, name) = (&view.facts.identity, &view.me.name);
+    let member = cluster.members.get(name);
+    // A key without a session was written by hand, and would never expire.
+    let is_unknown = |session: i64| session != 0 && !identity.sessions.contains(&session);
+    let by_session = |session, has_leader_key| {
+        let data = member.filter(|member| member.session == session).map(|member| &member.data);
+        let position = data.and_then(|data| data.replay_lsn.or(data.xlog_location));
+        Claim { session: Some(session), api_url: data.map(|data| data.api_url.clone()), position, has_leader_key }
+    };
+    // Whoever has the leader key, or leads without it, has the name.
+    if let Some(leader) = cluster.leader.as_ref().filter(|leader| leader.name == *name) {
+        return is_unknown(leader.session).then(|| by_session(leader.session, true));
+    }
+    if lease::writable(view) {
+        return None;
+    }
+    if let Some(member) = member {
+        return is_unknown(member.session).then(|| by_session(member.session, false));
+    }
+    // In failsafe mode a node can lead, or be bound by a promise, for `ttl` without any key.
+    let is_new = !identity.has_used_name && identity.first_read.is_some_and(|at| now < at + view.settings.ttl);
+    let key =
+        cluster.failsafe.as_ref().filter(|_| is_new && view.settings.failsafe_mode && cluster.leader.is_none())?;
+    Some(Claim { session: None, api_url: Some(key.value.get(name)?.clone()), position: None, has_leader_key: false })
+}
+
+fn is_own(view: &View, cluster: &Cluster, claim: &Claim, is_restored: bool) -> bool {
+    let identity = &view.facts.identity;
+    if identity.has_used_name && claim.has_leader_key {
+        // No former agent acts any more. The address alone proves nothing, because it may be from a copied file.
+        return is_restored && claim.api_url.as_ref().is_none_or(|url| *url == view.me.api_url);
+    }
+    identity.responder(claim) == Responder::ThisAgent
+        || (claim.has_leader_key && runs_the_primary(view, cluster, claim))
+}
+
+/// A copy that somebody has started lacks the leader's newer WAL, and its standbys.
+fn runs_the_primary(view: &View, cluster: &Cluster, claim: &Claim) -> bool {
+    let Some(server) = view.pg.server.as_ref().filter(|server| !server.in_recovery) else { return false };
+    let has_standbys = cluster.members.values().any(|it| it.data.replication_state.as_deref() == Some("streaming"));
+    Some(server.position()) >= claim.position && (!has_standbys || !server.wal_senders.is_empty())
+}
+
+/// Whether the sync key means another node with this name, whose commits this one may lack.
+pub(super) fn lacks_claimed_wal(view: &View, server: &Server) -> bool {
+    view.settings.sync_mode != SyncMode::Off && Some(server.position()) < view.facts.identity.claimed_position
+}
+
+/// What to do while another node may have this node's name.
+pub(super) fn stand_back(view: &View) -> Option<Decision> {
+    let identity = &view.facts.identity;
+    let claim = identity.claim.as_ref()?;
+    let (name, place) = (&view.me.name, claim.api_url.as_deref().unwrap_or("address unknown"));
+    let is_running = identity.responder(claim) == Responder::AnotherAgent;
+    let status = match is_running {
+        true => format!("another node named '{name}' is running ({place}): give each node its own name"),
+        false => format!("another node may be named '{name}' ({place}): waiting until it answers or its lease ends"),
+    };
+    let is_primary = view.pg.server.as_ref().is_some_and(|server| !server.in_recovery);
+    let is_stopping = view.job.is_some_and(|job| job.kind == JobKind::Stop);
+    let is_active = view.pg.process == Process::Up || view.job.is_some();
+    Some(if is_stopping || !(is_running || (is_primary && !view.settings.pause)) {
+        Decision::wait(status).recheck(ASK_AGAIN)
+    } else if is_active && !view.settings.pause {
+        Decision::act(format!("{status}; stopping PostgreSQL"), Job::Stop { mode: StopMode::Immediate })
+    } else {
+        Decision::exit(exit::ALREADY_RUNNING, status)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::{NOW, first, primary, replica};
+    use super::super::{Action, Write, decide, may_report_position};
+    use super::*;
+
+    const STRANGER: i64 = 99;
+    const STOP: Action = Action::Run(Job::Stop { mode: StopMode::Immediate });
+
+    fn keys(view: &mut View) -> &mut Cluster {
+        view.dcs.cluster.as_mut().unwrap()
+    }
+
+    /// An unknown session owns the keys with this node's name.
+    fn claimed(mut view: View) -> View {
+        keys(&mut view).members["pg1"].session = STRANGER;
+        keys(&mut view).leader.iter_mut().filter(|key| key.name == "pg1").for_each(|key| key.session = STRANGER);
+        view
+    }
+
+    fn answered(view: &View, responder: Responder) -> View {
+        let mut view = view.clone();
+        view.facts.identity.checked = Some((view.me.api_url.clone(), responder, NOW));
+        view.learn_identity(false, NOW);
+        view
+    }
+
+    fn reclaims(view: &View) -> bool {
+        matches!(first(view), Action::Write(Write::ReclaimLeader { owner: STRANGER, .. }))
+    }
+
+    #[test]
+    fn a_stopped_primary_needs_the_address_or_a_recorded_session() {
+        let mut view = claimed(primary());
+        view.learn_down();
+        assert_eq!(decide(&answered(&view, Responder::Unknown), NOW).actions, []);
+        assert!(reclaims(&answered(&view, Responder::ThisAgent)));
+        keys(&mut view).members["pg1"].session = STRANGER + 1;
+        assert_eq!(decide(&answered(&view, Responder::ThisAgent), NOW).actions, [], "it is not the leader's address");
+        view.facts.identity.add_session(STRANGER);
+        assert!(reclaims(&answered(&view, Responder::Unknown)));
+    }
+
+    #[test]
+    fn a_running_primary_needs_the_published_wal_and_a_standby() {
+        let mut view = claimed(primary());
+        keys(&mut view).members["pg2"].data.replication_state = Some("streaming".into());
+        assert!(reclaims(&answered(&view, Responder::Unknown)));
+        let mut behind = view.clone();
+        behind.pg.server.as_mut().unwrap().written = Lsn(1);
+        assert_eq!(first(&answered(&behind, Responder::Unknown)), STOP);
+        view.pg.server.as_mut().unwrap().wal_senders.clear();
+        assert_eq!(first(&answered(&view, Responder::Unknown)), STOP);
+        view.settings.pause = true;
+        assert_eq!(decide(&answered(&view, Responder::Unknown), NOW).actions, []);
+    }
+
+    #[test]
+    fn a_leader_whose_key_is_taken_stops_unless_the_key_is_from_a_backup() {
+        let mut view = claimed(primary());
+        view.facts.identity.has_used_name = true;
+        assert_eq!(decide(&answered(&view, Responder::ThisAgent), NOW).actions, [STOP]);
+        view.learn_identity(true, NOW);
+        assert!(reclaims(&view));
+    }
+
+    #[test]
+    fn a_standby_stops_before_it_leaves_its_name_to_another_node() {
+        let mut view = answered(&claimed(replica()), Responder::AnotherAgent);
+        assert_eq!(first(&view), STOP);
+        view.learn_down();
+        assert!(matches!(first(&view), Action::Exit { code: exit::ALREADY_RUNNING, .. }));
+    }
+
+    #[test]
+    fn a_standby_does_not_vote_for_one_that_had_its_name_and_more_wal() {
+        let mut view = claimed(replica());
+        keys(&mut view).leader = None;
+        keys(&mut view).sync.as_mut().unwrap().value.quorum = 1;
+        for (position, votes) in [(1, true), (1 << 40, false)] {
+            keys(&mut view).members["pg1"].data.replay_lsn = Some(Lsn(position));
+            let mut later = answered(&view, Responder::Unknown);
+            keys(&mut later).members.shift_remove("pg1");
+            later.learn_identity(false, NOW);
+            assert_eq!(may_report_position(&later, NOW), votes);
+        }
+    }
+}
