@@ -6,5 +6,6 @@
 mod code;
 mod files;
 mod generated;
+mod messages;
 mod pages;
 mod sources;

@@ -94,6 +94,7 @@ impl Faults {
         let was_running = step.kind == FaultKind::Start && futile::all_have(&spec, is_running, env.world).await;
         let fault = self.plan(spec, target, env).map_err(|error| {
             Trouble::Infra(text!(
+                "сбой не внесён, потому что его не удалось записать в журнал: {error}",
                 "the fault was not injected, because it could not be recorded in the journal: {error}"
             ))
         })?;
@@ -128,7 +129,12 @@ impl Faults {
         for entry in pending.iter().rev().filter(|entry| touches(&entry.spec)) {
             let words = entry.spec.words();
             let done = self.undo(entry, env.world).await;
-            done.map_err(|why| Trouble::Infra(text!("fault `{words}` could not be undone: {why}")))?;
+            done.map_err(|why| {
+                Trouble::Infra(text!(
+                    "не удалось отменить сбой `{words}`: {why}",
+                    "fault `{words}` could not be undone: {why}"
+                ))
+            })?;
             undone.push(words);
         }
         // `on: all` is a cleanup and may find nothing to undo; for a single node this is a mistake.
@@ -295,7 +301,8 @@ async fn resolve_targets(step: &FaultStep, env: &StepEnv<'_>) -> Result<(FaultSp
             spec.nodes.join(", ")
         )));
     }
-    let first = on.into_iter().next().ok_or_else(|| Trouble::NoValue("the step has no target".into()))?;
+    let first =
+        on.into_iter().next().ok_or_else(|| Trouble::NoValue(text!("у шага нет цели", "the step has no target")))?;
     Ok((spec, first))
 }
 

@@ -78,7 +78,11 @@ impl Stability {
         if since.elapsed() >= self.time && self.count >= FEWEST {
             return Answer::Done(());
         }
-        Answer::NotYet(text!("it has been true for {}", exact_seconds(millis(since.elapsed()))))
+        Answer::NotYet(text!(
+            "условие выполняется уже {}",
+            "it has been true for {}",
+            exact_seconds(millis(since.elapsed()))
+        ))
     }
 }
 

@@ -113,7 +113,11 @@ impl Workloads {
     /// Recreates the table on the leader and starts the clients.
     pub async fn start(&self, start: &WorkloadStart, env: &StepEnv<'_>) -> Attempt {
         if self.running().contains(&start.name) {
-            return Err(Trouble::NoValue(text!("workload `{}` is already running", start.name)));
+            return Err(Trouble::NoValue(text!(
+                "нагрузка `{}` уже запущена",
+                "workload `{}` is already running",
+                start.name
+            )));
         }
         if let Some(commands) = &start.commands {
             return Box::pin(self.start_commands(start, commands, env)).await;
@@ -293,7 +297,12 @@ impl Workloads {
             let mut all = self.lock();
             let known = all.keys().cloned().collect::<Vec<_>>().join("`, `");
             let workload = all.get_mut(name);
-            let missing = || Trouble::NoValue(text!("workload `{name}` was not started (started: `{known}`)"));
+            let missing = || {
+                Trouble::NoValue(text!(
+                    "нагрузка `{name}` не запускалась (запускались: `{known}`)",
+                    "workload `{name}` was not started (started: `{known}`)"
+                ))
+            };
             workload.ok_or_else(missing)?.running.take()
         };
         let Some(Running { stop, clients }) = running else { return Ok(()) };
@@ -304,7 +313,7 @@ impl Workloads {
             match client.await {
                 Ok(Ok(())) => {}
                 Ok(Err(why)) => trouble = Some(why),
-                Err(panicked) => trouble = Some(text!("a client failed: {panicked}")),
+                Err(panicked) => trouble = Some(text!("сбой клиента: {panicked}", "a client failed: {panicked}")),
             }
         }
         let at_us = self.recorder.now_us();
@@ -391,7 +400,10 @@ impl Workloads {
     fn judge(&self, name: &str, stored: Option<&[u64]>) -> Attempt {
         let mut all = self.lock();
         let Some(workload) = all.get_mut(name) else {
-            return Err(Trouble::NoValue(text!("workload `{name}` was not started")));
+            return Err(Trouble::NoValue(text!(
+                "нагрузка `{name}` не запускалась",
+                "workload `{name}` was not started"
+            )));
         };
         let record = &workload.record;
         let (ops, fault) = (record.ops(), record.fault());

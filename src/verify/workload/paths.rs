@@ -62,13 +62,16 @@ pub(super) fn resolve(start: &WorkloadStart, deployment: &Deployment) -> Result<
             }
             (other, _) => {
                 return Err(Trouble::NoValue(text!(
+                    "у нагрузки нет пути `{other}` (есть `proxy`, `proxy:ИМЯ`, `pooler`, `direct`, `each`, `entries`)",
                     "`{other}` is not a path of a workload (`proxy`, `proxy:NAME`, `pooler`, `direct`, `each`, `entries`)"
                 )));
             }
         }
     }
     match resolved.is_empty() {
-        true => Err(Trouble::NoValue(text!("workload `{}` has no paths", start.name))),
+        true => {
+            Err(Trouble::NoValue(text!("у нагрузки `{}` нет ни одного пути", "workload `{}` has no paths", start.name)))
+        }
         false => Ok(resolved),
     }
 }

@@ -261,11 +261,10 @@ impl Dial for Sessions {
             return Ok(Box::new(host.open(&credentials, limit).await?));
         }
         let unknown = SocketAddr::from(([0, 0, 0, 0], 0));
-        let (address, database) = self
-            .addresses
-            .get(node)
-            .copied()
-            .ok_or_else(|| SqlError::Broken { address: unknown, why: text!("there is no node `{node}`") })?;
+        let (address, database) = self.addresses.get(node).copied().ok_or_else(|| SqlError::Broken {
+            address: unknown,
+            why: text!("узла `{node}` нет", "there is no node `{node}`"),
+        })?;
         Ok(Box::new(match database {
             Some(database) => Sql::connect_to((address, database), &credentials, limit).await?,
             None => Sql::connect(address, &credentials, limit).await?,

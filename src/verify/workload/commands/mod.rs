@@ -91,7 +91,15 @@ impl Commands {
     pub async fn list(&self, world: &dyn World) -> Result<(Option<String>, Vec<u64>), Trouble> {
         let (to, output) = self.run("list", &self.written.list, world).await?;
         let ids = outcome::ids(&output);
-        Ok((to, ids.map_err(|line| Trouble::NoValue(text!("`list` must print only ids, but it printed `{line}`")))?))
+        Ok((
+            to,
+            ids.map_err(|line| {
+                Trouble::NoValue(text!(
+                    "`list` должна выводить только идентификаторы, а вывела `{line}`",
+                    "`list` must print only ids, but it printed `{line}`"
+                ))
+            })?,
+        ))
     }
 
     async fn run(
@@ -110,9 +118,15 @@ impl Commands {
         };
         let program = argv.first().map_or("", String::as_str);
         match (ran.start_error(), exec::failure(&ran)) {
-            (Some(why), _) => Err(Trouble::NoValue(text!("the command `{program}` could not be run on {on}: {why}"))),
+            (Some(why), _) => Err(Trouble::NoValue(text!(
+                "не удалось запустить команду `{program}` на {on}: {why}",
+                "the command `{program}` could not be run on {on}: {why}"
+            ))),
             (_, Some(why)) => Err(Trouble::NotThere(and(command, ": ", &why))),
-            _ if ran.left_out.0 > 0 => Err(Trouble::NoValue(text!("the output of `{key}` is too long to be read"))),
+            _ if ran.left_out.0 > 0 => Err(Trouble::NoValue(text!(
+                "вывод `{key}` слишком длинный, чтобы его прочитать",
+                "the output of `{key}` is too long to be read"
+            ))),
             _ => Ok((to, ran.stdout)),
         }
     }
