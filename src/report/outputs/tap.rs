@@ -1,4 +1,5 @@
-//! The Test Anything Protocol, version 14: a line for each check, and a YAML block if it did not pass.
+//! The Test Anything Protocol, version 13: a line for each check, and a YAML block if it did not pass. Perl's `prove`
+//! fails a run that names a later version.
 
 use super::{checks, line};
 use labrun_lab::model::Lang;
@@ -6,7 +7,7 @@ use labrun_record::{CheckResult, Run, Verdict};
 
 /// The run as TAP.
 pub fn tap(run: &Run, lang: Lang) -> String {
-    let mut text = format!("TAP version 14\n1..{}\n", checks(run).count());
+    let mut text = format!("TAP version 13\n1..{}\n", checks(run).count());
     for (number, (part, check)) in (1..).zip(checks(run)) {
         let ok = if matches!(check.verdict, Verdict::Pass | Verdict::Skipped) { "ok" } else { "not ok" };
         text.push_str(&format!("{ok} {number} - {part}/{}", check.id));
@@ -35,7 +36,7 @@ mod tests {
     #[test]
     fn only_passed_and_skipped_checks_are_ok() {
         insta::assert_snapshot!(tap(&example::run(), Lang::En), @r##"
-        TAP version 14
+        TAP version 13
         1..5
         ok 1 - part/check-pass
         not ok 2 - part/check-fail
