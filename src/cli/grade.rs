@@ -25,7 +25,7 @@ use labrun_verify::cancellation;
 /// Results that exist already are kept, so an interrupted call can be repeated.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The folder or archive with the submissions, as downloaded from Moodle, Canvas, Gradescope or GitHub Classroom.
+    /// The folder or archive with the submissions, as downloaded from Moodle, Canvas, Gradescope or Classroom 50.
     #[arg(value_name = "SUBMISSIONS", required_unless_present = "merge")]
     submissions: Option<PathBuf>,
     /// The lab that students have [default: ha-postgres]

@@ -17,8 +17,8 @@ pub enum GradeError {
     /// The submissions cannot be found.
     #[error("{}", localized!("не удалось прочитать работы: {}", "cannot read the submissions: {}", .0))]
     #[diagnostic(code(LR0901), help("{}", localized!(
-        "укажите папку или архив, который скачан из Moodle, Canvas, Gradescope или GitHub Classroom",
-        "use the folder or archive that you downloaded from Moodle, Canvas, Gradescope or GitHub Classroom")))]
+        "укажите папку или архив, который скачан из Moodle, Canvas, Gradescope или Classroom 50",
+        "use the folder or archive that you downloaded from Moodle, Canvas, Gradescope or Classroom 50")))]
     Submissions(#[from] FindError),
     /// There are none.
     #[error("{}", localized!("в {} нет ни одной работы", "there are no submissions in {}", .0.display()))]

@@ -27,7 +27,7 @@ pub enum Identity {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         members: Vec<Member>,
     },
-    /// GitHub Classroom: `lab-1-submissions/lab-1-ivanova`.
+    /// Classroom 50: `db-lab1_submissions_TIME/db-lab1-ivanova`. GitHub Classroom: `lab-1-submissions/lab-1-ivanova`.
     Github {
         /// The student's login.
         login: String,
@@ -66,7 +66,7 @@ pub struct Named {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Naming {
     is_canvas: bool,
-    /// The prefix of all repositories of GitHub Classroom.
+    /// The prefix of all repositories from GitHub.
     assignment: Option<String>,
 }
 
@@ -75,9 +75,11 @@ impl Naming {
     /// them must.
     pub fn of(folder: &str, entries: &[String]) -> Naming {
         let of_canvas = entries.iter().filter(|entry| canvas(entry).is_some()).count();
+        let repositories: Vec<_> = entries.iter().filter(|entry| *entry != "scores.csv").collect();
         let of_classroom =
-            |prefix: &String| !entries.is_empty() && entries.iter().all(|entry| entry.starts_with(prefix));
-        let assignment = folder.strip_suffix("-submissions").map(|name| format!("{name}-")).filter(of_classroom);
+            |prefix: &String| !repositories.is_empty() && repositories.iter().all(|entry| entry.starts_with(prefix));
+        let name = folder.strip_suffix("-submissions").or_else(|| Some(folder.rsplit_once("_submissions_")?.0));
+        let assignment = name.map(|name| format!("{name}-")).filter(of_classroom);
         Naming { is_canvas: of_canvas > 0 && of_canvas * 2 >= entries.len(), assignment }
     }
 
@@ -212,6 +214,13 @@ mod tests {
         let read = read("lab-1-submissions", &["lab-1-ivanova", "lab-1-petrov-b"]);
         assert_eq!(read[1].identity, Identity::Github { login: "petrov-b".to_owned() });
         assert_eq!(read[1].student, "petrov-b");
+    }
+
+    #[test]
+    fn repositories_of_classroom_50_contain_the_login() {
+        let read = read("db-lab1_submissions_2027_01_15_T_10_00_00", &["db-lab1-petrov-b", "scores.csv"]);
+        assert_eq!(read[0].identity, Identity::Github { login: "petrov-b".to_owned() });
+        assert_eq!(read[1].identity, Identity::Name);
     }
 
     #[test]
