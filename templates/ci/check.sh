@@ -4,6 +4,12 @@
 set -eu
 cd "$(dirname "$0")/.."
 
+# Exit code 1 would mean fewer points.
+unavailable() {
+    echo "The archive in LABRUN_IMAGE cannot be $1, so nothing was checked. Ask your instructor for the variable's value." >&2
+    exit 4
+}
+
 image=labrun
 case ${LABRUN_IMAGE:-} in
 '')
@@ -12,8 +18,14 @@ case ${LABRUN_IMAGE:-} in
         exit 4
     fi
     ;;
-http://* | https://*) wget -q -O - "$LABRUN_IMAGE" | docker load ;;
-*.tar | *.tar.gz) docker load --input "$LABRUN_IMAGE" ;;
+http://* | https://*)
+    archive=$(mktemp)
+    trap 'rm -f "$archive"' EXIT
+    wget -q -O "$archive" "$LABRUN_IMAGE" || unavailable downloaded
+    docker load --input "$archive" || unavailable loaded
+    rm "$archive"
+    ;;
+*.tar | *.tar.gz) docker load --input "$LABRUN_IMAGE" || unavailable loaded ;;
 *) image=$LABRUN_IMAGE ;;
 esac
 
