@@ -29,14 +29,6 @@ pub fn schedule(given: Option<&str>, force: bool, question: &str) -> Result<Opti
     if text.is_empty() || text == "now" {
         return Ok(None);
     }
-
-    #[test]
-    fn a_named_zone_is_obeyed_or_refused() {
-        let parsed = |text| parse(text, TimeZone::fixed(jiff::tz::offset(7)));
-        assert_eq!(parsed("2199-01-01T10:00[Asia/Tokyo]").as_deref(), Some("2199-01-01T10:00:00+09:00"));
-        assert_eq!(parsed("2199-01-01T10:00+03[Asia/Tokyo]"), None);
-        assert_eq!(parsed("2199-01-01T10:00[Asia/Nowhere]"), None);
-    }
     parse(&text, TimeZone::system()).map(Some).ok_or_else(|| {
         Error::Refused(format!(
             "Unable to parse scheduled timestamp ({text}). It should be in an unambiguous format (e.g. ISO 8601)"
@@ -69,5 +61,13 @@ mod tests {
         assert_eq!(parsed("2199-01-01 10:00 +03").as_deref(), Some("2199-01-01T10:00:00+03:00"));
         assert_eq!(parsed("2199-01-01 10:00:00.5 UTC").as_deref(), Some("2199-01-01T10:00:00.500000+00:00"));
         assert_eq!(parsed("tomorrow"), None);
+    }
+
+    #[test]
+    fn a_named_zone_is_obeyed_or_refused() {
+        let parsed = |text| parse(text, TimeZone::fixed(jiff::tz::offset(7)));
+        assert_eq!(parsed("2199-01-01T10:00[Asia/Tokyo]").as_deref(), Some("2199-01-01T10:00:00+09:00"));
+        assert_eq!(parsed("2199-01-01T10:00+03[Asia/Tokyo]"), None);
+        assert_eq!(parsed("2199-01-01T10:00[Asia/Nowhere]"), None);
     }
 }
