@@ -7,15 +7,19 @@ use super::durable;
 use crate::config::Parameters;
 
 /// As in docs/operators/versions.md.
-const TESTED: [u32; 4] = [15, 17, 18, 19];
+const TESTED: std::ops::RangeInclusive<u32> = 13..=19;
 
 /// Warns once. `version` is 150020 for 15.20.
 pub(super) fn warn_if_untested(version: u32) {
     static LAST: AtomicU32 = AtomicU32::new(0);
     let major = version / 10_000;
-    if LAST.swap(major, Ordering::Relaxed) != major && !TESTED.contains(&major) {
+    if is_new_and_untested(major, &LAST) {
         tracing::warn!("this agent was not tested with PostgreSQL {major}: try a switchover before you rely on it");
     }
+}
+
+fn is_new_and_untested(major: u32, last: &AtomicU32) -> bool {
+    last.swap(major, Ordering::Relaxed) != major && !TESTED.contains(&major)
 }
 
 /// Adds the defaults that differ between versions. The version is read each time, because an upgrade replaces the data.
@@ -30,6 +34,12 @@ pub(super) fn with_defaults(parameters: &Parameters, data_dir: &Path) -> Paramet
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_untested_version_is_reported_once() {
+        let last = AtomicU32::new(0);
+        assert_eq!([19, 20, 20].map(|major| is_new_and_untested(major, &last)), [false, true, false]);
+    }
 
     #[test]
     fn the_default_follows_the_data_directory_and_a_configured_value_stays() {
