@@ -207,7 +207,7 @@ fn bound() -> View {
     let cluster = view.dcs.cluster.as_mut().unwrap();
     (cluster.leader, cluster.members["pg2"].data.role) = (None, "primary".into());
     view.peers = Some(Peers { asked: NOW, answers: [("pg2".to_string(), None)].into_iter().collect() });
-    let leader = Call { name: "pg2".into(), ..Call::default() };
+    let leader = Call { name: "pg2".into(), api_url: "http://127.0.1.2:8008/patroni".into(), ..Call::default() };
     view.facts.failsafe_promise = Some(FailsafePromise { at: NOW, leader });
     view
 }
@@ -241,7 +241,10 @@ fn a_former_leader_that_steps_down_does_not_end_the_promise_to_another_one() {
     let mut view = bound();
     add_member(&mut view, "pg3", "127.0.1.3");
     let later = NOW + Duration::from_secs(5);
-    view.learn_promise(FailsafePromise { at: later, leader: Call { name: "pg3".into(), ..Call::default() } });
+    view.learn_promise(FailsafePromise {
+        at: later,
+        leader: Call { name: "pg3".into(), api_url: "http://127.0.1.3:8008/patroni".into(), ..Call::default() },
+    });
     view.dcs.cluster.as_mut().unwrap().members["pg3"].data.role = "demoted".into();
     let is_excluded = |at| why_excluded(&view, view.dcs.cluster.as_ref().unwrap(), at).is_some();
     assert!(is_excluded(later) && !is_excluded(NOW + view.settings.ttl));

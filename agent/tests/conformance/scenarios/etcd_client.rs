@@ -46,8 +46,17 @@ pub async fn etcd_writes(stage: &Stage) {
 
     // A restarted agent takes its keys over. What its former session sends later is rejected or has no effect.
     let again = open("pg1").await;
-    assert!(other.is_refused(Write::ReclaimLeader { sync: Some(version), status: None }).await);
-    again.store.write(&Write::ReclaimLeader { sync: Some(version), status: None }).await.unwrap();
+    assert!(other.is_refused(Write::ReclaimLeader { owner: leader.session, sync: Some(version), status: None }).await);
+    assert!(
+        again
+            .is_refused(Write::ReclaimLeader { owner: other.store.session(), sync: Some(version), status: None })
+            .await
+    );
+    again
+        .store
+        .write(&Write::ReclaimLeader { owner: leader.session, sync: Some(version), status: None })
+        .await
+        .unwrap();
     let config = Write::Config { json: "{}".into(), version: None };
     assert!(one.is_refused(config.clone()).await && !other.is_refused(config).await);
     one.store.write(&Write::ReleaseLeader).await.unwrap();

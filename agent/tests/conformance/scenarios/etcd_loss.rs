@@ -66,7 +66,11 @@ pub async fn etcd_answer_is_lost(stage: &Stage) {
         .await
         .unwrap();
     let former = version("sync").await;
-    second.store.write(&Write::ReclaimLeader { sync: Some(former), status: None }).await.unwrap();
+    second
+        .store
+        .write(&Write::ReclaimLeader { owner: first.store.session(), sync: Some(former), status: None })
+        .await
+        .unwrap();
     assert!(first.is_refused(Write::Sync { sync, version: Some(former) }).await);
 
     let (successor, rival) = (open(&hosts, "pg2").await, open(&hosts, "pg3").await);

@@ -58,8 +58,9 @@ async fn works(server: &impl ToString) {
 
     // A restarted agent takes its keys over. What its former session sends later is rejected or has no effect.
     let again = Session::open(settings(server, "secret"), "pg1").await;
-    assert!(other.is_refused(Write::ReclaimLeader { sync: Some(1), status: None }).await);
-    again.store.write(&Write::ReclaimLeader { sync: Some(1), status: None }).await.unwrap();
+    assert!(other.is_refused(Write::ReclaimLeader { owner: leader.session, sync: Some(1), status: None }).await);
+    assert!(again.is_refused(Write::ReclaimLeader { owner: other.store.session(), sync: Some(1), status: None }).await);
+    again.store.write(&Write::ReclaimLeader { owner: leader.session, sync: Some(1), status: None }).await.unwrap();
     again.store.write(&Write::Member(Box::default())).await.unwrap();
     assert!(one.is_refused(sync(Some(1))).await && !one.is_refused(Write::ReleaseLeader).await);
     let taken = other.store.snapshot(vec!["pg1".into()], false).await.unwrap().cluster;
@@ -110,7 +111,7 @@ pub async fn zookeeper_new_session(stage: &Stage) {
     // The former session is not affected: its key still exists, and can be taken over.
     let key = new.snapshot(Vec::new(), false).await.unwrap().cluster.leader.unwrap();
     assert_eq!(key.session, session.store.session());
-    new.write(&Write::ReclaimLeader { sync: None, status: None }).await.unwrap();
+    new.write(&Write::ReclaimLeader { owner: key.session, sync: None, status: None }).await.unwrap();
     assert_eq!(new.snapshot(Vec::new(), true).await.unwrap().cluster.leader.unwrap().session, new.session());
     // A write that was meant for a deleted sync key does not match the new one.
     let sync = |version| Write::Sync { sync: Sync::new("pg1", []), version: Some(version) };
