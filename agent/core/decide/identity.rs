@@ -26,6 +26,8 @@ pub struct Identity {
     pub checked: Option<(String, Responder, Moment)>,
     /// The WAL position that was last published with a claim. The sync key means a node that has it.
     pub claimed_position: Option<Lsn>,
+    /// A claim was never answered, and there has been no leader key since. Its node may lead in failsafe mode.
+    pub has_unanswered_claim: bool,
     first_read: Option<Moment>,
 }
 
@@ -88,8 +90,10 @@ impl View {
         let identity = &mut self.facts.identity;
         if let Some(claim) = &found {
             identity.claimed_position = claim.position.or(identity.claimed_position);
+            identity.has_unanswered_claim |= identity.checked.is_some();
         } else if identity.has_used_name {
             identity.checked = None;
+            identity.has_unanswered_claim &= cluster.leader.is_none();
             identity.claimed_position.take_if(|_| self.pg.is_primary() || !cluster.sync().names(&self.me.name));
         }
         identity.claim = found;
@@ -143,6 +147,15 @@ fn runs_the_primary(view: &View, cluster: &Cluster, claim: &Claim) -> bool {
 /// Whether the sync key means another node with this name, whose commits this one may lack.
 pub(super) fn lacks_claimed_wal(view: &View, server: &Server) -> bool {
     view.settings.sync_mode != SyncMode::Off && Some(server.position()) < view.facts.identity.claimed_position
+}
+
+/// Whether the member key must wait. With the name and the address of a leader in failsafe mode, it would tell the members
+/// that this leader has stepped down. In a leader race they ask that address even without the key.
+pub(super) fn must_not_publish(view: &View) -> bool {
+    let leaderless = view.dcs.cluster.as_ref().filter(|it| it.leader.is_none() && view.settings.failsafe_mode);
+    let address = leaderless.and_then(|cluster| cluster.failsafe.as_ref()?.value.get(&view.me.name));
+    let identity = &view.facts.identity;
+    identity.claim.is_some() || (identity.has_unanswered_claim && address == Some(&view.me.api_url))
 }
 
 /// What to do while another node may have this node's name.

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, MemberData, MemberRole, PATRONI_VERSION, PgState, 
 
 /// Adds the writes of the member key and the status key that are due.
 pub(super) fn add(view: &View, now: Moment, decision: &mut Decision) {
-    if view.facts.identity.claim.is_some() {
+    if super::identity::must_not_publish(view) {
         return;
     }
     let ends = decision.actions.iter().any(|action| matches!(action, Action::Exit { .. }));

@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn liveness_excludes_the_session_that_asks() {
         let (mut leader, _) = pair();
-        leader.facts.identity.add_session(0x1f);
+        leader.dcs.session = Some(0x1f);
         let code = |query: &str| answer("GET", "/liveness", query, &leader, "golden", clock::now()).code;
         assert_eq!((code("not=1f"), code("not=1e"), code("")), (508, 200, 200));
     }

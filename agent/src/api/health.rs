@@ -126,7 +126,7 @@ impl Health<'_> {
     /// the member key may belong to the starting agent itself.
     pub fn is_excluded(&self, query: &Query) -> bool {
         let asking = query.get("not").and_then(|session| u64::from_str_radix(session, 16).ok());
-        asking.is_some_and(|session| self.view.facts.identity.sessions.contains(&(session as i64)))
+        self.view.dcs.session.iter().chain(&self.view.dcs.former_sessions).any(|own| Some(*own as u64) == asking)
     }
 
     /// Whether the node is ready: it is the leader, or it is streaming and its lag is within the limit.

@@ -144,6 +144,7 @@ fn parse(body: &[u8], arrived: Moment) -> Peer {
         may_lead: data.may_lead() && !watchdog_failed,
         priority: data.failover_priority(),
         lacks_the_store: status["dcs_unreachable"] == true,
+        is_in_failsafe: status["failsafe_mode_is_active"] == true,
         // The answer was given before it arrived, so the silence has not begun later than this.
         silence: silence["ms"]
             .as_u64()

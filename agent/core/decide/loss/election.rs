@@ -130,6 +130,7 @@ fn own_answer(view: &View, server: &Server) -> Peer {
         may_lead: view.may_lead() && !view.watchdog.unusable,
         priority: MemberData { tags: view.me.tags.clone(), ..MemberData::default() }.failover_priority(),
         lacks_the_store: false,
+        is_in_failsafe: false,
         silence: None,
     }
 }

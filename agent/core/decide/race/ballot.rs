@@ -49,6 +49,10 @@ pub(super) fn count(
     if let Some((name, _)) = alive {
         return Verdict::Defer(format!("Primary ({name}) is still alive"));
     }
+    let bound = answers.iter().find(|(_, peer)| peer.is_in_failsafe);
+    if let Some((name, _)) = bound.filter(|_| view.facts.identity.has_unanswered_claim) {
+        return Verdict::Defer(format!("{name} follows a leader in failsafe mode, which may have this node's name"));
+    }
     let request = failover::in_a_race(view, cluster, now);
     let candidate = request.and_then(|request| request.candidate.as_deref());
     let named = candidate == Some(&view.me.name);

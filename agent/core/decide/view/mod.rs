@@ -144,6 +144,8 @@ pub struct Peer {
     pub priority: i64,
     /// Its agent cannot reach the store, and so cannot acquire the lease. Patroni does not tell.
     pub lacks_the_store: bool,
+    /// It leads in failsafe mode, or has promised to follow a node that does.
+    pub is_in_failsafe: bool,
     /// It no longer gets the leader's requests to wait.
     pub silence: Option<Silence>,
 }

@@ -126,6 +126,7 @@ impl World {
             may_lead: data.may_lead(),
             priority: data.failover_priority(),
             lacks_the_store: !agent.view().dcs.reachable,
+            is_in_failsafe: decide::failsafe::is_active(agent.view(), now),
             // `since` is the length of the silence until the answer arrives.
             silence: takeover::silence(agent.view(), now).map(|it| Silence { since: Moment(now.0 - it.since.0), ..it }),
         };

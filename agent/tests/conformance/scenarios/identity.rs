@@ -83,7 +83,7 @@ pub async fn leader_key_taken_by_a_twin(stage: &Stage) {
     leader.signal(Signal::SIGCONT);
     until("the leader stops PostgreSQL", async || {
         assert_eq!(owner(&cluster, "leader").await, theirs, "the key has changed hands again");
-        ensure(leader.postmaster().is_none(), || "it runs".into())
+        ensure(leader.value("select 1").await.is_err(), || "it runs".into())
     })
     .await;
     leader.logs("a session that this agent did not open has the leader key", 1).await;

@@ -90,6 +90,8 @@ pub enum Mutation {
     TakesALiveMemberKey,
     /// A name is free if only the failsafe key has it.
     JoinsBesideAFailsafeLeader,
+    /// After `ttl` without an answer from that node, it cannot be the leader.
+    OutwaitsAFailsafeLeader,
     /// A leader takes its key back from a session that it did not open.
     TakesItsKeyBack,
     /// The sync key applies to whoever has the name now.

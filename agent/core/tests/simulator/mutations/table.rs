@@ -17,7 +17,9 @@ impl Mutation {
             Mutation::TakesALiveMemberKey | Mutation::RacesInAnothersName => {
                 Focus::Scenario(&identities::TWIN_OF_STANDBY)
             }
-            Mutation::JoinsBesideAFailsafeLeader => Focus::Scenario(&identities::TWIN_IN_FAILSAFE),
+            Mutation::JoinsBesideAFailsafeLeader | Mutation::OutwaitsAFailsafeLeader => {
+                Focus::Scenario(&identities::TWIN_IN_FAILSAFE)
+            }
             Mutation::TakesItsKeyBack => Focus::Scenario(&identities::KEY_TAKEN),
             Mutation::ForgetsAPromotion => Focus::Promotions,
             Mutation::VotesAcrossTimelines => Focus::Timelines,
@@ -177,6 +179,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesItsNameForProof, "accepts writes while", 0),
         (TakesALiveMemberKey, "a twin replaces the member key", 0),
         (JoinsBesideAFailsafeLeader, "a twin joins", 0),
+        (OutwaitsAFailsafeLeader, "accepts writes while", 1397),
         (TakesItsKeyBack, "whose key was taken goes on", 0),
         (RacesInAnothersName, "without the commit acknowledged", 0),
         (TakesSilenceForConsent, "accepts writes while", 7),

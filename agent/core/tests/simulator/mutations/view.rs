@@ -67,6 +67,7 @@ impl Mutation {
             | Mutation::TakesALiveMemberKey
             | Mutation::JoinsBesideAFailsafeLeader
             | Mutation::TakesItsKeyBack => seen.facts.identity = Default::default(),
+            Mutation::OutwaitsAFailsafeLeader => seen.facts.identity.has_unanswered_claim = false,
             Mutation::RacesInAnothersName => seen.facts.identity.claimed_position = None,
             Mutation::BreaksItsWord => seen.facts.failsafe_promise = None,
             Mutation::VotesAcrossTimelines => {
