@@ -92,8 +92,8 @@ impl View {
             identity.claimed_position = claim.position.or(identity.claimed_position);
             identity.has_unanswered_claim |= identity.checked.is_some();
         } else if identity.has_used_name {
-            identity.checked = None;
-            identity.has_unanswered_claim &= cluster.leader.is_none();
+            let is_answered = matches!(identity.checked.take(), Some((_, Responder::ThisAgent, _)));
+            identity.has_unanswered_claim &= cluster.leader.is_none() && !is_answered;
             identity.claimed_position.take_if(|_| self.pg.is_primary() || !cluster.sync().names(&self.me.name));
         }
         identity.claim = found;

@@ -60,6 +60,11 @@ pub(super) fn count(
     if named && failover::is_forced(cluster, &view.me.name) {
         return Verdict::Lead("this node is the requested candidate".into());
     }
+    // Such a leader needs the promise of every member, so one answer rules it out. Silence does not.
+    if view.settings.failsafe_mode && view.facts.identity.has_unanswered_claim && answers.is_empty() {
+        let why = "another node with this name may lead in failsafe mode; if not, use `labrun-agent ctl failover`";
+        return Verdict::Defer(why.into());
+    }
     let sync = sync_in_force(view, cluster);
     if !named {
         // A member that may not become the leader, because of its timeline or the failsafe key, is not waited for.

@@ -179,7 +179,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TakesItsNameForProof, "accepts writes while", 0),
         (TakesALiveMemberKey, "a twin replaces the member key", 0),
         (JoinsBesideAFailsafeLeader, "a twin joins", 0),
-        (OutwaitsAFailsafeLeader, "accepts writes while", 1397),
+        (OutwaitsAFailsafeLeader, "accepts writes while", 0),
         (TakesItsKeyBack, "whose key was taken goes on", 0),
         (RacesInAnothersName, "without the commit acknowledged", 0),
         (TakesSilenceForConsent, "accepts writes while", 7),

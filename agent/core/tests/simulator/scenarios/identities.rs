@@ -67,11 +67,14 @@ pub const TWIN_IN_FAILSAFE: Scenario = Scenario {
         script.inject(Fault::FreezeAgent(leader)).repair(Repair::Power(other)).wait(0, 4000);
         let has_joined = move |world: &World| world.zookeeper.keys.members.contains_key(&world.names[leader]);
         script.repair(Repair::Agent(leader)).forbid(60_000, has_joined, "a twin joins in the name of the leader");
-        // Now only the standby can tell it about the leader. It has more WAL, so it would win a race.
+        // Now at most the standby can tell it about the leader. It has more WAL, so it would win a race.
         script.inject(Fault::KillNode(other)).inject(Fault::CutBoth(leader, other)).act(move |world| {
             world.nodes[other].data = world.nodes[standby].data.clone();
             world.nodes[other].data.tip = world.wal.append(world.nodes[other].data.tip, 1 << 28);
         });
+        if script.random.one_in(2) {
+            script.inject(Fault::CutBoth(standby, other));
+        }
         script.repair(Repair::Power(other)).wait(60_000, 70_000);
         remove_twin(script, other);
     },
