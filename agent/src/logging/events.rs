@@ -11,9 +11,6 @@ use tracing::{Event, Level, Metadata, Subscriber};
 
 use super::line::Record;
 
-/// The first name also covers labrun_agent_core.
-const OWN_CRATES: [&str; 3] = ["labrun_agent", "labrun_etcd", "labrun_supervise"];
-
 static LEVEL: RwLock<Level> = RwLock::new(Level::INFO);
 
 pub(super) fn set_level(level: Level) {
@@ -22,7 +19,7 @@ pub(super) fn set_level(level: Level) {
 
 /// Of libraries, only errors are logged.
 fn is_wanted(target: &str, level: Level, wanted: Level) -> bool {
-    level <= if OWN_CRATES.iter().any(|name| target.starts_with(name)) { wanted } else { Level::ERROR }
+    level <= if target.starts_with("labrun_") { wanted } else { Level::ERROR }
 }
 
 /// A message can quote a key of the store or a request, which must not control the operator's terminal.
