@@ -25,6 +25,8 @@ pub enum Obstacle {
     NoConnection,
     /// The agent's queries wait.
     DelayedQuery,
+    /// A standby does not get to the end of its WAL, and so does not connect either.
+    SlowReplay,
 }
 
 /// The obstacles in one run of PostgreSQL.
@@ -102,6 +104,7 @@ impl World {
         let observing = self.nodes[node].agent.as_ref().and_then(|agent| agent.observing);
         match event {
             Event::ShutDown if self.has(node, Obstacle::StuckSession) => {}
+            Event::Replayed(_) | Event::Connect if self.has(node, Obstacle::SlowReplay) => {}
             Event::StopWaiting
                 if phase == (Phase::Stopping { primary: true }) && self.has(node, Obstacle::HungArchiver) =>
             {

@@ -37,7 +37,14 @@ impl Mutation {
             Mutation::NeedsACandidateWithoutLag if leads && primary && seen.job.is_none() => {
                 cluster.status.iter_mut().for_each(|status| status.value.optime = Lsn(u64::MAX));
             }
-            Mutation::StopsForAnOutdatedCandidate if leads => settings.check_timeline = false,
+            Mutation::StopsForAnOutdatedCandidate if leads && cluster.failover().is_some() => {
+                settings.check_timeline = false;
+                // It would also be refused because it does not stream.
+                for member in cluster.members.values_mut().filter(|member| member.data.replication_state.is_none()) {
+                    member.data.tags.insert("replicatefrom".into(), "another".into());
+                    member.data.replication_state = Some("streaming".into());
+                }
+            }
             _ => {}
         }
     }

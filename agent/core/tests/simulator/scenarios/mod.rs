@@ -4,6 +4,7 @@
 
 pub mod absences;
 pub mod data;
+pub mod elections;
 pub mod identities;
 pub mod others;
 pub mod requests;
@@ -48,6 +49,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         requests::ALL,
         others::ALL,
         data::ALL,
+        elections::ALL,
         identities::ALL,
         standby::ALL,
         takeovers::ALL,
