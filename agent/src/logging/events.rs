@@ -78,6 +78,7 @@ mod tests {
     #[test]
     fn the_level_applies_to_our_crates_and_libraries_log_only_errors() {
         assert!(is_wanted("labrun_agent_core::controller", Level::INFO, Level::INFO));
+        assert!(is_wanted("labrun_formats::config", Level::WARN, Level::INFO));
         assert!(!is_wanted("labrun_etcd::client", Level::INFO, Level::WARN));
         assert!(is_wanted("hyper", Level::ERROR, Level::DEBUG) && !is_wanted("hyper", Level::WARN, Level::DEBUG));
     }

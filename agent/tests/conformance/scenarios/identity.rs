@@ -123,16 +123,25 @@ pub async fn leader_returns_with_evidence(stage: &Stage) {
     returns().await;
 }
 
-/// A node that cannot show who it is leads again after its lease, also if the sync key and the failsafe key name no other.
+/// A node that cannot show who it is leads again after its lease. In failsafe mode, a lone one needs a manual failover.
 pub async fn leader_returns_without_evidence(stage: &Stage) {
-    let cluster = stage.cluster(1).dcs(json!({"synchronous_mode": true, "failsafe_mode": true})).started().await;
+    let cluster = stage.cluster(1).dcs(json!({"synchronous_mode": true})).started().await;
     let (node, writer) = (&cluster[0], cluster.writer(0).await);
-    node.kill();
-    forget_sessions(node);
-    move_rest_api(node, 8009);
-    node.start();
+    let returns = |port| {
+        node.kill();
+        forget_sessions(node);
+        move_rest_api(node, port);
+        node.start();
+    };
+    returns(8009);
     node.logs(WAITS, 1).await;
     within(Duration::from_secs(120), "it leads again", async || node.is_primary().await).await;
+    cluster.edit_config(json!({"failsafe_mode": true})).await;
+    until("the failsafe key exists", async || cluster.dcs.json("failsafe").await).await;
+    returns(8008);
+    node.logs("may lead in failsafe mode", 1).await;
+    cluster.dcs.put("failover", r#"{"member":"pg1"}"#).await;
+    cluster.leads(0).await;
     cluster.nothing_lost(writer, 0).await;
 }
 
