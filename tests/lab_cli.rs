@@ -386,3 +386,12 @@ fn a_job_that_cannot_get_the_image_does_not_report_fewer_points() {
         assert!(code(&job) == 4 && err(&job).contains("nothing was checked"), "{job:?}");
     }
 }
+
+#[test]
+fn the_first_example_of_the_format_is_valid() {
+    let (dir, page) = (tempfile::tempdir().expect("a folder"), include_str!("../docs/reference/format.md"));
+    let example = page.split("```").nth(1).and_then(|block| block.strip_prefix("yaml")).expect("an example");
+    std::fs::write(dir.path().join("lab.yaml"), example).expect("written");
+    let output = labrun(&["validate", "."], dir.path());
+    assert_eq!(code(&output), 0, "{}", err(&output));
+}

@@ -265,6 +265,19 @@ impl Target {
     }
 }
 
+/// The leader that accepts writes: that of the first cluster, unless another one was promoted in its place.
+pub async fn writable(world: &dyn World) -> Result<Target, Trouble> {
+    let first = resolve("leader", world).await;
+    if first.is_err() {
+        for cluster in world.deployment().clusters().into_iter().skip(1) {
+            if let Ok(leader) = resolve(&format!("leader@{cluster}"), world).await {
+                return Ok(leader);
+            }
+        }
+    }
+    first
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -33,7 +33,7 @@ use self::requests::{Expected, Requests};
 use self::seeker::Seeker;
 use self::statement::Addresses;
 use super::recorder::Recorder;
-use super::steps::target::Target;
+use super::steps::target::writable;
 use super::steps::{ActionResult, Attempt, StepEnv, Trouble, Unmet, http, target};
 use super::watch::Pace;
 use super::world::World;
@@ -480,19 +480,6 @@ impl Workloads {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Workload>> {
         self.all.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// The leader that accepts writes: that of the first cluster, unless another one was promoted in its place.
-async fn writable(world: &dyn World) -> Result<Target, Trouble> {
-    let first = target::resolve("leader", world).await;
-    if first.is_err() {
-        for cluster in world.deployment().clusters().into_iter().skip(1) {
-            if let Ok(leader) = target::resolve(&format!("leader@{cluster}"), world).await {
-                return Ok(leader);
-            }
-        }
-    }
-    first
 }
 
 fn connect(start: &WorkloadStart) -> Duration {

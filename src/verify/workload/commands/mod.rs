@@ -83,7 +83,10 @@ impl Commands {
         }
         match self.list(world).await? {
             (to, ids) if ids.is_empty() => Ok(to),
-            _ => Err(Trouble::NoValue("`list` prints ids before the first write; remove them with `prepare`".into())),
+            _ => Err(Trouble::NoValue(text!(
+                "`list` выводит идентификаторы ещё до первой записи; удалите их в `prepare`",
+                "`list` prints ids before the first write; remove them with `prepare`"
+            ))),
         }
     }
 
