@@ -378,7 +378,7 @@ fn a_health_check_without_a_space_is_imported_with_its_path() {
 #[test]
 fn a_job_that_cannot_get_the_image_does_not_report_fewer_points() {
     let dir = tempfile::tempdir().expect("a folder");
-    assert_eq!(code(&labrun(&["init", "--ci"], dir.path())), 0);
+    assert_eq!(code(&labrun(&["init", "--ci", "."], dir.path())), 0);
     // Without a host, the download fails before it connects.
     for image in ["http:///labrun.tar.gz", "missing.tar.gz"] {
         let mut job = Command::new("sh");
