@@ -139,6 +139,7 @@ pub async fn recovery_of_a_backend_takes_too_long(stage: &Stage) {
 pub async fn silent_client_during_a_shutdown(stage: &Stage) {
     let cluster = stage.cluster(1).started().await;
     let node = &cluster[0];
+    let version: u32 = node.value("show server_version_num").await.unwrap().parse().unwrap();
     let (_client, backend) = session(node).await;
     kill(backend, Signal::SIGSTOP).unwrap();
     node.signal(Signal::SIGTERM);
@@ -149,6 +150,8 @@ pub async fn silent_client_during_a_shutdown(stage: &Stage) {
     assert!(node.value("select 1").await.is_err());
     kill(backend, Signal::SIGCONT).unwrap();
     assert!(node.ended().await.success());
-    assert!(node.log().contains("its client sends nothing") && !node.log().contains("killing it"), "{}", node.log());
+    // Newer servers end that process themselves.
+    assert!(version >= 180_000 || node.log().contains("its client sends nothing"), "{}", node.log());
+    assert!(!node.log().contains("killing it"), "{}", node.log());
     logs("database system is shut down").unwrap();
 }
