@@ -2,7 +2,7 @@
 //!
 //! initdb, pg_basebackup and pg_rewind flush all files one after the other at the end, and so does a start after a
 //! crash at its beginning. These are about a thousand flushes, which take a second or more. If they run in parallel,
-//! the kernel combines most of them. Therefore the programs are run without flushing, and [`flush`] does it instead.
+//! the kernel combines most of them. Therefore the programs are run without flushing, and `flush` does it instead.
 //! For its own start, PostgreSQL 14 and later can use syncfs, with one call per file system.
 
 use std::collections::VecDeque;
