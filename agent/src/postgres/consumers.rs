@@ -29,8 +29,9 @@ const SLOTS: &str = "SELECT slot_name FROM pg_get_replication_slots() \
 /// The transaction's commit follows this position, so it will be flushed and sent.
 const END_OF_WAL: &str = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() \
     WHEN txid_current() > 0 THEN pg_current_wal_insert_lsn() END";
+const NEW_TRANSACTION: &str = "SELECT CASE WHEN NOT pg_is_in_recovery() THEN txid_current() END";
 const END_SESSIONS: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) \
-    WHERE datid IS NOT NULL AND backend_type <> 'walsender' AND pid <> pg_backend_pid()";
+    WHERE datid IS NOT NULL AND (backend_type <> 'walsender' OR backend_xid IS NOT NULL) AND pid <> pg_backend_pid()";
 const SENDERS: &str = "SELECT active_pid, slot_name FROM pg_get_replication_slots() WHERE slot_type = 'logical' AND active_pid IS NOT NULL";
 
 /// The slots whose oldest WAL file exists. For a copy that is the last one to be fetched.
@@ -112,18 +113,33 @@ impl Survey {
     pub(super) async fn confirmed_for_good(&self, limit: Duration) -> Result<(), String> {
         let Some(connection) = &self.connection else { return Ok(()) };
         let begun = Instant::now();
-        // A client that is logging in is not listed yet.
-        let mut quiet_rounds = 0;
-        while quiet_rounds < 2 {
-            let sessions = connection.rows(END_SESSIONS).await.map_err(unknown)?;
-            quiet_rounds = if sessions.is_empty() { quiet_rounds + 1 } else { 0 };
-            if begun.elapsed() >= limit {
-                return Err(format!("a session does not end and may still commit, and {}", self.reasons()));
-            }
+        // Background workers start again and can commit during the wait. Transaction IDs show whether one did.
+        while begun.elapsed() < limit {
+            let first = new_transaction(connection).await?;
+            // A client that is logging in is not listed yet, so one look is not enough.
+            let was_quiet = is_quiet(connection).await?;
             tokio::time::sleep(LOOK).await;
+            if !was_quiet || !is_quiet(connection).await? {
+                continue;
+            }
+            self.confirmed(limit.saturating_sub(begun.elapsed())).await?;
+            // `confirmed` has used one ID.
+            if new_transaction(connection).await? == first.map(|first| first + 2) {
+                return Ok(());
+            }
         }
-        self.confirmed(limit.saturating_sub(begun.elapsed())).await
+        Err(format!("a session does not end and may still commit, and {}", self.reasons()))
     }
+}
+
+/// Ends all sessions that could commit, and tells whether there were none.
+async fn is_quiet(connection: &Connection) -> Result<bool, String> {
+    Ok(connection.rows(END_SESSIONS).await.map_err(unknown)?.is_empty())
+}
+
+/// Its ID. The leader of a standby cluster has no transactions.
+async fn new_transaction(connection: &Connection) -> Result<Option<u64>, String> {
+    Ok(connection.text(NEW_TRANSACTION).await.map_err(unknown)?.and_then(|id| id.parse().ok()))
 }
 
 fn unknown(error: Error) -> String {

@@ -295,6 +295,7 @@ scenarios! {
     waits::failing_archive_loses_no_wal (labrun);
     preparation::sender_of_a_subscriber_times_out (labrun);
     preparation::subscriber_stalls_after_the_checks (labrun);
+    preparation::commit_during_the_last_wait (labrun);
     preparation::slow_subscriber_on_a_socket (labrun);
     preparation::leader_ends_after_its_subscriber (labrun);
     preparation::only_one_candidate_shows_its_slot (labrun);

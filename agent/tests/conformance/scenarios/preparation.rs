@@ -1,5 +1,6 @@
 //! What a leader settles before it stops, and what it checks afterwards (docs/operators/waits.md).
 
+use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
@@ -11,7 +12,7 @@ use crate::harness::archive::end_wal_file;
 use crate::harness::obstacles::{self, Obstacle, SLOT};
 use crate::harness::subscriber::{self, FEED, Subscriber};
 use crate::harness::wait::{LIMIT, ensure};
-use crate::harness::{Cluster, Stage, sql, until};
+use crate::harness::{Cluster, Stage, machine, process, sql, until};
 
 /// Only the leader has the subscriber's slot.
 async fn with_a_slot_at_risk(stage: &Stage, parameters: Value, yaml: Value) -> Cluster {
@@ -63,6 +64,40 @@ pub async fn subscriber_stalls_after_the_checks(stage: &Stage) {
         subscriber.catches_up(&cluster[0]).await;
         cluster.caught_up(1, 0).await;
     }
+}
+
+/// A session that outlives the clients, as a restarted background worker does, commits while the leader waits for the
+/// consumer. The consumer then confirms everything but that commit.
+pub async fn commit_during_the_last_wait(stage: &Stage) {
+    let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
+    let cluster = with_a_slot_at_risk(stage, json!({}), hook).await;
+    let leader = &cluster[0];
+    leader.execute(&format!("select pg_create_logical_replication_slot('{FEED}', 'pgoutput')")).await;
+    std::fs::write(leader.dir.join("hold"), "").unwrap();
+    let confirm = |position: &str| format!("select pg_replication_slot_advance('{FEED}', {position})");
+    let await_the_wait = "do $$ declare begun timestamptz := clock_timestamp(); begin \
+        while not exists (select from pg_stat_activity where query like '%confirmed_flush_lsn <%' \
+            and query_start > begun and pid <> pg_backend_pid()) loop \
+        perform pg_sleep(0.01), pg_stat_clear_snapshot(); end loop; end $$";
+    let late_commit = async {
+        while !leader.log().contains("the stop waits for the script before_stop") {
+            leader.execute(&confirm("pg_current_wal_flush_lsn()")).await;
+        }
+        leader.execute("create table early ()").await;
+        let mut psql = Command::new(machine::postgres_bin().join("psql"));
+        psql.arg(format!("host={} user={} dbname=postgres replication=database", leader.address, sql::SUPERUSER));
+        psql.current_dir(&leader.dir).env("PGPASSWORD", sql::SUPERUSER_PASSWORD);
+        psql.args(["-X", "-c", await_the_wait, "-c", "checkpoint"]);
+        psql.args(["-c", "create table late as select pg_current_wal_flush_lsn()", "-c", &confirm("(table late)")]);
+        let let_go = async {
+            cluster.shows(0, "select count(*) from pg_stat_activity where query like 'do %'", "1").await;
+            std::fs::remove_file(leader.dir.join("hold")).unwrap();
+        };
+        let (session, ()) = tokio::join!(process::run(psql, LIMIT), let_go);
+        assert!(session.stdout.contains("SELECT 1"), "{session:?}");
+    };
+    assert!(tokio::join!(is_refused(&cluster), late_commit).0.contains("whose consumer has not confirmed"));
+    cluster.leads(0).await;
 }
 
 /// It needs longer for one transaction than a shutdown may stall, and clients write meanwhile.
