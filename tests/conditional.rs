@@ -22,6 +22,8 @@ mod mutants;
 mod newest;
 #[path = "common/quotes.rs"]
 mod quotes;
+#[path = "common/shapes.rs"]
+mod shapes;
 #[path = "common/support.rs"]
 #[allow(dead_code, reason = "shared with the tests of deployments")]
 mod support;

@@ -16,6 +16,8 @@ mod packages;
 #[path = "common/quotes.rs"]
 mod quotes;
 mod report;
+#[path = "common/shapes.rs"]
+mod shapes;
 #[path = "common/support.rs"]
 mod support;
 #[path = "common/translated.rs"]

@@ -8,6 +8,7 @@
 mod assignments;
 mod found;
 mod graded;
+mod json;
 mod live;
 mod messages;
 mod mistakes;
@@ -27,7 +28,8 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 35] = [
+const LIVE: [Test; 36] = [
+    ("json::of_projects_in_containers", json::of_projects_in_containers),
     (
         "own_assignment::the_commands_of_the_page_print_what_it_quotes",
         own_assignment::the_commands_of_the_page_print_what_it_quotes,

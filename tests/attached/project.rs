@@ -114,7 +114,7 @@ impl Project {
     }
 
     pub fn labrun_command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_labrun"));
+        let mut command = Command::new(crate::shapes::program());
         command.args(args).arg("--output").arg(self.output()).current_dir(self.dir.path()).stdin(Stdio::null());
         command
     }

@@ -1,10 +1,11 @@
 //! The shapes of `--json`, for everything that needs no container engine.
 
 use std::fs;
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
-use super::shapes::{self, LANGUAGES, Shapes};
 use super::stored::unpack;
+use crate::shapes::{self, LANGUAGES, Shapes};
 use crate::support::{CommandResult, Sandbox};
 
 const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/projects/reference");
@@ -25,7 +26,7 @@ fn in_both_languages(group: &'static str, commands: impl Fn(&mut User<'_>)) {
 }
 
 impl User<'_> {
-    /// `~` stands for a space inside a word.
+    /// Write `~` for a space inside a word.
     fn command(&self, words: &str) -> Command {
         let mut command =
             self.sandbox.command_of(&shapes::program(), &self.sandbox.output, &["--json", "--lang", self.lang]);
@@ -84,6 +85,25 @@ fn of_commands_for_files() {
         unpack("2552d10", user.sandbox.dir());
         user.pin(&["report 2552d10/run", "report 2552d10/run --to hand-in", "recheck 2552d10/run"]);
         user.pin(&["compare 2552d10/run 2552d10/run", "grade --merge 2552d10/marks --to merged"]);
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn of_the_live_page() {
+    in_both_languages("page", |user| {
+        user.run("init mine --from minimal").ends(0);
+        user.run("deploy mine --no-publish").ends(0);
+        let mut server = user.command("watch --open").env("BROWSER", "true").stdout(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(server.stdout.take().unwrap()).lines();
+        let mut out = String::new();
+        while serde_json::from_str::<serde_json::Value>(&out).is_err() {
+            out += &lines.next().unwrap().unwrap();
+        }
+        assert!(Command::new("kill").arg(server.id().to_string()).status().unwrap().success());
+        let code = server.wait().unwrap().code().unwrap_or(-1);
+        user.shapes.add("watch --open", &CommandResult { code, out, err: String::new() });
+        user.run("destroy").ends(0);
     });
 }
 
@@ -154,7 +174,7 @@ fn of_whole_runs() {
 }
 
 #[test]
-fn every_command_has_a_success_and_a_failure_if_it_needs_no_engine() {
+fn every_command_has_a_success_and_a_failure() {
     let groups = fs::read_dir(shapes::file("any").parent().unwrap()).unwrap();
     let all: String = groups.map(|group| fs::read_to_string(group.unwrap().path()).unwrap()).collect();
     let cases: Vec<_> =
@@ -175,5 +195,5 @@ fn every_command_has_a_success_and_a_failure_if_it_needs_no_engine() {
     missing.retain(|case| {
         !["faults fails", "logs succeeds", "schema", "completions"].iter().any(|it| case.starts_with(it))
     });
-    assert_eq!(missing, ["check succeeds", "drill succeeds", "images succeeds"], "only these need an engine");
+    assert_eq!(missing, [""; 0]);
 }

@@ -1,5 +1,4 @@
 //! What released versions have printed and stored.
 
 mod json;
-mod shapes;
 mod stored;

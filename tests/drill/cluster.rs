@@ -135,7 +135,7 @@ impl Cluster {
         let env = self.read("env");
         let values = env.lines().filter_map(|line| line.split_once('='));
         let words = values.fold(words.to_owned(), |words, (name, value)| words.replace(&format!("{{{name}}}"), value));
-        let mut command = Command::new(LABRUN);
+        let mut command = Command::new(crate::shapes::program());
         command.arg("drill").args(words.split_whitespace()).arg("--output").arg(path("output"));
         // Without the logins of the person who runs the tests.
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", self.dir.path());

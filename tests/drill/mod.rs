@@ -5,6 +5,7 @@ mod client;
 mod cluster;
 mod faults;
 mod isolation;
+mod json;
 mod logins;
 mod refusals;
 mod rivals;
@@ -18,7 +19,8 @@ use std::process::Command;
 use cluster::Agent::{Labrun, Patroni};
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 18] = [
+const TESTS: [(&str, fn()); 19] = [
+    ("json::of_a_drill", json::of_a_drill),
     ("advice::only_what_was_observed", advice::only_what_was_observed),
     ("switchover::asynchronous_with_patroni", || switchover::measured("async", Patroni)),
     ("switchover::synchronous_with_patroni", || switchover::measured("sync", Patroni)),
