@@ -292,7 +292,7 @@ steps:
         labrun undid the fault.{% elif failed_over %}Another node became leader.{% else %}The leader did not change.{% endif %}
 
   - id: heal
-    when: on_node
+    when: params.fault not in ['switchover', 'restart']
     title:
       ru: Сбой отменён
       en: The fault is undone

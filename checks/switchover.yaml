@@ -13,7 +13,28 @@ proves:
     A switchover is requested through the REST API while clients write and read. The requested node becomes leader on a new
     timeline and the old leader its standby, no acknowledged write is lost, no read on a leader is stale, and two nodes
     never accept writes at the same time.
+text:
+  ru: >-
+    Пока клиенты непрерывно пишут, передать роль лидера другому узлу; измерить, сколько времени запись была недоступна, и
+    проверить, что ни одна подтверждённая запись не потеряна.
+  en: >-
+    While clients keep writing, hand the leader's role to another node; measure how long writes were unavailable, and check
+    that no acknowledged write was lost.
+assumes:
+  - holds: topology.candidates > 0
+    ru: хотя бы одна реплика может стать лидером
+    en: at least one standby may become leader
 params:
+  proxy:
+    about:
+      ru: идут ли клиенты и через HAProxy
+      en: whether clients also use HAProxy
+    default: "{{ topology.proxy }}"
+  nofailover:
+    about:
+      ru: узлы, которым роль не передаётся
+      en: the nodes that do not get the role
+    default: "{{ topology.nofailover }}"
   table:
     about:
       ru: таблица непрерывной записи; создаётся заново
@@ -36,34 +57,41 @@ steps:
       - cluster.leader is not none
       - cluster.members | selectattr('state', 'equalto', 'streaming') | list | length >= 1
       - cluster.disagreements == []
-      - proxy.up == [cluster.leader]
+      - {holds: "proxy.up == [cluster.leader]", when: params.proxy}
     capture:
       leader: cluster.leader
       timeline: cluster.timeline
-      candidate: (cluster.sync_standbys or cluster.replicas) | first
+      candidate: >-
+        ((cluster.sync_standbys or cluster.replicas) | reject('in', params.nofailover | default([])) | list
+        or cluster.sync_standbys or cluster.replicas) | first
     hint:
-      ru: без работающей реплики и верной маршрутизации переключение ничего не докажет
-      en: without a running standby and correct routing, a switchover proves nothing
+      ru: без работающей реплики{% if params.proxy %} и верной маршрутизации{% endif %} переключение ничего не докажет
+      en: without a running standby{% if params.proxy %} and correct routing{% endif %}, a switchover proves nothing
 
   - id: writers
     title:
       ru: Клиенты начинают писать и читать, через HAProxy и напрямую
       en: Clients start writing and reading, through HAProxy and directly
+    when: params.proxy
     workload:
-      start:
-        name: writers
-        table: "{{ params.table }}"
-        paths: [proxy, direct]
-        readers: 1
+      start: {name: writers, table: "{{ params.table }}", paths: [proxy, direct], readers: 1}
+
+  - id: writers
+    title:
+      ru: Клиенты начинают писать и читать
+      en: Clients start writing and reading
+    when: not params.proxy
+    workload:
+      start: {name: writers, table: "{{ params.table }}", paths: [direct], readers: 1}
 
   - id: acks-before
     title:
-      ru: Записи подтверждаются на обоих путях
-      en: Writes are acknowledged on both paths
+      ru: Записи подтверждаются{% if params.proxy %} на обоих путях{% endif %}
+      en: Writes are acknowledged{% if params.proxy %} on both paths{% endif %}
     cluster: {}
     within: 15s
     require:
-      - workload.writers.proxy.acked >= params.acks
+      - {holds: workload.writers.proxy.acked >= params.acks, when: params.proxy}
       - workload.writers.direct.acked >= params.acks
       - cluster.leader == leader
 
@@ -106,11 +134,13 @@ steps:
     credit: 30
     capture:
       new_timeline: cluster.timeline
+      direct_acks_then: workload.writers.direct.acked
 
   - id: proxy
     title:
       ru: HAProxy считает живым только нового лидера
       en: HAProxy reports only the new leader as up
+    when: params.proxy
     haproxy: {}
     within: proxy
     expect:
@@ -121,14 +151,15 @@ steps:
 
   - id: acks-after
     title:
-      ru: Записи снова подтверждаются на обоих путях
-      en: Writes are acknowledged on both paths again
+      ru: Записи снова подтверждаются{% if params.proxy %} на обоих путях{% endif %}
+      en: Writes are acknowledged{% if params.proxy %} on both paths{% endif %} again
     wait:
       until:
         the writer through HAProxy has too few acknowledged writes:
           ru: через HAProxy пока подтверждено слишком мало записей
           holds: workload.writers.proxy.acked >= proxy_acks_then + params.acks
           now: workload.writers.proxy.acked - proxy_acks_then
+          when: params.proxy
         the direct writer has too few acknowledged writes:
           ru: напрямую пока подтверждено слишком мало записей
           holds: workload.writers.direct.acked >= direct_acks_then + params.acks
@@ -144,7 +175,7 @@ steps:
     within: 30s
     require:
       - acked > 0
-      - paths.proxy.acked_before_fault > 0
+      - {holds: paths.proxy.acked_before_fault > 0, when: params.proxy}
       - paths.direct.acked_before_fault > 0
       - linearizable is not none
     expect:
@@ -156,21 +187,26 @@ steps:
       - reads_that_went_back == []
       - phantom_reads == []
       - linearizable
-      - paths.proxy.gap_closed
+      - {holds: paths.proxy.gap_closed, when: params.proxy}
       - paths.direct.gap_closed
-      - holds: paths.proxy.gap_to >= switched_at and paths.direct.gap_to >= switched_at
-        ru: самая долгая пауза на каждом пути заканчивается после запроса на переключение
-        en: the longest pause on each path ends after the switchover is requested
+      - holds: paths.proxy.gap_to >= switched_at
+        ru: самая долгая пауза через HAProxy заканчивается после запроса на переключение
+        en: the longest pause through HAProxy ends after the switchover is requested
+        when: params.proxy
+      - holds: paths.direct.gap_to >= switched_at
+        ru: самая долгая пауза напрямую заканчивается после запроса на переключение
+        en: the longest pause on direct connections ends after the switchover is requested
       - holds: candidate in paths.proxy.acked_by
         ru: "{{ candidate }} подтверждает записи через HAProxy"
         en: "{{ candidate }} acknowledges writes through HAProxy"
         now: paths.proxy.acked_by | list
+        when: params.proxy
       - holds: candidate in paths.direct.acked_by
         ru: "{{ candidate }} подтверждает записи напрямую"
         en: "{{ candidate }} acknowledges direct writes"
         now: paths.direct.acked_by | list
     capture:
-      outage_proxy_ms: paths.proxy.gap_ms
+      outage_proxy_ms: paths.proxy.gap_ms if params.proxy else none
       outage_direct_ms: paths.direct.gap_ms
       acked: acked
       reads: reads

@@ -152,7 +152,7 @@ fn wrong_types_and_values() {
 #[test]
 fn missing_and_duplicate_keys() {
     let copy = Copy::new()
-        .lab("  - id: write\n    title: Writing\n", "  - id: write\n")
+        .lab("  - id: write\n    title: Writing\n", "  - title: Writing\n")
         .lab("      needs: [zoo, pg-a]\n", "      needs: [zoo, pg-a]\n      needs: [zoo]\n")
         .lab("    zoo:\n      kind: zookeeper\n", "    zoo: {}\n");
     reported!(copy, "missing-keys", [Code::MissingKey, Code::Twice, Code::MissingKey]);

@@ -25,6 +25,8 @@ about:
   learn:
     - {ru: отличать сбой лидера etcd от сбоя лидера PostgreSQL, en: tell a failure of etcd's leader from one of PostgreSQL's leader}
 
+attach: {add_statistics: true}
+
 topology:
   defaults:
     etcd:
@@ -204,8 +206,6 @@ parts:
     needs: [failover]
     checks:
       - use: rejoin
-        with:
-          node: "{{ checks.failover.old_leader }}"
 
 questions:
   - id: quorum

@@ -40,7 +40,7 @@ pub use find::{
 };
 pub use leave::{Before, before, tidy};
 pub use mapping::{Interpreter, Mapping};
-pub use mismatch::{Mismatch, is_reference_lab};
+pub use mismatch::Mismatch;
 pub use source::Source;
 
 use cluster::Cluster;

@@ -7,13 +7,12 @@ use futures_util::future::{join, join_all};
 use serde_json::Value;
 
 use super::cluster::Cluster;
+use labrun_lab::declared::Declared;
+use labrun_lab::model::{LabFile, ReplicationMode};
 use labrun_lab::{Loaded, localized};
 use labrun_observe::haproxy::{self, Page};
 use labrun_observe::http;
 use labrun_observe::observer::QUESTION_LIMIT;
-
-/// The names of the lab that `--attach` uses by default. It requires a synchronous standby.
-const REFERENCE_LAB: [&str; 2] = ["builtin:ha-postgres", "ha-postgres"];
 
 /// The running cluster contradicts its description or the lab.
 #[derive(Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
@@ -42,26 +41,25 @@ pub enum Mismatch {
         /// The sections that have servers.
         sections: String,
     },
-    /// The reference lab would fail only because of the replication mode.
-    #[error("{}", localized!("в кластере `{scope}` асинхронная репликация, а лабораторная ha-postgres требует синхронной реплики",
-        "the cluster `{scope}` replicates asynchronously, but the lab ha-postgres requires a synchronous standby"))]
+    /// The lab would fail only because of the replication mode.
+    #[error("{}", localized!("в кластере `{scope}` асинхронная репликация, а лабораторная {lab} требует синхронной реплики",
+        "the cluster `{scope}` replicates asynchronously, but the lab {lab} requires a synchronous standby"))]
     #[diagnostic(code(LR0869), help("{}", localized!(
         "это не ошибка кластера; `labrun drill` с тем же файлом измерит переключение в том режиме, который есть",
         "this is no fault of the cluster; `labrun drill` with the same file measures a failover in the mode that it has")))]
     Asynchronous {
         /// The cluster.
         scope: String,
+        /// The lab's name.
+        lab: String,
     },
-}
-
-/// Whether this is the reference lab, which cannot pass as a whole if there is a [`Mismatch`]. Another lab can.
-pub fn is_reference_lab(lab: &Loaded) -> bool {
-    REFERENCE_LAB.contains(&lab.source.as_str())
 }
 
 /// Asks the members and HAProxy. `lab` is the lab whose expectations do not come from the cluster.
 pub async fn check(cluster: &Cluster, lab: Option<&Loaded>) -> Result<(), Mismatch> {
-    let needs_standby = lab.is_some_and(is_reference_lab);
+    let is_synchronous = |lab: &&LabFile| Declared::of(lab).mode != ReplicationMode::Asynchronous;
+    let strict_lab = lab.map(|lab| &lab.lab.file).filter(|lab| lab.attach.refuse_mismatch).filter(is_synchronous);
+    let needs_standby = strict_lab.is_some();
     let of_kind = |kind: &'static str| cluster.nodes.iter().filter(move |node| node.service.kind() == kind);
     let members =
         of_kind("postgres").filter_map(|node| Some((&node.name, node.side?))).map(|(name, rest)| async move {
@@ -86,7 +84,9 @@ pub async fn check(cluster: &Cluster, lab: Option<&Loaded>) -> Result<(), Mismat
     let of_scope = members.iter().find_map(|(node, status, _)| scope(node, &cluster.scope, status));
     let config = members.iter().find_map(|(_, _, config)| config.as_ref());
     let of_mode = config.filter(|config| is_asynchronous(config));
-    let of_mode = of_mode.map(|_| Mismatch::Asynchronous { scope: cluster.scope.clone() });
+    let of_mode = of_mode
+        .and(strict_lab)
+        .map(|lab| Mismatch::Asynchronous { scope: cluster.scope.clone(), lab: lab.name.clone() });
     of_scope.or(of_proxy).or(of_mode).map_or(Ok(()), Err)
 }
 

@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 use super::target::{Held, Target};
 use super::verbosity::Verbosity;
 use super::{CliError, Globals, exit, output};
-use labrun_attach::{AttachError, is_reference_lab};
+use labrun_attach::AttachError;
 use labrun_deploy::Deployment;
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
@@ -58,7 +58,7 @@ impl OtherChecks {
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
         let mut held = self.target.hold(globals, "labrun verify").await?;
-        if let Some(mismatch) = held.mismatch.take().filter(|_| self.what.is_whole_reference_lab(&held.loaded)) {
+        if let Some(mismatch) = held.mismatch.take().filter(|_| self.what.refuses_mismatch(&held.loaded)) {
             return Err(AttachError::Mismatch(mismatch).into());
         }
         held.print_notes(globals, locale::lang());
@@ -83,8 +83,8 @@ fn tell_where(globals: &Globals, deployment: &Deployment, verified: &Verified) {
 }
 
 impl What {
-    fn is_whole_reference_lab(&self, loaded: &Loaded) -> bool {
-        self.only.is_none() && self.checks.checks.is_none() && is_reference_lab(loaded)
+    fn refuses_mismatch(&self, loaded: &Loaded) -> bool {
+        self.only.is_none() && self.checks.checks.is_none() && loaded.lab.file.attach.refuse_mismatch
     }
 
     /// The lab with the checks of `--checks`.
@@ -159,17 +159,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mismatch_stops_only_the_whole_reference_lab() {
+    fn a_mismatch_stops_only_a_whole_lab_that_asks_for_it() {
         let mut lab = labrun_lab::load("builtin:ha-postgres").unwrap();
         let what = |only: Option<&str>, checks: Option<&str>| What {
             only: only.map(str::to_owned),
             checks: OtherChecks { checks: checks.map(str::to_owned) },
             verbosity: Verbosity::default(),
         };
-        assert!(what(None, None).is_whole_reference_lab(&lab));
-        assert!(!what(Some("setup"), None).is_whole_reference_lab(&lab));
-        assert!(!what(None, Some("other")).is_whole_reference_lab(&lab));
+        assert!(what(None, None).refuses_mismatch(&lab));
+        assert!(!what(Some("setup"), None).refuses_mismatch(&lab));
+        assert!(!what(None, Some("other")).refuses_mismatch(&lab));
         lab.source = "own".to_owned();
-        assert!(!what(None, None).is_whole_reference_lab(&lab));
+        assert!(what(None, None).refuses_mismatch(&lab));
+        lab.lab.file.attach.refuse_mismatch = false;
+        assert!(!what(None, None).refuses_mismatch(&lab));
     }
 }

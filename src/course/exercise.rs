@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use super::mistake::{self, Mistake, NODES, content};
+use super::mistake::{self, Mistake, NODES, content, with_expectations};
 use super::unusable;
 use labrun_compose::project::facts;
 use labrun_deploy::sketch;
@@ -50,7 +50,7 @@ impl Exercise {
             question.retain(|key, _| ["id", "ask", "choices"].contains(&key.as_str()));
             Value::Object(question)
         });
-        let mut lab = with_questions(&self.mistake.lab, questions.collect());
+        let mut lab = with_questions(&with_expectations(&self.mistake.lab, &self.loaded), questions.collect());
         if !self.mistake.warnings.is_empty() {
             lab["accept_warnings"] = json!(self.mistake.warnings);
         }
@@ -59,7 +59,8 @@ impl Exercise {
 
     /// The content of the lab file for instructors.
     pub fn solution(&self) -> Value {
-        let mut lab = with_questions(&self.right, self.questions().into_iter().map(Value::Object).collect());
+        let right = with_expectations(&self.right, &self.loaded);
+        let mut lab = with_questions(&right, self.questions().into_iter().map(Value::Object).collect());
         if let Some(Value::Array(parts)) = lab.get_mut("parts") {
             let needs: Vec<&str> = self.loaded.lab.parts.iter().map(|part| part.id.as_str()).collect();
             parts.push(json!({

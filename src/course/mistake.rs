@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
+use labrun_lab::declared::Declared;
 use labrun_lab::diagnostic::File;
 use labrun_lab::library::LAB_FILE;
 use labrun_lab::{Loaded, load_text, yaml};
@@ -92,13 +93,28 @@ fn mistake(mutant: Mutant, right: &Value, loaded: &Loaded) -> Option<Mistake> {
         lab.as_object_mut().map(|keys| keys.shift_remove(TOPOLOGY));
         lab
     };
-    let wrong = load_text(&loaded.lab.file.name, &text).ok().filter(|_| others(&lab) == others(right))?;
+    if others(&lab) != others(right) {
+        return None;
+    }
+    // JSON is also YAML.
+    let wrong = load_text(&loaded.lab.file.name, &with_expectations(&lab, loaded).to_string()).ok()?;
     let warnings = wrong.warnings.iter().map(|warning| warning.code.to_string()).collect();
     let mut changes = Vec::new();
     compare(Some(&lab[TOPOLOGY]), Some(&right[TOPOLOGY]), &mut Vec::new(), &mut changes);
     let nodes = right[TOPOLOGY][NODES].as_object().into_iter().flatten();
     let missing_node = nodes.map(|(name, _)| name.clone()).find(|name| lab[TOPOLOGY][NODES].get(name).is_none());
     (!changes.is_empty()).then_some(Mistake { mutant, lab, changes, missing_node, warnings })
+}
+
+/// A lab file whose checks expect what the correct lab describes, whatever its topology is.
+pub fn with_expectations(lab: &Value, correct: &Loaded) -> Value {
+    let (mut lab, Declared { mode, sync_standbys, slots, .. }) = (lab.clone(), Declared::of(&correct.lab.file));
+    if let Some(keys) = lab.as_object_mut().filter(|_| correct.lab.file.topology.dcs().is_some()) {
+        let before_topology = keys.keys().position(|key| key == TOPOLOGY).unwrap_or(0);
+        let expects = json!({"mode": mode, "sync_standbys": sync_standbys, "slots": slots});
+        keys.shift_insert(before_topology, "expects".to_owned(), expects);
+    }
+    lab
 }
 
 /// Collects the settings that differ. A mapping that exists on only one side is the setting, unless it has a single key.
@@ -121,8 +137,6 @@ fn compare(wrong: Option<&Value>, right: Option<&Value>, path: &mut Vec<String>,
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

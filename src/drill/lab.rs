@@ -126,12 +126,9 @@ pub fn lab(faults: &[DrillFault], limits: Limits, nodes: &SpecialNodes) -> Resul
     // As values, the names are never read as templates.
     let vars = json!(nodes);
     let mut loaded = load_text("drill", &format!("{HEAD}vars: {vars}\nparts:\n{}", parts.collect::<String>()))?;
-    // A deployment must support every fault in a check, also in the steps that `when` leaves out.
     for (part, round) in loaded.lab.parts.iter_mut().zip(&rounds) {
         for check in &mut part.checks {
             let check = Arc::make_mut(&mut check.check);
-            check.steps.retain(|step| can_run(step, round.fault));
-            check.finally.retain(|step| can_run(step, round.fault));
             check.steps.iter_mut().for_each(|step| name_workload(step, round.id));
         }
     }
@@ -193,13 +190,6 @@ fn name_workload(step: &mut Step, name: &str) {
             Condition::Explained(explained) => explained.now.iter_mut().chain([&mut explained.holds]).for_each(rename),
         }),
         _ => {}
-    }
-}
-
-fn can_run(step: &Step, fault: DrillFault) -> bool {
-    match &step.action {
-        StepAction::Fault(step) => fault.kind().is_some_and(|kind| [kind, FaultKind::Heal].contains(&step.kind)),
-        _ => true,
     }
 }
 

@@ -51,7 +51,7 @@ pub fn doubt_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
 /// The explanation for a cluster whose standbys all stream, but asynchronously, in a lab that needs a synchronous one.
 pub fn asynchronous_note(run: &Run) -> Option<Text> {
     let first = run.parts.first()?.checks.first().filter(|check| check.verdict == Verdict::Fail)?;
-    let is_needed = first.uses == "cluster-ready" && first.params.get("sync_standbys")?.as_u64()? > 0;
+    let is_needed = first.params.get("sync_standbys")?.as_u64()? > 0;
     (is_needed && is_asynchronous(&last_view(run)?)).then(|| {
         text!(
             "репликация асинхронная, а в лабораторной нужна синхронная реплика: задайте `synchronous_mode: true` в \

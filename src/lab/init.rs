@@ -23,7 +23,7 @@ use crate::{Text, text};
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
 /// The small labs to start from, which are not in the catalogue.
-const MINIMAL: &str = "minimal";
+const SMALL: [&str; 3] = ["cluster", "minimal", GRADING];
 const GRADING: &str = "grading";
 /// The first line of a file for editors, up to the schema's path.
 const MODELINE: &str = "# yaml-language-server: $schema=";
@@ -96,7 +96,7 @@ fn valid_name(dir: &Path) -> Option<String> {
 }
 
 fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
-    let (is_small, folder) = ([MINIMAL, GRADING].contains(&from), format!("labs/{from}/"));
+    let (is_small, folder) = (SMALL.contains(&from), format!("labs/{from}/"));
     let path = if is_small { format!("templates/init/{from}.yaml") } else { format!("{folder}{LAB_FILE}") };
     let lab = builtin(&path).ok_or_else(|| unknown(from))?;
     let lab = lab.replacen(&format!("\nname: {from}\n"), &format!("\nname: {name}\n"), 1);
@@ -128,11 +128,9 @@ fn other_files(lab: &str, folder: &str) -> Result<Vec<(String, String)>, Diagnos
 }
 
 fn unknown(lab: &str) -> Diagnostic {
-    let help = nearest(lab, builtin_labs().chain([MINIMAL, GRADING])).map(did_you_mean).unwrap_or_else(|| {
-        text!(
-            "укажите `{MINIMAL}`, `{GRADING}` или имя из `labrun labs`",
-            "use `{MINIMAL}`, `{GRADING}`, or a name from `labrun labs`"
-        )
+    let help = nearest(lab, builtin_labs().chain(SMALL)).map(did_you_mean).unwrap_or_else(|| {
+        let small = SMALL.join("`, `");
+        text!("укажите `{small}` или имя из `labrun labs`", "use `{small}`, or a name from `labrun labs`")
     });
     let message = text!("встроенной лабораторной `{lab}` нет", "there is no included lab `{lab}`");
     Diagnostic::error(Code::NoSuchLab, message).advice(help)
@@ -190,13 +188,13 @@ mod tests {
     #[test]
     fn every_included_lab_and_the_minimal_one_can_be_the_start() {
         let dir = tempfile::tempdir().expect("a folder");
-        for from in builtin_labs().chain([MINIMAL, GRADING]) {
+        for from in builtin_labs().chain(SMALL) {
             let target = dir.path().join(from).join("mine");
             init(&target, from).expect(from);
             let loaded = load(&target.display().to_string()).expect(from);
             assert!(loaded.lab.file.name == "mine" && loaded.warnings.is_empty(), "{from}: {:?}", loaded.warnings);
-            assert_eq!(target.join("broken").is_dir(), ![MINIMAL, GRADING].contains(&from));
-            assert!(from != GRADING || loaded.source_text.lines().count() <= 20);
+            assert_eq!(target.join("broken").is_dir(), !SMALL.contains(&from));
+            assert!(from == "minimal" || !SMALL.contains(&from) || loaded.source_text.lines().count() <= 20);
         }
         let error = init(&dir.path().join("other"), "minimall").expect_err("unknown");
         assert_eq!(error.help.as_ref().map(crate::Text::en), Some("did you mean `minimal`?"));

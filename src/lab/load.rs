@@ -1,28 +1,48 @@
 //! Turns a lab's file into a valid [`Loaded`] lab, or returns all mistakes.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use indexmap::IndexMap;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::diagnostic::{Code, Diagnostic, File, LabError};
 use super::library::{self, Library};
 use super::meaning::{self, Captured, CheckSource, Checks, Surroundings};
-use super::model::{self, CheckUse, LabFile, Topology};
+use super::model::{self, LabFile, Topology};
 use super::types::Type;
 use super::valid::{Check, ChecksFrom, Lab, Loaded, Part};
 use super::yaml::{self, Node, lookalikes};
-use super::{answers, in_place, naming, schema, shape, templates};
+use super::{answers, in_place, naming, resolve, schema, shape, short, templates};
 use crate::Text;
 
 /// Loads a lab from a file or from a folder that contains a `lab.yaml`, or an included lab by name. A mistake in its
 /// templates is only a warning, because it affects no check.
 pub fn load(source: &str) -> Result<Loaded, LabError> {
+    load_whole(source, Subject::Own)
+}
+
+/// Loads a changed copy of a lab. Its checks expect what the original describes.
+pub fn load_changed(source: &str, original: &LabFile) -> Result<Loaded, LabError> {
+    load_whole(source, Subject::ChangeOf(original))
+}
+
+/// What the checks of a lab are used on.
+#[derive(Clone, Copy)]
+enum Subject<'a> {
+    /// Its own topology.
+    Own,
+    /// Its own topology, which is a changed one of this lab.
+    ChangeOf(&'a LabFile),
+    /// Somebody else's.
+    Foreign(&'a Topology),
+}
+
+fn load_whole(source: &str, subject: Subject<'_>) -> Result<Loaded, LabError> {
     let found = library::find(source).map_err(|finding| LabError::one(source, finding))?;
-    let mut loaded = load_found(source, &found.file, found.library)?;
+    let mut loaded = load_for(source, &found.file, found.library, subject)?;
     let mut others = templates::check(&loaded.library, Some(&loaded));
     loaded.answers = answers::read(&loaded.library, &loaded.lab.file.questions, &mut others);
     loaded.warnings.extend(others.into_iter().map(as_warning));
@@ -44,11 +64,13 @@ pub fn load_text_in(library: Library, text: &str) -> Result<Loaded, LabError> {
 /// topology and the answers remain the student's.
 pub fn with_checks_of(student: Loaded, source: &str) -> Result<Loaded, LabError> {
     let found = library::find(source).map_err(|finding| LabError::one(source, finding))?;
-    let instructor = load_for(source, &found.file, found.library, Some(&student.lab.file.topology))?;
+    let instructor = load_for(source, &found.file, found.library, Subject::Foreign(&student.lab.file.topology))?;
+    let known = HashSet::<String>::from_iter(written_uses(&student));
+    let hidden = Vec::from_iter(written_uses(&instructor).map(|used| !known.contains(&used)));
     let mut lab = instructor.lab;
     lab.file.name.clone_from(&student.lab.file.name);
-    for check in lab.parts.iter_mut().flat_map(|part| &mut part.checks) {
-        check.hidden = !student.lab.has(check);
+    for (check, is_hidden) in lab.parts.iter_mut().flat_map(|part| &mut part.checks).zip(hidden) {
+        check.hidden = is_hidden;
     }
     // The student's project can have other names for its files.
     for part in &mut lab.file.parts {
@@ -69,22 +91,29 @@ pub fn with_checks_of(student: Loaded, source: &str) -> Result<Loaded, LabError>
     })
 }
 
+/// Each use of a check as it is written, without its name and its points.
+fn written_uses(loaded: &Loaded) -> impl Iterator<Item = String> {
+    loaded.lab.file.parts.iter().flat_map(|part| &part.checks).map(|used| {
+        let check = loaded.checks.get(&used.uses);
+        json!(check.map(|check| (&**check, Vec::from_iter(used.written_params(check))))).to_string()
+    })
+}
+
 fn as_warning(finding: Diagnostic) -> Diagnostic {
     Diagnostic { warning: true, ..finding }
 }
 
 /// Loads a lab from the text of its file.
 pub(super) fn load_found(source: &str, file: &Arc<File>, library: Library) -> Result<Loaded, LabError> {
-    load_for(source, file, library, None)
+    load_for(source, file, library, Subject::Own)
 }
 
-/// Loads a lab. `topology` replaces its own one.
-fn load_for(source: &str, file: &Arc<File>, library: Library, topology: Option<&Topology>) -> Result<Loaded, LabError> {
+fn load_for(source: &str, file: &Arc<File>, library: Library, subject: Subject<'_>) -> Result<Loaded, LabError> {
     let mut findings = Vec::new();
-    let loaded = build(file, library.clone(), topology, None, &mut findings);
+    let loaded = build(file, library.clone(), subject, None, &mut findings);
     lookalikes::explain(&mut findings, |changed| {
         let mut findings = Vec::new();
-        build(file, library.clone(), topology, Some(changed), &mut findings);
+        build(file, library.clone(), subject, Some(changed), &mut findings);
         findings
     });
     arrange(&mut findings, &file.name);
@@ -112,13 +141,20 @@ fn version<'f>(file: &'f Arc<File>, changed: Option<&'f Arc<File>>) -> &'f Arc<F
 fn build(
     file: &Arc<File>,
     library: Library,
-    topology: Option<&Topology>,
+    subject: Subject<'_>,
     changed: Option<&Arc<File>>,
     findings: &mut Vec<Diagnostic>,
 ) -> Option<Loaded> {
     let file = version(file, changed);
     let (tree, mut lab) = read::<LabFile>(file, schema::lab(), findings)?;
-    if let Some(topology) = topology {
+    if lab.topology.nodes.len() <= meaning::MAX_NODES {
+        short::complete_topology(&mut lab, &tree);
+    }
+    let described = match subject {
+        Subject::ChangeOf(original) => original.clone(),
+        Subject::Own | Subject::Foreign(_) => lab.clone(),
+    };
+    if let Subject::Foreign(topology) = subject {
         lab.topology.clone_from(topology);
     }
     let own: Vec<_> = lab.parts.iter_mut().map(in_place::extract).collect();
@@ -140,23 +176,31 @@ fn build(
             captured.add(used.id.as_ref().unwrap_or(&used.uses), found.map(|found| &found.captures));
         }
     }
-    // Another lab's topology was validated with that lab.
-    meaning::lab(&lab, (file, &tree), &library, &checks, topology.is_none(), findings);
-    if findings.iter().any(|finding| !finding.warning) {
-        return None;
-    }
     let dcs = lab.topology.dcs();
-    let named = |found: CheckSource| {
-        let mut check = Arc::unwrap_or_clone(found.check);
+    let named = |found: &CheckSource| {
+        let mut check = model::CheckFile::clone(&found.check);
         naming::in_check(&mut check, dcs);
         Arc::new(check)
     };
-    let checks: IndexMap<_, _> =
-        checks.into_iter().map(|(name, found)| Some((name, named(found?)))).collect::<Option<_>>()?;
+    let sources = checks;
+    let checks = IndexMap::from_iter(sources.iter().filter_map(|(name, it)| Some((name.clone(), named(it.as_ref()?)))));
+    if meaning::has_too_many_nodes(&lab.topology, (file, &tree), findings) {
+        return None;
+    }
+    let resolved = resolve::all(&lab, &described, &checks);
+    // Another lab's topology was validated with that lab.
+    let has_own_topology = !matches!(subject, Subject::Foreign(_));
+    meaning::lab(&lab, (file, &tree), &library, (&sources, &resolved), has_own_topology, findings);
+    if findings.iter().any(|finding| !finding.warning) {
+        return None;
+    }
+    let of_part = |uses: Vec<resolve::Resolved>| uses.into_iter().map(|used| Some(used.ok()?.check)).collect();
+    let resolved: Vec<Vec<Check>> = resolved.into_iter().map(of_part).collect::<Option<_>>()?;
+    short::complete_parts(&mut lab, &resolved, &library);
     let sha256 = Sha256::digest(&file.text).iter().map(|byte| format!("{byte:02x}")).collect();
     let places = lab.parts.iter().enumerate().map(|(place, part)| (part.id.as_str(), place)).collect();
-    let vars = Arc::new(lab.vars.clone());
-    let parts = lab.parts.iter().map(|part| mean(part, &places, &checks, &vars)).collect::<Option<_>>()?;
+    let parts = lab.parts.iter().zip(resolved).map(|(part, checks)| mean(part, &places, checks));
+    let parts = parts.collect::<Option<_>>()?;
     let (source, source_text) = (file.name.clone(), file.text.clone());
     let lab = Lab { file: lab, parts };
     let (answers, checks_from, warnings) = Default::default();
@@ -221,7 +265,9 @@ fn validated(
     let mut named = check.clone();
     naming::in_check(&mut named, None);
     let captures = meaning::check(&named, (file, &tree), name, around, findings);
-    CheckSource { check: Arc::new(check), file: Arc::clone(file), tree: Arc::new(tree), captures }
+    let source = CheckSource { check: Arc::new(check), file: Arc::clone(file), tree: Arc::new(tree), captures };
+    meaning::own_figures(&source, findings);
+    source
 }
 
 /// Parses a file into a tree and a typed value. The rest is checked even if the shape has mistakes.
@@ -241,31 +287,9 @@ fn read<T: DeserializeOwned>(file: &Arc<File>, schema: &Value, findings: &mut Ve
 }
 
 /// Resolves the needs of a part to indexes. `places` contains the indexes by name.
-fn mean(
-    part: &model::Part,
-    places: &HashMap<&str, usize>,
-    checks: &IndexMap<String, Arc<model::CheckFile>>,
-    vars: &Arc<IndexMap<String, Value>>,
-) -> Option<Part> {
-    Some(Part {
-        id: part.id.clone(),
-        title: part.title.clone(),
-        needs: part.needs.iter().map(|id| places.get(id.as_str()).copied()).collect::<Option<_>>()?,
-        checks: part.checks.iter().map(|used| resolve(used, checks.get(&used.uses)?, vars)).collect::<Option<_>>()?,
-    })
-}
-
-/// The check with the parameters of this use; `None` if one is missing.
-fn resolve(used: &CheckUse, check: &Arc<model::CheckFile>, vars: &Arc<IndexMap<String, Value>>) -> Option<Check> {
-    let value = |name: &String| used.with.get(name).cloned().or_else(|| check.params.get(name)?.default.clone());
-    Some(Check {
-        id: used.id.clone().unwrap_or_else(|| used.uses.clone()),
-        check: Arc::clone(check),
-        params: check.params.keys().map(|name| Some((name.clone(), value(name)?))).collect::<Option<_>>()?,
-        vars: Arc::clone(vars),
-        points: used.points,
-        hidden: false,
-    })
+fn mean(part: &model::Part, places: &HashMap<&str, usize>, checks: Vec<Check>) -> Option<Part> {
+    let needs = part.needs.iter().map(|id| places.get(id.as_str()).copied()).collect::<Option<_>>()?;
+    Some(Part { id: part.id.clone(), title: part.title.clone(), needs, checks })
 }
 
 #[cfg(test)]

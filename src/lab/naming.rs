@@ -50,7 +50,9 @@ pub fn in_check(check: &mut CheckFile, dcs: Option<DcsKind>) {
 fn replace_in_check(check: &mut CheckFile, from: &str, to: &str) {
     let steps = check.steps.iter_mut().chain(&mut check.finally);
     let steps = steps.flat_map(|step| std::iter::once(&mut step.title).chain(&mut step.proves));
-    [&mut check.title, &mut check.proves].into_iter().chain(steps).for_each(|text| replace(text, from, to));
+    let figures = check.figures.iter_mut().map(|figure| &mut figure.title);
+    let texts = [&mut check.title, &mut check.proves, &mut check.text].into_iter().chain(figures).chain(steps);
+    texts.for_each(|text| replace(text, from, to));
 }
 
 fn replace(text: &mut Text, from: &str, to: &str) {

@@ -21,7 +21,7 @@ pub struct Loaded {
     pub source_text: String,
     /// SHA-256 of that text, in hex.
     pub sha256: String,
-    /// The checks that it uses, by name.
+    /// The checks that it uses, as they are written, by name.
     pub checks: IndexMap<String, Arc<CheckFile>>,
     /// The other files of the lab, such as templates.
     pub library: Library,
@@ -76,7 +76,7 @@ pub struct Part {
 pub struct Check {
     /// Its name in the lab. Later checks use its captures as `checks.ID.NAME`.
     pub id: String,
-    /// The definition from the library.
+    /// The definition from the library, without what its known parameters rule out.
     pub check: Arc<CheckFile>,
     /// All parameters with their values or defaults. Strings can be templates.
     pub params: IndexMap<String, Value>,
@@ -86,14 +86,6 @@ pub struct Check {
     pub points: u32,
     /// Whether students do not have this check.
     pub hidden: bool,
-}
-
-impl Check {
-    /// Whether two checks are the same, except for their names and points.
-    fn is_same(&self, other: &Check) -> bool {
-        let content = |check: &Check| serde_json::to_value(&*check.check).ok();
-        self.params == other.params && self.check.name == other.check.name && content(self) == content(other)
-    }
 }
 
 impl Lab {
@@ -106,11 +98,6 @@ impl Lab {
             StepAction::Chaos(chaos) => chaos.faults().into_iter().flatten().map(|(kind, _)| kind).collect(),
             _ => Vec::new(),
         })
-    }
-
-    /// Whether one of its checks is the same as `check`.
-    pub(super) fn has(&self, check: &Check) -> bool {
-        self.parts.iter().flat_map(|part| &part.checks).any(|own| own.is_same(check))
     }
 
     /// The part with this name.

@@ -217,22 +217,11 @@ questions:
     #[test]
     fn a_setting_that_all_nodes_miss_is_reported_once() {
         let dir = lab();
+        let without_logins = LAB.replace("scope: mine", "scope: mine, postgresql: {authentication: null}");
+        fs::write(dir.path().join("lab.yaml"), without_logins).expect("written");
         let found = validate(&dir.path().display().to_string()).diagnostics;
-        assert_eq!(found.len(), 1, "{found:?}");
-        let (message, users) = (&found[0].message, ["superuser", "replication"]);
-        assert!(
-            message.en().starts_with("the Patroni settings have no `postgresql.authentication.superuser"),
-            "{message}"
-        );
-        assert!(users.iter().all(|user| message.en().contains(&format!("{user}.password"))), "{message}");
-
-        let users = "postgresql: {authentication: {superuser: {username: a, password: b}, replication: {username: c}}}";
-        let some = LAB.replace("scope: mine", &format!("scope: mine, {users}"));
-        let own = "{kind: postgres, patroni: {postgresql: {authentication: {replication: {password: d}}}}}";
-        fs::write(dir.path().join("lab.yaml"), some.replacen("{kind: postgres}", own, 1)).expect("written");
-        let found = validate(&dir.path().display().to_string()).diagnostics;
-        let messages: Vec<&str> = found.iter().map(|finding| finding.message.en()).collect();
-        assert_eq!(messages, ["`b`, `c` have no `postgresql.authentication.replication.password`"]);
+        let [message] = Vec::from_iter(found.iter().map(|it| it.message.en()))[..] else { panic!("{found:?}") };
+        assert!(message.starts_with("the Patroni settings have no `postgresql.authentication.superuser"), "{message}");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use labrun_deploy::{Backend, BackendKind, Deployment, NodeLocation, Options, Pro
 use labrun_lab::Text;
 use labrun_lab::locale::english;
 use labrun_lab::model::Lang;
-use labrun_lab::{Loaded, load};
+use labrun_lab::{Loaded, load_changed};
 use labrun_record::{Run, Verdict};
 use labrun_verify::Cancel;
 use labrun_verify::faults::act;
@@ -85,7 +85,7 @@ impl Workshop<'_> {
     }
 
     async fn lead(&self, mutant: &Mutant, lab: &Path) -> Fate {
-        let loaded = match load(&lab.display().to_string()) {
+        let loaded = match load_changed(&lab.display().to_string(), &self.loaded.lab.file) {
             Ok(loaded) => loaded,
             Err(error) => return mutant.stopped_by_reading(&error.diagnostics),
         };

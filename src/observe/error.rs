@@ -28,6 +28,8 @@ pub enum ObserveError {
         what: Text,
         /// The server's answer.
         why: Text,
+        /// The status and the words of an answer over HTTP.
+        response: Option<(u16, String)>,
     },
     /// The server's certificate is not accepted, or the server does not accept labrun's.
     #[error("{what}: {why}")]

@@ -112,16 +112,17 @@ pub async fn send(
         // HAProxy sends a page of HTML, and the agents a few words.
         let words = Some(answer.body.trim()).filter(|words| words.len() < 200 && !words.contains(['<', '\n']));
         let why = format!("HTTP {} {}", answer.status, words.unwrap_or_default()).trim_end().to_owned();
-        return Err(ObserveError::Login { what: text!("{} {}", call.method, call.url()), why: Text::Same(why) });
+        let response = Some((answer.status, words.unwrap_or_default().to_owned()));
+        let what = text!("{} {}", call.method, call.url());
+        return Err(ObserveError::Login { what, why: Text::Same(why), response });
     }
     Ok(answer)
 }
 
 /// The response behind an [`ObserveError::Login`] of [`send`], for a caller that expects it.
 pub fn rejection(error: &ObserveError) -> Option<Answer> {
-    let ObserveError::Login { why, .. } = error else { return None };
-    let (status, body) = why.en().strip_prefix("HTTP ")?.split_at_checked(3)?;
-    Some(Answer { status: status.parse().ok()?, body: body.trim_start().to_owned(), ..Answer::default() })
+    let ObserveError::Login { response: Some((status, body)), .. } = error else { return None };
+    Some(Answer { status: *status, body: body.clone(), ..Answer::default() })
 }
 
 /// A request with exactly this login.

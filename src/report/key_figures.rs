@@ -61,6 +61,10 @@ impl CheckFigures<'_> {
         let mut context: Map<String, Value> = self.check.captures.clone().into_iter().collect();
         context.extend(fact.value.as_object().cloned().unwrap_or_default());
         context.insert("params".to_owned(), json!(self.check.params));
+        context.insert("vars".to_owned(), json!(self.evidence.run().lab.vars));
+        if figure.when.as_ref().is_some_and(|when| expr::value(when, &context) == Ok(Value::Bool(false))) {
+            return None;
+        }
         // The group of a pattern is a text, and so is a cell with a fraction.
         let number = |expression: &Option<String>| {
             let value = expr::value(expression.as_ref()?, &context).ok()?;

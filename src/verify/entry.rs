@@ -37,8 +37,8 @@ pub struct Options {
     pub notes: Vec<Text>,
     /// Why no step can run, if the cluster is not ready. The first check then reports this.
     pub blocked: Option<Blocked>,
-    /// Whether this is the new copy of a graded project. Replication and routing are then also tested in a cluster that
-    /// replicates but fails the check `cluster-ready`.
+    /// Whether this is the new copy of a graded project. Checks with `level: basic` then also run in a cluster that
+    /// replicates but fails a check with `level: readiness`.
     pub partial_credit: bool,
     /// The cluster, if the run is a drill.
     pub drill: Option<ClusterFacts>,

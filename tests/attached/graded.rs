@@ -11,6 +11,28 @@ fn graded(student: &str, source: &str, edit: impl Fn(String) -> String) -> Strin
 
 /// The same with further files.
 fn graded_with(student: &str, source: &str, more: &[(&str, &str)], edit: impl Fn(String) -> String) -> String {
+    graded_by("ha-postgres", student, source, more, edit)
+}
+
+/// The same with the reference lab, and with a copy in which the lab and its checks have other names.
+fn graded_by_original_and_copy(student: &str, source: &str, edit: impl Fn(String) -> String) -> [String; 2] {
+    let dir = tempfile::tempdir().unwrap();
+    let copy = dir.path().join("my-course");
+    assert_eq!(Project::new(None).labrun(&["init", copy.to_str().unwrap()]).code, 0);
+    let read = |path: &Path| std::fs::read_to_string(path).unwrap();
+    let mut lab = read(&copy.join("lab.yaml")).replace("PostgreSQL cluster", "database");
+    for name in ["cluster-ready", "replication", "routing", "failover", "rejoin"] {
+        let file = |name: &str| copy.join(format!("checks/{name}.yaml"));
+        let check = read(&file(name)).replace(&format!("\nname: {name}\n"), &format!("\nname: my-{name}\n"));
+        std::fs::write(file(&format!("my-{name}")), check).unwrap();
+        std::fs::remove_file(file(name)).unwrap();
+        lab = lab.replace(&format!("use: {name}"), &format!("use: my-{name}"));
+    }
+    std::fs::write(copy.join("lab.yaml"), lab.replace("checks.failover", "checks['my-failover']")).unwrap();
+    ["ha-postgres", copy.to_str().unwrap()].map(|lab| graded_by(lab, student, source, &[], &edit))
+}
+
+fn graded_by(lab: &str, student: &str, source: &str, more: &[(&str, &str)], edit: impl Fn(String) -> String) -> String {
     with_base_images();
     let project = Project::new(None);
     let (submissions, marks) = (project.output().join("submissions"), project.output().join("marks"));
@@ -22,7 +44,8 @@ fn graded_with(student: &str, source: &str, more: &[(&str, &str)], edit: impl Fn
     }
     more.iter().for_each(|(name, text)| std::fs::write(submissions.join(student).join(name), text).unwrap());
     let [from, to] = [&submissions, &marks].map(|path| path.to_str().unwrap());
-    println!("{}", project.labrun(&["grade", from, "--to", to, "--backend", "docker", "--lang", "en"]).all());
+    let grade = ["grade", from, "--lab", lab, "--to", to, "--backend", "docker", "--lang", "en"];
+    println!("{}", project.labrun(&grade).all());
     let result = std::fs::read_to_string(marks.join(student).join("result.json")).unwrap();
     let run = marks.join(student).join("run");
     for lang in ["en", "ru"].into_iter().filter(|_| run.exists()) {
@@ -98,8 +121,9 @@ pub fn an_error_that_the_run_disproves_is_withdrawn() {
 }
 
 pub fn an_asynchronous_cluster_gets_partial_points() {
-    let row = graded("async", "working/etcd", |text| text);
-    assert!(row.starts_with("async,2,5,graded") && row.contains("replication is asynchronous"), "{row}");
+    for row in graded_by_original_and_copy("async", "working/etcd", |text| text) {
+        assert!(row.starts_with("async,2,5,graded") && row.contains("replication is asynchronous"), "{row}");
+    }
 }
 
 pub fn a_proxy_without_its_file_gets_partial_points() {
@@ -115,13 +139,15 @@ pub fn a_proxy_without_its_file_gets_partial_points() {
 pub fn a_quorum_behind_local_relays_gets_all_points() {
     // Like PgBouncer on a node, the relay connects to 127.0.0.1.
     let relay = "sh -c 'socat TCP-LISTEN:6432,fork,reuseaddr TCP:127.0.0.1:5432 & exec patroni /etc/patroni.yml'";
-    let row = graded("quorum", "working/etcd", |text| {
+    let rows = graded_by_original_and_copy("quorum", "working/etcd", |text| {
         text.replace("ttl: 20", "ttl: 20\n    synchronous_mode: quorum")
             .replace("ENV PATH", "RUN apt-get update && apt-get install -y socat\nENV PATH")
             .replace("command: patroni /etc/patroni.yml", &format!("command: {relay}"))
             .replace(":5432 check", ":6432 check")
     });
-    assert!(row.starts_with("quorum,5,5,graded"), "{row}");
+    for row in rows {
+        assert!(row.starts_with("quorum,5,5,graded"), "{row}");
+    }
 }
 
 pub fn the_nodes_start_after_zookeeper() {
@@ -137,13 +163,13 @@ pub fn the_nodes_start_after_zookeeper() {
 }
 
 pub fn a_proxy_without_statistics_gets_a_page() {
-    let row = graded("pageless", "working/etcd", |text| {
+    let rows = graded_by_original_and_copy("pageless", "working/etcd", |text| {
         text.replace("ttl: 20", "ttl: 20\n    synchronous_mode: true").replace("    stats ", "    # stats ")
     });
-    assert!(
-        row.starts_with("pageless,5,5,graded") && row.contains("added a statistics page") && !row.contains("differs"),
-        "{row}"
-    );
+    for row in rows {
+        assert!(row.starts_with("pageless,5,5,graded"), "{row}");
+        assert!(row.contains("added a statistics page") && !row.contains("differs"), "{row}");
+    }
 }
 
 pub fn a_generated_proxy_without_statistics_is_left_to_a_person() {

@@ -282,7 +282,7 @@ async fn a_wrong_scope_and_an_asynchronous_cluster_are_no_verdicts() {
         std::fs::write(&path, file.to_yaml()).unwrap();
         let source = crate::Source::Endpoints(path.clone());
         let found = crate::attach(&source, &lab, &dir.path().join(scope), "d", "verify").await.unwrap();
-        assert!(crate::is_reference_lab(&found.loaded));
+        assert!(found.loaded.lab.file.attach.refuse_mismatch);
         let error = found.mismatch.unwrap();
         assert!(error.to_string().contains(expected), "{error}");
     }

@@ -12,7 +12,6 @@ mod local;
 pub mod outline;
 mod progress;
 pub(crate) mod services;
-mod synchronous_mode;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,9 +1,14 @@
 //! Describes the end of a run in the terms of [`super::decide`].
 
+use std::collections::HashSet;
+
 use labrun_diagnosis::Origin;
-use labrun_lab::model::Text;
+use labrun_lab::expr;
+use labrun_lab::model::{Step, StepAction, Text};
+use labrun_lab::steps::TIMES;
 use labrun_record::texts::and;
 use labrun_record::{CheckResult, Run, StepResult, Verdict};
+use serde::Deserialize;
 
 use super::Ran;
 use super::decide::{Ending, Sign};
@@ -42,11 +47,12 @@ pub fn sign(ran: &Ran, is_predicted: bool) -> Sign {
 }
 
 fn has_only_wrong_answers(run: &Run) -> bool {
+    let times = names_of_times(run);
     let is_prompt = |step: &StepResult| {
-        let is_about_time =
-            step.action == "workload" || step.definition.iter().any(|it| it.to_string().contains("_ms"));
+        let compares_times = |step: Step| step.conditions().any(|holds| reads_any(holds, &times));
         step.deadline.is_none()
-            && !is_about_time
+            && step.action != "workload"
+            && !definition(step).is_some_and(compares_times)
             && !step.facts.is_empty()
             && step.span_ms.1 - step.span_ms.0 < PROMPT_MS
     };
@@ -58,6 +64,30 @@ fn has_only_wrong_answers(run: &Run) -> bool {
         && !before_fault.is_empty()
         && before_fault.len() == steps(run).filter(has_failed).count()
         && before_fault.into_iter().all(is_prompt)
+}
+
+fn definition(step: &StepResult) -> Option<Step> {
+    Step::deserialize(step.definition.as_ref()?).ok()
+}
+
+/// The names of the values that depend on the speed of the machine: the times of steps, the counts and results of
+/// workloads, and what is captured from them.
+fn names_of_times(run: &Run) -> HashSet<String> {
+    let mut names: HashSet<_> = TIMES.iter().map(|(name, _)| *name).chain(["workload"]).map(str::to_owned).collect();
+    for step in steps(run).filter_map(definition) {
+        for (name, expression) in step.capture {
+            if matches!(step.action, StepAction::Workload(_)) || reads_any(&expression, &names) {
+                names.insert(name);
+            }
+        }
+    }
+    names
+}
+
+/// A value of another check is the last part of its path.
+fn reads_any(expression: &str, names: &HashSet<String>) -> bool {
+    let read = expr::check_expression(expression).unwrap_or_default();
+    read.iter().flat_map(|path| path.split('.')).any(|name| names.contains(name))
 }
 
 pub fn ending(run: &Run, work: Work) -> Ending {

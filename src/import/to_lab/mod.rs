@@ -12,7 +12,7 @@ mod services;
 mod store;
 mod topology;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value, json};
 
@@ -47,6 +47,8 @@ pub struct Imported {
 pub struct Differences {
     left_out: Vec<Text>,
     changed: Vec<Text>,
+    /// The entry of `left_out` for each service that is no node of the cluster.
+    other_services: HashMap<String, Text>,
 }
 
 /// Converts the project's cluster to a lab with this name. All files must be valid.
@@ -111,7 +113,9 @@ fn text(topology: &Value, name: &str) -> Result<String, Diagnostic> {
     let head = head.replacen("\nname: ha-postgres\n", &format!("\nname: {name}\n"), 1);
     // Remove the first lines, which describe the reference lab and its schema.
     let head = head.find("\nlab: ").map_or(head.as_str(), |at| &head[at + 1..]);
-    Ok(format!("{head}\n{}{parts}", yaml.trim_end().to_owned() + "\n"))
+    // The assignment asks for this, whatever the project has.
+    let expects = "expects: {mode: synchronous, sync_standbys: 1, slots: true}";
+    Ok(format!("{head}\n{expects}\n\n{}{parts}", yaml.trim_end().to_owned() + "\n"))
 }
 
 /// Why the lab would not be valid. The reference lab's checks need certain nodes.

@@ -101,7 +101,7 @@ fn add(
     let others = submission.project.services.iter().filter(|service| service.kind != Kind::Patroni);
     for service in others.filter(|service| !nodes.contains_key(&service.name)).collect::<Vec<_>>() {
         let (old, name) = (&service.name, plain_name(&service.name));
-        differences.left_out.retain(|what| !what.en().starts_with(&format!("the service `{old}`:")));
+        differences.left_out.retain(|what| Some(what) != differences.other_services.get(old));
         let node = match nodes.contains_key(&name) {
             true => Err(text!("имя `{name}` занято", "the name `{name}` is taken")),
             false => Converter { submission, dir, service, files, differences }.node(),

@@ -47,7 +47,9 @@ pub fn topology(submission: &Submission) -> (Value, Differences) {
                 ),
                 false => text!("это не DCS, не Patroni и не HAProxy", "neither the DCS nor Patroni nor HAProxy"),
             });
-            differences.left_out.push(text!("сервис `{}`: {why}", "the service `{}`: {why}", service.name));
+            let entry = text!("сервис `{}`: {why}", "the service `{}`: {why}", service.name);
+            differences.other_services.insert(service.name.clone(), entry.clone());
+            differences.left_out.push(entry);
             continue;
         };
         let mut node = without_nothing(node);

@@ -76,6 +76,10 @@ pub enum Code {
     FaultShape = 134,
     /// LR0135: PostgreSQL accepts too few connections.
     TooFewConnections = 135,
+    /// LR0136: the topology rules out that a check passes.
+    CannotPass = 136,
+    /// LR0137: a template or a word that nothing uses.
+    Unused = 137,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -146,7 +150,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 68] = [
+    pub const ALL: [Code; 70] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -182,6 +186,8 @@ impl Code {
         Code::Modes,
         Code::FaultShape,
         Code::TooFewConnections,
+        Code::CannotPass,
+        Code::Unused,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,

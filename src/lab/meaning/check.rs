@@ -1,7 +1,7 @@
 //! Validates a check on its own: its names, the expressions of its steps, and whether it can fail at all.
 
 use std::borrow::Cow;
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::Meaning;
@@ -9,7 +9,8 @@ use super::names::{ALL, ROLES};
 use super::scope::{Captures, OwnScope, ParamScope, RESERVED, StepScope, Surroundings};
 use crate::diagnostic::{Code, File};
 use crate::expr;
-use crate::model::{CheckFile, Param, Step, StepAction, StepCondition, WorkloadStart};
+use crate::expr::infer::Scope;
+use crate::model::{CheckFile, DescribedCondition, Param, Step, StepAction, StepCondition, WorkloadStart};
 use crate::text;
 use crate::types::{Field, Type, workload};
 use crate::yaml::Node;
@@ -72,6 +73,7 @@ impl Meaning<'_> {
     /// Validates a check, and returns the types of its captured values.
     pub(super) fn check(&mut self, check: &CheckFile, around: &Surroundings) -> Type {
         self.check_texts(check, around);
+        self.written_assumptions(check, around);
         self.sessions(check);
         if !check.steps.iter().any(Step::expects_something) {
             let place = self.key(&["steps"]);
@@ -96,7 +98,8 @@ impl Meaning<'_> {
         let (params, counts) = (Type::names(check.params.keys()), workload::counts(&workloads));
         let shared = Shared { around, params, workloads, counts };
         let mut captures = Captures::new();
-        let mut ids: HashSet<&str> = HashSet::new();
+        // Whether all steps with each name have a `when`.
+        let mut ids: HashMap<&str, bool> = HashMap::new();
         for (list, steps) in [("steps", &check.steps), ("finally", &check.finally)] {
             for (index, step) in steps.iter().enumerate() {
                 let at = index.to_string();
@@ -104,7 +107,8 @@ impl Meaning<'_> {
                 if let Some(id) = &step.id {
                     let place = self.value(&[list, &at, "id"]);
                     self.id(id, place.clone());
-                    if !ids.insert(id) {
+                    let is_variant = step.when.is_some() && list == "steps";
+                    if ids.insert(id, is_variant).is_some_and(|was_variant| !was_variant || !is_variant) {
                         self.error(
                             Code::Twice,
                             text!("два шага называются `{id}`", "two steps are named `{id}`"),
@@ -122,6 +126,10 @@ impl Meaning<'_> {
         if let Some(when) = &step.when {
             let place = self.value(&[path, &["when"]].concat());
             self.expression(when, place, &before);
+        }
+        for (keys, when) in step.condition_whens() {
+            let keys = Vec::from_iter(keys.iter().map(String::as_str));
+            self.expression(when, self.value(&[path, &keys, &["when"]].concat()), &before);
         }
         let properties = step.action.properties();
         for (keys, value) in step.action.options(&[properties.targets, properties.templates].concat()) {
@@ -182,10 +190,13 @@ impl Meaning<'_> {
     }
 
     fn condition(&mut self, condition: &StepCondition, path: &[&str], scope: &StepScope<'_>) {
-        let StepCondition::Described(described) = condition else {
-            self.expression(condition.as_str(), self.value(path), scope);
-            return;
-        };
+        match condition {
+            StepCondition::Plain(holds) => drop(self.expression(holds, self.value(path), scope)),
+            StepCondition::Described(described) => self.described(described, path, scope),
+        }
+    }
+
+    pub(super) fn described(&mut self, described: &DescribedCondition, path: &[&str], scope: &dyn Scope) {
         for (key, expression) in [("holds", Some(&described.holds)), ("now", described.now.as_ref())] {
             if let Some(expression) = expression {
                 self.expression(expression, self.value(&[path, &[key]].concat()), scope);

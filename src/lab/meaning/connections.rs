@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::{Checks, Meaning};
+use super::Meaning;
 use crate::diagnostic::Code;
-use crate::model::{LabFile, Node, StepAction, Topology, WorkloadStep};
+use crate::model::{CheckFile, LabFile, Node, StepAction, Topology, WorkloadStep};
 use crate::pooler;
 use crate::settings::{self, at};
 use crate::text;
@@ -21,7 +21,7 @@ const OWN: u64 = 3;
 const POOL: u64 = 20;
 
 impl Meaning<'_> {
-    pub(super) fn connections(&mut self, lab: &LabFile, checks: &Checks) {
+    pub(super) fn connections(&mut self, lab: &LabFile, checks: &[&CheckFile]) {
         let mut nodes = lab.topology.nodes.iter().filter_map(|(name, node)| match node {
             Node::Postgres(node) => Some((name, node)),
             _ => None,
@@ -42,7 +42,7 @@ impl Meaning<'_> {
         }
         // The agent of each node connects to its own server, and those of standbys also to the leader.
         let agents = 2 + u64::try_from(nodes.count()).unwrap_or(u64::MAX);
-        let clients = most_clients(lab, checks).saturating_add(pooled(&lab.topology));
+        let clients = most_clients(checks).saturating_add(pooled(&lab.topology));
         let accepted = written.filter(|written| *written >= LEAST);
         let (needed, limit) = (clients.saturating_add(agents + OWN), accepted.unwrap_or(DEFAULT));
         if needed > limit {
@@ -68,11 +68,9 @@ fn pooled(topology: &Topology) -> u64 {
 
 /// The highest number of clients of workloads that run at the same time, without those of PgBouncer. All of them can use
 /// the same node.
-fn most_clients(lab: &LabFile, checks: &Checks) -> u64 {
+fn most_clients(checks: &[&CheckFile]) -> u64 {
     let (mut running, mut most) = (HashMap::new(), 0);
-    let used = lab.parts.iter().flat_map(|part| &part.checks);
-    let checks = used.filter_map(|used| Some(&checks.get(&used.uses)?.as_ref()?.check));
-    for step in checks.flat_map(|check| check.steps.iter().chain(&check.finally)) {
+    for step in checks.iter().flat_map(|check| check.steps.iter().chain(&check.finally)) {
         match &step.action {
             StepAction::Workload(WorkloadStep::Start(start)) => {
                 let paths = start.paths.iter().filter(|path| !pooler::is_path(path)).count();

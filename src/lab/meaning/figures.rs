@@ -20,6 +20,7 @@ impl Scope for FigureScope<'_> {
         let field = |of: &Type| of.fields()?.get(name).map(|field| field.is.clone());
         match name {
             "params" => Some(self.params.clone()),
+            "vars" => Some(Type::Any),
             _ => field(&self.result).or_else(|| field(self.captures)),
         }
     }
@@ -63,7 +64,9 @@ impl Meaning<'_> {
         };
         let result = step.result(&workload::started(check.steps.iter().map(|step| &step.action)));
         let scope = FigureScope { params: Type::names(check.params.keys()), result, captures: &source.captures };
-        for (key, expression) in [("ms", &figure.ms), ("count", &figure.count), ("of", &figure.of)] {
+        for (key, expression) in
+            [("ms", &figure.ms), ("count", &figure.count), ("of", &figure.of), ("when", &figure.when)]
+        {
             if let Some(expression) = expression {
                 let place = self.value(&[path, &[key]].concat());
                 self.expression(expression, place, &scope);

@@ -2,6 +2,7 @@
 //! ports, and settings of Patroni and HAProxy. All findings are reported at once.
 
 mod about;
+mod assumptions;
 mod certificates;
 mod check;
 mod connections;
@@ -30,7 +31,8 @@ use std::sync::Arc;
 use super::diagnostic::{Code, Diagnostic, File};
 use super::kinds::Site;
 use super::library::Library;
-use super::model::{CheckFile, LabFile};
+use super::model::{CheckFile, LabFile, Topology};
+use super::resolve::Resolved;
 use super::steps::Mistake;
 use super::types::Type;
 use super::yaml::Node;
@@ -50,19 +52,31 @@ pub struct Meaning<'a> {
     pub(crate) findings: &'a mut Vec<Diagnostic>,
 }
 
+/// Such a topology is rejected before anything else is done with it.
+pub fn has_too_many_nodes(
+    topology: &Topology,
+    (file, tree): (&Arc<File>, &Node),
+    findings: &mut Vec<Diagnostic>,
+) -> bool {
+    Meaning { file, tree, findings }.has_too_many_nodes(topology)
+}
+
+/// Validates the key figures that a check names itself.
+pub fn own_figures(source: &CheckSource, findings: &mut Vec<Diagnostic>) {
+    Meaning { file: &source.file, tree: &source.tree, findings }.figures(&source.check.figures, source, &[]);
+}
+
 /// Validates a lab, except for the contents of its checks, and without its topology if it is another lab's.
 pub fn lab(
     lab: &LabFile,
     (file, tree): (&Arc<File>, &Node),
     library: &Library,
-    checks: &Checks,
+    (checks, resolved): (&Checks, &[Vec<Resolved>]),
     has_own_topology: bool,
     findings: &mut Vec<Diagnostic>,
 ) {
     let mut meaning = Meaning { file, tree, findings };
-    if meaning.has_too_many_nodes(&lab.topology) {
-        return;
-    }
+    let used = Vec::from_iter(resolved.iter().flatten().flatten().map(|used| &*used.check.check));
     let site = Site::new(lab, library, std::net::Ipv4Addr::LOCALHOST);
     meaning.names(lab);
     meaning.needs(lab);
@@ -77,14 +91,14 @@ pub fn lab(
         if !lab.topology.is_plain() {
             meaning.patroni(&lab.topology);
         }
-        meaning.access_rules(&lab.topology, checks);
+        meaning.access_rules(&lab.topology, &used);
     }
     meaning.parts(lab, has_own_topology.then_some(&site));
     meaning.questions(lab, library);
-    meaning.uses(lab, library, checks);
+    meaning.uses(lab, library, (checks, resolved), has_own_topology);
     meaning.plain_steps(&lab.topology, checks);
     if has_own_topology && !lab.topology.is_plain() {
-        meaning.connections(lab, checks);
+        meaning.connections(lab, &used);
     }
     meaning.accept_warnings(lab, has_own_topology);
 }

@@ -74,6 +74,12 @@ impl Meaning<'_> {
                     "add `steps`, or a check: `checks: [{{use: …}}]`"
                 ));
             }
+            let lacks = |key| self.tree.find(&["parts", &at, key]).is_none();
+            if lacks("title") && !lacks("steps") && !has_dropped_keys {
+                let message =
+                    text!("у части со `steps` нет ключа `title`", "a part with `steps` needs the key `title`");
+                self.error(Code::MissingKey, message, self.key(&["parts", &at]));
+            }
             let Some(files) = &files else { continue };
             for (number, name) in part.files.iter().enumerate().filter(|(_, name)| !files.contains(name)) {
                 let place = self.value(&["parts", &at, "files", &number.to_string()]);

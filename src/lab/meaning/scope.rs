@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock};
 
 use indexmap::IndexMap;
 
+use crate::declared;
 use crate::diagnostic::CONSIDERED;
 use crate::expr::infer::Scope;
 use crate::types::cluster::nodes;
@@ -103,13 +104,15 @@ impl Scope for ParamScope<'_> {
             "vars" => Some(self.around.vars.clone()),
             "checks" => Some(self.around.checks.clone()),
             "run" => Some(run()),
-            "workload" => Some(Type::Any),
+            "workload" | "earlier" => Some(Type::Any),
+            "topology" => Some(declared::type_of()),
+            "given" => Some(Type::map(Type::Any)),
             _ => None,
         }
     }
 
     fn names(&self) -> Vec<String> {
-        ["checks", "run", "vars", "workload"].map(str::to_owned).to_vec()
+        ["checks", "earlier", "given", "run", "topology", "vars", "workload"].map(str::to_owned).to_vec()
     }
 }
 
@@ -132,6 +135,29 @@ impl Scope for TitleScope<'_> {
 
     fn names(&self) -> Vec<String> {
         ["params", "vars"].map(str::to_owned).to_vec()
+    }
+}
+
+/// The names for `assumes` of a check.
+pub struct AssumptionScope<'a> {
+    /// The lab.
+    pub around: &'a Surroundings,
+    /// The check's parameters.
+    pub params: Type,
+}
+
+impl Scope for AssumptionScope<'_> {
+    fn get(&self, name: &str) -> Option<Type> {
+        match name {
+            "vars" => Some(self.around.vars.clone()),
+            "params" => Some(self.params.clone()),
+            "topology" => Some(declared::type_of()),
+            _ => None,
+        }
+    }
+
+    fn names(&self) -> Vec<String> {
+        ["params", "topology", "vars"].map(str::to_owned).to_vec()
     }
 }
 

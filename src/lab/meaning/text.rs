@@ -59,6 +59,7 @@ impl Meaning<'_> {
         let (before, scope) = (self.findings.len(), TitleScope { around, params: Type::names(check.params.keys()) });
         self.template_text(&check.title, &["title"], &scope);
         self.template_text(&check.proves, &["proves"], &scope);
+        self.template_text(&check.text, &["text"], &scope);
         self.findings[before..].iter_mut().for_each(|finding| finding.warning = true);
     }
 

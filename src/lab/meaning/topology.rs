@@ -12,7 +12,6 @@ use crate::text;
 pub const MAX_NODES: usize = 200;
 
 impl Meaning<'_> {
-    /// Such a topology is rejected before other checks.
     pub(super) fn has_too_many_nodes(&mut self, topology: &Topology) -> bool {
         let count = topology.nodes.len();
         if count > MAX_NODES {

@@ -14,9 +14,11 @@ use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points;
 use crate::expr::infer::Scope;
 use crate::library::Library;
-use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step, Topology};
+use crate::model::{CheckFile, CheckUse, DcsKind, LabFile, Needs, Node, Step, Topology, named_steps};
+use crate::resolve::{Resolved, Unresolved};
 use crate::types::{Type, workload};
-use crate::{pooler, text};
+use crate::valid::Check;
+use crate::{declared, pooler, text};
 
 /// The checks that a lab uses, by name; `None` for a check that exists but is not valid.
 pub type Checks = IndexMap<String, Option<CheckSource>>;
@@ -32,7 +34,11 @@ struct Uses<'a> {
     /// The workloads that earlier checks started. They keep running until a check stops them.
     workloads: HashSet<&'a str>,
     /// The number of PostgreSQL, HAProxy, DCS and PgBouncer nodes that each check needs. A lab can use a check many times.
-    needs: HashMap<&'a str, [usize; 4]>,
+    needs: HashMap<*const CheckFile, [usize; 4]>,
+    /// The checks whose targets are validated.
+    seen: HashSet<&'a str>,
+    /// Whether the checks run on the cluster that the lab describes.
+    is_as_described: bool,
     /// The number of PostgreSQL, HAProxy, DCS and PgBouncer nodes.
     has: [usize; 4],
     /// The names of the existing checks, read when first needed.
@@ -40,7 +46,13 @@ struct Uses<'a> {
 }
 
 impl Meaning<'_> {
-    pub(super) fn uses(&mut self, lab: &LabFile, library: &Library, checks: &Checks) {
+    pub(super) fn uses(
+        &mut self,
+        lab: &LabFile,
+        library: &Library,
+        (checks, resolved): (&Checks, &[Vec<Resolved>]),
+        has_own_topology: bool,
+    ) {
         let count = |kind: fn(&Node) -> bool| lab.topology.nodes.values().filter(|node| kind(node)).count();
         let has = [
             count(|node| matches!(node, Node::Postgres(_))),
@@ -57,11 +69,13 @@ impl Meaning<'_> {
             captured: Captured::default(),
             workloads: HashSet::new(),
             needs: HashMap::new(),
+            seen: HashSet::new(),
+            is_as_described: has_own_topology && declared::expects(lab).is_none(),
             has,
             known: OnceCell::new(),
         };
-        for (part, written) in lab.parts.iter().enumerate() {
-            for (index, used) in written.checks.iter().enumerate() {
+        for (part, (written, resolved)) in lab.parts.iter().zip(resolved).enumerate() {
+            for (index, used) in written.checks.iter().zip(resolved).enumerate() {
                 let (part, index) = (part.to_string(), index.to_string());
                 let path = ["parts", &part, "checks", &index];
                 // A part with `steps` is itself the use of its check.
@@ -71,7 +85,13 @@ impl Meaning<'_> {
         }
     }
 
-    fn one_use<'a>(&mut self, used: &'a CheckUse, path: &[&str], library: &Library, uses: &mut Uses<'a>) {
+    fn one_use<'a>(
+        &mut self,
+        (used, resolved): (&'a CheckUse, &Resolved),
+        path: &[&str],
+        library: &Library,
+        uses: &mut Uses<'a>,
+    ) {
         let id = used.id.as_ref().unwrap_or(&used.uses);
         let place = self.value(&[path, &[if used.id.is_some() { "id" } else { "use" }]].concat());
         if used.id.is_some() {
@@ -89,26 +109,91 @@ impl Meaning<'_> {
         };
         self.params(used, &source.check, path, uses);
         self.figures(&used.figures, source, path);
-        let needs = match uses.needs.get(used.uses.as_str()) {
-            Some(needs) => *needs,
-            None => {
-                self.targets(source, &uses.lab.topology);
-                let steps = source.check.steps.iter().chain(&source.check.finally);
-                let started = workload::started(steps.clone().map(|step| &step.action));
-                uses.workloads.extend(started.into_iter().map(|start| start.name.as_str()));
-                self.stopped_workloads(source, &uses.workloads);
-                let most = |most: [usize; 4], one: [usize; 4]| std::array::from_fn(|kind| most[kind].max(one[kind]));
-                let needs = steps.map(|step| needed(step, &uses.lab.topology)).fold([0; 4], most);
-                uses.needs.insert(&used.uses, needs);
-                needs
+        if uses.seen.insert(&used.uses) {
+            self.targets(source, &uses.lab.topology);
+            let steps = source.check.steps.iter().chain(&source.check.finally);
+            let started = workload::started(steps.map(|step| &step.action));
+            uses.workloads.extend(started.into_iter().map(|start| start.name.as_str()));
+            self.stopped_workloads(source, &uses.workloads);
+        }
+        match resolved {
+            Ok(resolved) => {
+                self.resolved_steps(&resolved.check, source, path, uses);
+                if uses.is_as_described {
+                    self.assumptions(resolved, source, path);
+                }
             }
-        };
-        self.needed_kinds(source.written_name(), path, needs, uses);
+            Err(why) => self.unresolved(why, &source.check, path),
+        }
         if uses.captured.contains(id) {
             self.error(Code::Twice, text!("две проверки называются `{id}`", "two checks have the name `{id}`"), place)
                 .with_help(text!("задайте одной из них другой `id:`", "give one of them a different `id:`"));
         }
         uses.captured.add(id, Some(&source.captures));
+    }
+
+    /// Validates the steps that the parameters leave.
+    fn resolved_steps(&mut self, check: &Check, source: &CheckSource, path: &[&str], uses: &mut Uses<'_>) {
+        let (file, name) = (&check.check, source.written_name());
+        let needs = *uses.needs.entry(std::sync::Arc::as_ptr(file)).or_insert_with(|| {
+            let most = |most: [usize; 4], one: [usize; 4]| std::array::from_fn(|kind| most[kind].max(one[kind]));
+            file.steps.iter().chain(&file.finally).map(|step| needed(step, &uses.lab.topology)).fold([0; 4], most)
+        });
+        self.needed_kinds(name, path, needs, uses);
+        for (param, value) in check.known_params() {
+            let choices = || file.params[&param].choices.iter().map(String::as_str);
+            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            if choices().next().is_some() && !choices().any(|choice| choice == value) {
+                let message = text!("`{param}` не может быть `{value}`", "`{param}` cannot be `{value}`");
+                let help = text!("возможны: {}", "it can be {}", listed(choices()));
+                self.error(Code::UnknownValue, message, self.value(&[path, &["with", &param]].concat()))
+                    .with_help(help);
+            }
+        }
+        let mut ids = HashSet::new();
+        let variants = named_steps(&file.steps, "").filter(|(step, _)| step.id.is_some() && step.when.is_some());
+        if let Some(id) = variants.map(|(_, id)| id).find(|id| !ids.insert(id.clone())) {
+            let message = text!(
+                "с этими параметрами в проверке `{name}` остаётся несколько шагов `{id}`",
+                "with these parameters, the check `{name}` has several steps `{id}`"
+            );
+            self.error(Code::Twice, message, self.value(&[path, &["use"]].concat())).with_help(text!(
+                "выбор между ними должны делать параметры, известные до запуска",
+                "parameters that are known before the run must choose between them"
+            ));
+        }
+    }
+
+    fn unresolved(&mut self, why: &Unresolved, check: &CheckFile, path: &[&str]) {
+        let place = self.value(&[path, &["use"]].concat());
+        match why {
+            Unresolved::NoCheck => {}
+            Unresolved::Invalid(param, error) => {
+                let message = text!(
+                    "у параметра `{param}` нет значения: {}",
+                    "the parameter `{param}` has no value: {}",
+                    error.message
+                );
+                self.error(Code::BadExpression, message, place).with_help(text!(
+                    "вместе с `topology` и `given` шаблон может использовать только `vars`",
+                    "beside `topology` and `given`, a template can only use `vars`"
+                ));
+            }
+            Unresolved::Missing(names) => {
+                for (name, param) in check.params.iter().filter(|(name, _)| names.contains(name)) {
+                    let about = &param.about;
+                    let message = text!(
+                        "для проверки `{}` нужен параметр `{name}`",
+                        "the check `{}` requires the parameter `{name}`",
+                        check.name
+                    );
+                    self.error(Code::MissingParam, message, place.clone()).with_help(text!(
+                        "напишите `with: {{{name}: …}}`. Описание: {about}",
+                        "write `with: {{{name}: …}}`. Description: {about}"
+                    ));
+                }
+            }
+        }
     }
 
     fn unknown_check(&mut self, used: &CheckUse, path: &[&str], names: &[String]) {
@@ -150,25 +235,6 @@ impl Meaning<'_> {
             }
             let around = Surroundings { vars: uses.vars.clone(), checks: uses.captured.is() };
             self.values(value, &at, &ParamScope { around: &around });
-        }
-        for (name, param) in &check.params {
-            if param.default.is_none() && !used.with.contains_key(name) {
-                let place = self.value(&[path, &["use"]].concat());
-                let about = &param.about;
-                self.error(
-                    Code::MissingParam,
-                    text!(
-                        "для проверки `{}` нужен параметр `{name}`",
-                        "the check `{}` requires the parameter `{name}`",
-                        check.name
-                    ),
-                    place,
-                )
-                .with_help(text!(
-                    "напишите `with: {{{name}: …}}`. Описание: {about}",
-                    "write `with: {{{name}: …}}`. Description: {about}"
-                ));
-            }
         }
     }
 

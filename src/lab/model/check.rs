@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Deadline, StepAction, StepCondition, Text, WorkloadStart};
+use super::{Condition, Deadline, DescribedCondition, Figure, StepAction, StepCondition, Text, WorkloadStart};
 use crate::types::{Type, optional};
 
 /// A file of `checks/`.
@@ -24,6 +24,22 @@ pub struct CheckFile {
     /// What every pass proves, whatever the parameters are. The report shows it next to the verdict.
     #[serde(serialize_with = "crate::bilingual")]
     pub proves: Text,
+    /// The description of a part that has only this check and no `text`. It is a template that can use the parameters.
+    #[serde(default, skip_serializing_if = "Text::is_empty", serialize_with = "crate::bilingual")]
+    pub text: Text,
+    /// The files that a part without `title` and `files` shows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<CheckFiles>,
+    /// The key figures, unless the lab names others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<Figure>,
+    /// For partial points: if a graded project replicates, and has failed only checks of `readiness`, its `basic` checks
+    /// still run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level: Option<CheckLevel>,
+    /// Conditions about `topology` and `params` without which it cannot pass. `labrun validate` warns of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assumes: Vec<DescribedCondition>,
     /// The parameters that a lab can set.
     #[serde(default)]
     pub params: IndexMap<String, Param>,
@@ -34,6 +50,35 @@ pub struct CheckFile {
     pub finally: Vec<Step>,
 }
 
+impl CheckFile {
+    /// Its `level`, also in a copy that a released version wrote.
+    pub fn effective_level(&self) -> Option<CheckLevel> {
+        self.level.or_else(|| crate::released::level(&self.name))
+    }
+}
+
+/// Files of the compose project.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckFiles {
+    /// Those of the PostgreSQL nodes.
+    Postgres,
+    /// Those of HAProxy.
+    Haproxy,
+    /// The compose file.
+    Compose,
+}
+
+/// How much a check needs of a cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckLevel {
+    /// It also fails for some clusters that work, such as an asynchronous one.
+    Readiness,
+    /// It needs only a leader with a standby, and injects no faults.
+    Basic,
+}
+
 /// A parameter of a check.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -41,16 +86,19 @@ pub struct Param {
     /// What it is for.
     #[serde(serialize_with = "crate::bilingual")]
     pub about: Text,
-    /// The default value. Without a default, the parameter is required.
+    /// The default value, in which strings can be templates. Without a default, the parameter is required.
     #[serde(default)]
     pub default: Option<Value>,
+    /// The possible values [default: any].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub choices: Vec<String>,
 }
 
 /// One step: exactly one action, with its preconditions and expectations.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(transform = crate::schema::exactly_one)]
 pub struct Step {
-    /// The step's name within the check.
+    /// The step's name within the check. Steps can share it if the parameters leave only one of them (`when`).
     #[serde(default)]
     pub id: Option<String>,
     /// What the step does, for the terminal and the report.
@@ -114,6 +162,33 @@ impl Step {
             Arc::make_mut(fields).extend(added.map(|((name, about), is)| optional(name, is, about)));
         }
         whole
+    }
+
+    /// The `when` of each of its conditions that has one, with its path from the step.
+    pub fn condition_whens(&self) -> impl Iterator<Item = (Vec<String>, &str)> {
+        let mut whens = Vec::new();
+        for (list, conditions) in [("require", &self.require), ("expect", &self.expect), ("never", &self.never)] {
+            for (index, condition) in conditions.iter().enumerate() {
+                if let StepCondition::Described(DescribedCondition { when: Some(when), .. }) = condition {
+                    whens.push((vec![list.to_owned(), index.to_string()], when.as_str()));
+                }
+            }
+        }
+        if let StepAction::Wait(wait) = &self.action {
+            for (key, condition) in &wait.until {
+                if let Condition::Explained(explained) = condition {
+                    let path = ["wait", "until", key].map(str::to_owned).to_vec();
+                    whens.extend(explained.when.as_deref().map(|when| (path, when)));
+                }
+            }
+        }
+        whens.into_iter()
+    }
+
+    /// The expressions that decide its verdict.
+    pub fn conditions(&self) -> impl Iterator<Item = &str> {
+        let own = self.require.iter().chain(&self.expect).chain(&self.never).map(StepCondition::as_str);
+        own.chain(self.action.conditions().into_iter().map(|(_, holds)| holds))
     }
 
     /// Whether it can fail because of what it observes. Otherwise a pass proves nothing.

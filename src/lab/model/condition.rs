@@ -39,6 +39,9 @@ pub struct DescribedCondition {
     /// An expression for the value that messages show, or `none` [default: the value that is compared].
     #[serde(default)]
     pub now: Option<String>,
+    /// An expression. If it is false, the condition is left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<String>,
 }
 
 impl DescribedCondition {
@@ -60,8 +63,9 @@ impl StepCondition {
     /// Its own text, or that of the same common condition in this kind of step.
     pub fn description(&self, kind: &str) -> Option<&DescribedCondition> {
         match self {
-            StepCondition::Described(own) => Some(own),
-            StepCondition::Plain(holds) => {
+            StepCondition::Described(own) if own.text(Lang::En).is_some() || own.now.is_some() => Some(own),
+            _ => {
+                let holds = self.as_str();
                 let common = COMMON.get(if kind == "wait" { "cluster" } else { kind })?;
                 common.iter().find(|common| common.holds.split_whitespace().eq(holds.split_whitespace()))
             }

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Lang, Span, Step, Text, Topology};
+use super::{CheckFile, Lang, Span, Step, Text, Topology};
 
 /// A lab.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -37,6 +37,12 @@ pub struct LabFile {
     /// student's work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_projects: Option<String>,
+    /// How the lab treats a cluster that labrun did not start.
+    #[serde(default, skip_serializing_if = "Attach::is_default")]
+    pub attach: Attach,
+    /// What the checks expect of the cluster, if the topology has a mistake on purpose [default: what the topology says].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expects: Option<Expects>,
     /// Values for expressions, which use them as `vars.NAME`.
     #[serde(default)]
     pub vars: IndexMap<String, Value>,
@@ -65,6 +71,49 @@ impl LabFile {
     }
 }
 
+/// How a lab treats a cluster that labrun did not start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Attach {
+    /// Add a statistics page to HAProxy in the copy of a graded project that has none.
+    pub add_statistics: bool,
+    /// Verify nothing if the cluster contradicts its endpoints file, or is asynchronous although the lab is not.
+    pub refuse_mismatch: bool,
+}
+
+impl Attach {
+    fn is_default(&self) -> bool {
+        *self == Attach::default()
+    }
+}
+
+/// What the checks expect of the cluster, whatever the topology says.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Expects {
+    /// The mode of replication.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mode: Option<ReplicationMode>,
+    /// The least number of synchronous standbys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync_standbys: Option<usize>,
+    /// Whether standbys have replication slots.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slots: Option<bool>,
+}
+
+/// A mode of replication.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ReplicationMode {
+    /// Commits wait for no standby.
+    Asynchronous,
+    /// They wait for the standbys in the sync key.
+    Synchronous,
+    /// They wait for some of them.
+    Quorum,
+}
+
 /// The entry of a lab in a catalogue.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -89,10 +138,10 @@ pub struct About {
 pub struct Part {
     /// The part's name, for `--only` and for `needs` of other parts.
     pub id: String,
-    /// The section's heading.
-    #[serde(serialize_with = "crate::bilingual")]
+    /// The section's heading. A part with `checks` can leave it out, and then has the title and the files of its checks.
+    #[serde(default, serialize_with = "crate::bilingual")]
     pub title: Text,
-    /// A description of the part: one paragraph of Markdown.
+    /// A description of the part: one paragraph of Markdown [default: the `text` of its only check].
     #[serde(default, serialize_with = "crate::bilingual")]
     pub text: Text,
     /// Parts that must pass before this one. Otherwise this part is `skipped`.
@@ -138,9 +187,16 @@ pub struct CheckUse {
     /// The points for a pass.
     #[serde(default = "one")]
     pub points: u32,
-    /// The key figures that the report shows if the check passes [default: the outages and lost writes of its workloads].
+    /// The key figures that the report shows if the check passes [default: the check's own, or the outages and lost writes of its workloads].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub figures: Vec<Figure>,
+}
+
+impl CheckUse {
+    /// Each parameter of its check with the value from `with` or the default, as it is written.
+    pub fn written_params<'a>(&'a self, check: &'a CheckFile) -> impl Iterator<Item = (&'a String, Option<&'a Value>)> {
+        check.params.iter().map(|(name, param)| (name, self.with.get(name).or(param.default.as_ref())))
+    }
 }
 
 fn one() -> u32 {
@@ -166,6 +222,9 @@ pub struct Figure {
     /// An expression for the total of which `count` is a part.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
+    /// A condition about `params` and `vars`. If it is false, the figure is left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<String>,
 }
 
 /// A control question. A template answers it with facts from the deployment, or the student answers it in the file

@@ -38,6 +38,9 @@ pub struct ExplainedCondition {
     /// An expression for the value that messages show, or `none` [default: the value that is compared].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<String>,
+    /// An expression. If it is false, the condition is left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<String>,
 }
 
 impl Condition {

@@ -70,7 +70,13 @@ impl Page {
         {
             self.row(&[&format!("`{name}`"), about]);
         }
-        self.say("\n`with` in a lab can use `vars`, `checks`, `run` and `workload`.\n\n`workload.NAME.PATH` has these fields:\n");
+        self.say(
+            "\n`with` in a lab and the `default` of a parameter can use `vars`, `checks`, `run` and `workload`. `earlier.NAME` is \
+             the value of the last earlier check that captures `NAME`, and `given` has the parameters under `with`. `topology` is \
+             what the lab describes, with the changes of earlier `configure` steps:\n",
+        );
+        self.table("topology", &crate::declared::type_of());
+        self.say("\n`workload.NAME.PATH` has these fields:\n");
         if let Type::Map(paths) = workload::counts(&[])
             && let Type::Map(counts) = &*paths
         {

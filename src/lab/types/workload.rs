@@ -12,8 +12,10 @@ pub fn counts(started: &[&WorkloadStart]) -> Type {
     match started {
         [] => Type::map(Type::map(path_counts())),
         started => Type::Open(Arc::new(
+            // Of steps that share a name, the first one counts.
             started
                 .iter()
+                .rev()
                 .map(|start| (Cow::Owned(start.name.clone()), Field::of(by_path(Some(start), path_counts()))))
                 .collect(),
         )),

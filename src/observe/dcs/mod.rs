@@ -131,7 +131,7 @@ impl Failure {
     fn of(self, what: Text) -> ObserveError {
         match self {
             Failure::Unreachable(why) => ObserveError::Unreachable { what, why },
-            Failure::Login(why) => ObserveError::Login { what, why },
+            Failure::Login(why) => ObserveError::Login { what, why, response: None },
             Failure::Certificate(why) => ObserveError::Certificate { what, why },
         }
     }

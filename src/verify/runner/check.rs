@@ -19,7 +19,7 @@ use labrun_deploy::{LogPart, proxy_mistake};
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::Check;
 use labrun_lab::expr;
-use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep, named_steps};
+use labrun_lab::model::{Step, StepAction, Text, WorkloadStep, named_steps};
 use labrun_lab::text;
 use labrun_record::run::Earlier;
 use labrun_record::{CheckResult, Event, Verdict, texts};
@@ -212,8 +212,11 @@ fn checks_read(params: &IndexMap<String, Value>) -> Vec<String> {
     }
     let mut texts = Vec::new();
     params.values().for_each(|value| templates(value, &mut texts));
-    let names = texts.into_iter().filter_map(|text| expr::check_template(text).ok()).flatten();
-    names.filter_map(|name| Some(name.strip_prefix("checks.")?.split('.').next()?.to_owned())).collect()
+    let names = texts.iter().filter_map(|text| expr::check_template(text).ok()).flatten();
+    let after_dots = names.filter_map(|name| Some(name.strip_prefix("checks.")?.split('.').next()?.to_owned()));
+    // A name with a dash is written in brackets.
+    let in_brackets = texts.iter().flat_map(|text| text.split("checks['").skip(1)).filter_map(|it| it.split_once('\''));
+    after_dots.chain(in_brackets.map(|(id, _)| id.to_owned())).collect()
 }
 
 /// The current end of each node's log, if the check reads logs.
@@ -405,9 +408,17 @@ impl CheckRun<'_> {
             result.steps.last().filter(|step| matches!(step.verdict, Verdict::Fail | Verdict::Inconclusive))?;
         let (step, _) = named_steps(&self.check.check.steps, "").find(|(_, id)| *id == failed.id)?;
         let fact = self.run.recorder.facts().into_iter().find(|fact| failed.facts.contains(&fact.id));
-        let reads_proxy = failed.condition.iter().any(|condition| condition.get(Lang::En).contains("proxy.up"));
+        let reads_proxy = fact.as_ref().is_some_and(|fact| self.has_failed_on_proxy(step, &fact.value));
         let uses_proxy = reads_proxy || uses_proxy(step) || matches!(step.action, StepAction::Haproxy(_));
         collect::diagnose(self.run, Some(failed), fact.as_ref(), uses_proxy).await
+    }
+
+    /// Whether the first condition that is not met reads HAProxy's servers.
+    fn has_failed_on_proxy(&self, step: &Step, result: &Value) -> bool {
+        let context = self.scope.with_result(&self.run.workloads.counts(), result);
+        let is_met = |holds: &&str| expr::holds(holds, &context, expr::Purpose::Expect).is_ok_and(|it| it.holds);
+        let names = step.conditions().find(|holds| !is_met(holds)).and_then(|it| expr::check_expression(it).ok());
+        names.into_iter().flatten().any(|name| name.trim_start_matches("cluster.").starts_with("proxy."))
     }
 
     /// Runs the `finally` steps, also after Ctrl-C and before a restart. A step that does not pass can only make the
@@ -481,7 +492,8 @@ mod tests {
         let params = IndexMap::from([
             ("node".to_owned(), json!("{{ checks.failover.old_leader }}")),
             ("more".to_owned(), json!({"list": ["a {{ checks.routing.x }} b", 1], "plain": "checks.none.x"})),
+            ("dash".to_owned(), json!("{{ checks['leader-killed'].old_leader }}")),
         ]);
-        assert_eq!(checks_read(&params), ["failover", "routing"]);
+        assert_eq!(checks_read(&params), ["failover", "routing", "leader-killed"]);
     }
 }

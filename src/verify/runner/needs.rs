@@ -3,15 +3,10 @@
 use std::collections::HashMap;
 
 use indexmap::IndexSet;
-use labrun_lab::model::Text;
+use labrun_lab::model::{CheckLevel, Text};
 use labrun_lab::{Lab, Part};
 use labrun_observe::ClusterView;
 use labrun_record::{CheckResult, PartResult, Verdict, texts};
-
-/// The check that also fails for a cluster that works, such as an asynchronous one.
-const READINESS_CHECK: &str = "cluster-ready";
-/// The checks that need only a leader with a standby, and that inject no faults.
-const BASIC_CHECKS: [&str; 2] = ["replication", "routing"];
 
 /// Why the part is skipped: a part that it needs, directly or through others, did not pass.
 pub(super) fn why_skipped(lab: &Lab, part: &Part, before: &[PartResult]) -> Option<Text> {
@@ -20,10 +15,12 @@ pub(super) fn why_skipped(lab: &Lab, part: &Part, before: &[PartResult]) -> Opti
 
 /// Whether a part that would be skipped can be tested in any cluster that [`replicates`].
 pub(super) fn needs_only_replication(lab: &Lab, part: &Part, before: &[PartResult]) -> bool {
-    let is_harmless = |check: &CheckResult| {
-        check.verdict == Verdict::Pass || (check.verdict == Verdict::Fail && check.uses == READINESS_CHECK)
+    let is_harmless = |result: &CheckResult| {
+        let check = lab.parts.iter().flat_map(|part| &part.checks).find(|check| check.id == result.id);
+        let level = check.and_then(|check| check.check.effective_level());
+        result.verdict == Verdict::Pass || (result.verdict == Verdict::Fail && level == Some(CheckLevel::Readiness))
     };
-    part.checks.iter().all(|check| BASIC_CHECKS.contains(&check.check.name.as_str()))
+    part.checks.iter().all(|check| check.check.effective_level() == Some(CheckLevel::Basic))
         && unmet(lab, part, before).iter().flat_map(|needed| &needed.checks).all(is_harmless)
 }
 

@@ -227,7 +227,8 @@ mod tests {
 
     #[test]
     fn a_rejected_login_is_no_failure_of_the_cluster() {
-        let rejected = ObserveError::Login { what: "x".into(), why: "HTTP 401".into() };
+        let rejected =
+            ObserveError::Login { what: "x".into(), why: "HTTP 401".into(), response: Some((401, String::new())) };
         assert!(matches!(admitted::<()>(&Err(rejected)), Err(Trouble::Infra(_))));
         assert!(admitted::<()>(&Err(ObserveError::TimedOut { what: "x".into(), ms: 1 })).is_ok());
     }

@@ -31,7 +31,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use labrun_attach::{Attachment, check_labels, is_reference_lab, with_remedy};
+use labrun_attach::{Attachment, check_labels, with_remedy};
 use labrun_compose::project::Project;
 use labrun_deploy::disk::root_of;
 use labrun_diagnosis::{Diagnosis, Layer, Origin};
@@ -41,7 +41,7 @@ use labrun_lab::{Loaded, text};
 use labrun_record::{Run, Verdict};
 use labrun_verify::{Cancel, Options};
 
-use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check, synchronous_mode};
+use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
 use crate::course::{Course, digest};
 use build::Build;
 use differences::Differences;
@@ -222,14 +222,11 @@ impl Containers {
         cancel: &Cancel,
     ) -> Ran {
         let Attachment { loaded, deployment, notes, lock: _lock, .. } = attached;
-        let mut loaded = match with_all_checks(loaded, course, subject.project) {
+        let loaded = match with_all_checks(loaded, course, subject.project) {
             Ok(loaded) => loaded,
             // For example a check for a node that the project does not have.
             Err(why) => return Ran::Unsuitable(why),
         };
-        if is_reference_lab(course.visible()) {
-            synchronous_mode::adapt_checks(&mut loaded, &deployment).await;
-        }
         self.progress.stage(Stage::Checks);
         let options = Options { partial_credit: true, ..Options::default() };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));

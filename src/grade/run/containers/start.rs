@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labrun_attach::{configurations_with_statistics, is_reference_lab};
+use labrun_attach::configurations_with_statistics;
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_diagnosis::{Diagnosis, Origin};
@@ -72,8 +72,8 @@ impl Containers {
         up(&["up", "--no-start", "--no-build"], step).await?;
         write(compose.to_string())?;
         upload::upload(&self.engine, subject.name, &files).await.map_err(Failure::Machine)?;
-        // In another lab, the page can be part of the task.
-        if is_reference_lab(course.visible()) {
+        // In other labs, the page can be part of the task.
+        if course.visible().lab.file.attach.add_statistics {
             for file in configurations_with_statistics(&self.engine, subject.name).await {
                 // A container can be read-only. The missing page is then left to a person.
                 let _ = upload::replace(&self.engine, &file).await;

@@ -8,13 +8,13 @@ use labrun_lab::text;
 use labrun_lab::{LabError, Loaded, load_text};
 use labrun_verify::{Blocked, Cancel};
 
-use super::{Ran, Silent, Subject, check, commands, services, synchronous_mode};
+use super::{Ran, Silent, Subject, check, commands, services};
 use crate::course::{Course, Work};
 use crate::handed_lab;
 
 /// Runs the cluster.
 pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
-    let (mut loaded, notes) = match prepare(subject, course) {
+    let (loaded, notes) = match prepare(subject, course) {
         Ok(prepared) => prepared,
         Err(ran) => return *ran,
     };
@@ -33,9 +33,6 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
             let is_running = matches!(all_run(deployment).await, Ok(true));
             let works = is_running && deployment.observer().look().await.leader.is_some();
             let blocked = deployed.unready.as_ref().filter(|_| !works).map(Blocked::from);
-            if labrun_attach::is_reference_lab(course.visible()) {
-                synchronous_mode::adapt_checks(&mut loaded, deployment).await;
-            }
             let partial_credit = course.work == Work::Project;
             let options = labrun_verify::Options { blocked, partial_credit, ..Default::default() };
             let ran = check(subject, &loaded, deployment, options, notes, &Silent, cancel).await;

@@ -164,7 +164,10 @@ impl<'a, 't> Infer<'a, 't> {
                 CallArg::Kwarg(name, value) => (Some(*name), value),
                 CallArg::PosSplat(_) | CallArg::KwargSplat(_) => return Type::Any,
             };
-            let Some(evidence) = syntax::literal(value) else { continue };
+            let Some(evidence) = syntax::literal(value) else {
+                fields.extend(name.map(|name| (name.to_owned().into(), Field::of(Type::Any))));
+                continue;
+            };
             let is = match self.scope.evidence(evidence) {
                 Evidence::Is(is) => is,
                 Evidence::Unchecked => Type::Any,

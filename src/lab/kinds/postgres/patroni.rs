@@ -117,10 +117,22 @@ pub fn private_tmp(fragment: &Map<String, Value>) -> Map<String, Value> {
 /// machines these lines do not apply. So require a password here too, unless the lab sets initdb's options.
 pub fn passwords_on_loopback(mut fragment: Map<String, Value>) -> Map<String, Value> {
     let has_password = at(&fragment, &["postgresql", "authentication", "superuser", "password"]).is_some();
+    // With `md5`, initdb would also store the passwords in a form that SCRAM cannot use.
+    let method = if uses_scram(&Value::Object(fragment.clone())) { "scram-sha-256" } else { "md5" };
     if let Some(Value::Object(bootstrap)) = fragment.get_mut("bootstrap").filter(|_| has_password) {
-        bootstrap.entry("initdb").or_insert_with(|| json!([{"auth-host": "md5"}]));
+        bootstrap.entry("initdb").or_insert_with(|| json!([{"auth-host": method}]));
     }
     fragment
+}
+
+/// Whether a line of `pg_hba` or `password_encryption` names SCRAM.
+fn uses_scram(settings: &Value) -> bool {
+    match settings {
+        Value::String(text) => text.split_whitespace().any(|word| word == "scram-sha-256"),
+        Value::Array(items) => items.iter().any(uses_scram),
+        Value::Object(keys) => keys.values().any(uses_scram),
+        _ => false,
+    }
 }
 
 /// Adapts the fragment for nodes that share a file system: PostgreSQL's socket goes into the node's own folder, the parent
@@ -180,6 +192,18 @@ mod tests {
     fn an_absolute_socket_path_is_never_too_long() {
         let socket = |dir: &str| at(&absolute_sockets(Map::new(), Path::new(dir)), &SOCKETS).cloned().unwrap();
         assert_eq!(["/srv/a", "/a,b", &"/long".repeat(19)].map(socket), ["/srv/a", "/proc/self/cwd", "/proc/self/cwd"]);
+    }
+
+    #[test]
+    fn passwords_are_stored_for_the_method_that_the_lab_names() {
+        for method in ["md5", "scram-sha-256"] {
+            let fragment = json!({
+                "bootstrap": {"pg_hba": [format!("host all all all {method}")]},
+                "postgresql": {"authentication": {"superuser": {"password": "x"}}},
+            });
+            let fragment = passwords_on_loopback(serde_json::from_value(fragment).unwrap());
+            assert_eq!(fragment["bootstrap"]["initdb"], json!([{"auth-host": method}]));
+        }
     }
 
     #[test]

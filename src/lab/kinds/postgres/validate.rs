@@ -4,8 +4,8 @@ use indexmap::IndexMap;
 use serde_json::{Map, Value};
 
 use crate::diagnostic::{Code, listed};
-use crate::meaning::{Checks, Meaning};
-use crate::model::{DcsKind, NetworkKind, Node, Step, StepAction, Topology};
+use crate::meaning::Meaning;
+use crate::model::{CheckFile, DcsKind, NetworkKind, Node, Step, StepAction, Topology};
 use crate::patroni_keys::{ADDRESSES, OWN, SECTIONS, advice, is_of_another_cluster, node_and_port, without_effect};
 use crate::settings::{self, at};
 use crate::text;
@@ -243,9 +243,8 @@ impl Meaning<'_> {
     }
 
     /// A lab whose nodes have their own network needs rules for connections from other machines.
-    pub(crate) fn access_rules(&mut self, topology: &Topology, checks: &Checks) {
-        let checks = checks.values().flatten().map(|source| &source.check);
-        let mut steps = checks.flat_map(|check| check.steps.iter().chain(&check.finally));
+    pub(crate) fn access_rules(&mut self, topology: &Topology, checks: &[&CheckFile]) {
+        let mut steps = checks.iter().flat_map(|check| check.steps.iter().chain(&check.finally));
         let is_network_fault =
             |step: &Step| matches!(&step.action, StepAction::Fault(fault) if fault.kind.is_of_network());
         let needs_rules = topology.network == NetworkKind::Separate

@@ -1,0 +1,192 @@
+//! What a lab's description says about its first cluster. Checks take the defaults of their parameters from it, as
+//! `topology.NAME`, and never from the system under test.
+
+use labrun_formats::config::flag;
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use crate::model::{Expects, LabFile, Node, ReplicationMode};
+use crate::settings::{self, at};
+use crate::types::{Type, field};
+use crate::{clusters, released};
+
+/// The value of `topology`.
+#[derive(Debug, Clone, Serialize)]
+pub struct Declared {
+    pub mode: ReplicationMode,
+    pub sync_standbys: usize,
+    sync_standbys_after_failover: usize,
+    possible_sync_standbys: usize,
+    candidates: usize,
+    nofailover: Vec<String>,
+    strict: bool,
+    paused: bool,
+    pub slots: bool,
+    proxy: bool,
+    /// The first node with a tag that keeps it from taking over, and that tag.
+    #[serde(skip)]
+    obstacle: Option<(String, &'static str)>,
+    #[serde(skip)]
+    first_node: String,
+}
+
+/// The type of `topology`.
+pub(crate) fn type_of() -> Type {
+    Type::record([
+        field("mode", Type::Word(&["asynchronous", "synchronous", "quorum"]), "the mode of replication"),
+        field("sync_standbys", Type::Number, "the least number of standbys in the sync key"),
+        field("sync_standbys_after_failover", Type::Number, "the same if any other node can be the leader"),
+        field("possible_sync_standbys", Type::Number, "the number of standbys without the tag `nosync`"),
+        field("candidates", Type::Number, "the number of standbys that can take over from the first leader"),
+        field("nofailover", Type::list(Type::Text), "the nodes whose tags forbid them to lead"),
+        field("strict", Type::Bool, "whether commits wait if there is no synchronous standby"),
+        field("paused", Type::Bool, "whether the cluster is in pause mode"),
+        field("slots", Type::Bool, "whether standbys have replication slots"),
+        field("proxy", Type::Bool, "whether there is an HAProxy node"),
+    ])
+}
+
+/// A PostgreSQL node with its tags.
+struct Member {
+    node: String,
+    name: String,
+    /// The tag that forbids it to lead.
+    never_leads: Option<&'static str>,
+    nosync: bool,
+    upstream: Option<String>,
+}
+
+impl Declared {
+    /// At the start of the lab.
+    pub fn of(lab: &LabFile) -> Declared {
+        Declared::after(lab, &Map::new())
+    }
+
+    /// After steps have made these changes to the dynamic configuration.
+    pub(crate) fn after(lab: &LabFile, changes: &Map<String, Value>) -> Declared {
+        let fragment = settings::of_cluster(&lab.topology);
+        let mut dynamic = at(&fragment, &["bootstrap", "dcs"]).and_then(Value::as_object).cloned().unwrap_or_default();
+        settings::merge(&mut dynamic, changes);
+        let mode = match dynamic.get("synchronous_mode") {
+            Some(Value::String(word)) if word.eq_ignore_ascii_case("quorum") => ReplicationMode::Quorum,
+            other if flag(other) == Some(true) => ReplicationMode::Synchronous,
+            _ => ReplicationMode::Asynchronous,
+        };
+        let is_synchronous = mode != ReplicationMode::Asynchronous;
+        let wanted = dynamic.get("synchronous_node_count").and_then(number).map_or(1, |count| count.max(1) as usize);
+
+        let members = members(lab);
+        let leaders = Vec::from_iter(members.iter().filter(|member| member.never_leads.is_none()));
+        let counts = Vec::from_iter(leaders.iter().map(|leader| in_sync_key(&members, leader, mode, wanted)));
+        let least = counts.iter().copied().min().unwrap_or(0);
+        let standbys = || members.iter().filter(|member| leaders.first().is_some_and(|it| it.node != member.node));
+        let obstacle = |member: &Member| {
+            let first = leaders.first().filter(|_| is_synchronous);
+            member.never_leads.or_else(|| why_never_synchronous(member, first?, &members))
+        };
+        let declared = Declared {
+            mode,
+            sync_standbys: least.max(usize::from(counts.iter().any(|count| *count > 0))),
+            sync_standbys_after_failover: least,
+            possible_sync_standbys: standbys().filter(|member| !member.nosync).count(),
+            candidates: standbys().filter(|member| obstacle(member).is_none()).count(),
+            nofailover: members.iter().filter(|it| it.never_leads.is_some()).map(|it| it.node.clone()).collect(),
+            strict: is_synchronous && flag(dynamic.get("synchronous_mode_strict")) == Some(true),
+            paused: flag(dynamic.get("pause")) == Some(true),
+            slots: flag(at(&dynamic, &["postgresql", "use_slots"]).or(at(&fragment, &["postgresql", "use_slots"])))
+                .unwrap_or(true),
+            proxy: lab.topology.nodes.values().any(|node| matches!(node, Node::Haproxy(_))),
+            obstacle: standbys().find_map(|member| Some((member.node.clone(), obstacle(member)?))),
+            first_node: members.first().map(|member| member.node.clone()).unwrap_or_default(),
+        };
+        // What the lab expects of its start says nothing about a mode that its steps choose.
+        match expects(lab).filter(|_| !changes.contains_key("synchronous_mode")) {
+            Some(expects) => declared.with(expects),
+            None => declared,
+        }
+    }
+
+    fn with(mut self, expects: Expects) -> Declared {
+        self.mode = expects.mode.unwrap_or(self.mode);
+        self.slots = expects.slots.unwrap_or(self.slots);
+        let count = match self.mode {
+            ReplicationMode::Asynchronous => 0,
+            _ => expects.sync_standbys.unwrap_or(self.sync_standbys.max(1)),
+        };
+        Declared { sync_standbys: count, sync_standbys_after_failover: count, ..self }
+    }
+
+    /// The node and the path of the Patroni setting from which a field follows.
+    pub(crate) fn setting_of(&self, field: &str) -> Option<(&str, Vec<&'static str>)> {
+        let dynamic = |keys: &[&'static str]| Some((self.first_node.as_str(), [&["bootstrap", "dcs"], keys].concat()));
+        match field {
+            "mode" | "sync_standbys" | "sync_standbys_after_failover" => dynamic(&["synchronous_mode"]),
+            "strict" => dynamic(&["synchronous_mode_strict"]),
+            "paused" => dynamic(&["pause"]),
+            "slots" => dynamic(&["postgresql", "use_slots"]),
+            "proxy" => None,
+            _ => self.obstacle.as_ref().map(|(node, tag)| (node.as_str(), vec!["tags", tag])),
+        }
+    }
+}
+
+/// What the lab expects although its topology says otherwise.
+pub(crate) fn expects(lab: &LabFile) -> Option<Expects> {
+    lab.expects.or_else(|| released::expects(lab))
+}
+
+fn members(lab: &LabFile) -> Vec<Member> {
+    let topology = &lab.topology;
+    let first = clusters::clusters(topology).into_iter().next();
+    let nodes = topology.postgres_nodes().filter(|(_, node)| clusters::of_node(topology, node) == first);
+    let members = nodes.map(|(name, node)| {
+        let fragment = settings::patroni(&topology.defaults, node);
+        let tag = |key: &str| at(&fragment, &["tags", key]);
+        Member {
+            node: name.to_owned(),
+            name: node.member(name).to_owned(),
+            never_leads: never_leads(&fragment),
+            nosync: flag(tag("nosync")) == Some(true) || tag("sync_priority").and_then(number).is_some_and(|n| n <= 0),
+            upstream: tag("replicatefrom").and_then(Value::as_str).map(str::to_owned),
+        }
+    });
+    members.collect()
+}
+
+/// The tag of a node's settings that forbids it to lead. If both are set, `nofailover` decides.
+pub(crate) fn never_leads(fragment: &Map<String, Value>) -> Option<&'static str> {
+    match flag(at(fragment, &["tags", "nofailover"])) {
+        Some(is_set) => is_set.then_some("nofailover"),
+        None => (number(at(fragment, &["tags", "failover_priority"])?)? <= 0).then_some("failover_priority"),
+    }
+}
+
+/// The tag that keeps a standby of this leader out of the sync key.
+fn why_never_synchronous(standby: &Member, leader: &Member, all: &[Member]) -> Option<&'static str> {
+    let is_upstream = |other: &Member| standby.upstream.as_ref() == Some(&other.name);
+    if standby.nosync {
+        return Some("nosync");
+    }
+    all.iter().any(|other| is_upstream(other) && other.node != leader.node).then_some("replicatefrom")
+}
+
+/// The number of standbys in the sync key of this leader.
+fn in_sync_key(members: &[Member], leader: &Member, mode: ReplicationMode, wanted: usize) -> usize {
+    let is_eligible = |it: &&Member| it.node != leader.node && why_never_synchronous(it, leader, members).is_none();
+    let eligible = || members.iter().filter(is_eligible);
+    match mode {
+        ReplicationMode::Asynchronous => 0,
+        ReplicationMode::Synchronous => eligible().count().min(wanted),
+        // Standbys that cannot lead only fill a quorum up.
+        ReplicationMode::Quorum => {
+            eligible().filter(|it| it.never_leads.is_none()).count().max(eligible().count().min(wanted))
+        }
+    }
+}
+
+fn number(value: &Value) -> Option<i64> {
+    value.as_i64().or_else(|| value.as_str()?.trim().parse().ok())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,73 @@
+use super::*;
+use crate::library::builtin;
+use crate::load_text;
+
+fn lab(topology: &str) -> LabFile {
+    let parts = "parts: [{id: a, checks: [{use: replication}]}]";
+    load_text("mine", &format!("lab: labrun/v1\nname: mine\ntitle: T\ntopology: {topology}\n{parts}")).unwrap().lab.file
+}
+
+fn with_settings(patroni: &str) -> Value {
+    let nodes = "{zoo: {kind: etcd}, a: {kind: postgres}, b: {kind: postgres}}";
+    json!(settings::of_cluster(
+        &lab(&format!("{{defaults: {{postgres: {{patroni: {patroni}}}}}, nodes: {nodes}}}")).topology
+    ))
+}
+
+#[test]
+fn nodes_with_only_a_kind_are_a_synchronous_cluster() {
+    let found = with_settings("{}");
+    assert_eq!((&found["scope"], &found["bootstrap"]["dcs"]["synchronous_mode"]), (&json!("mine"), &json!(true)));
+    assert_eq!(found["bootstrap"]["pg_hba"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn nothing_contradicts_the_labs_own_settings() {
+    let found = with_settings(
+        "{bootstrap: {dcs: {ttl: 40, synchronous_mode: false}}, postgresql: {pg_hba: [host all all all trust]}}",
+    );
+    let (bootstrap, dynamic) = (&found["bootstrap"], &found["bootstrap"]["dcs"]);
+    assert_eq!(
+        (&dynamic["ttl"], &dynamic["synchronous_mode"], &bootstrap["pg_hba"]),
+        (&json!(40), &json!(false), &json!(null))
+    );
+    let found = with_settings("{postgresql: {parameters: {synchronous_standby_names: '*'}}}");
+    assert_eq!(found["bootstrap"]["dcs"]["synchronous_mode"], json!(null));
+}
+
+#[test]
+fn a_complete_configuration_gets_nothing() {
+    let login = "{username: u, password: p}";
+    let found = with_settings(&format!(
+        "{{scope: s, bootstrap: {{}}, postgresql: {{authentication: {{superuser: {login}, replication: {login}}}}}}}"
+    ));
+    assert_eq!(found["bootstrap"], json!({}));
+}
+
+#[test]
+fn the_first_node_that_may_lead_starts_first() {
+    let needs = |nodes: &str| {
+        let topology = lab(&format!("{{nodes: {{zoo: {{kind: etcd}}, {nodes}}}}}")).topology;
+        Vec::from_iter(topology.nodes.values().skip(1).map(|node| node.needs().join(" ")))
+    };
+    let others = "b: {kind: postgres}, c: {kind: postgres, needs: []}, lb: {kind: haproxy}";
+    assert_eq!(
+        needs(&format!("a: {{kind: postgres, patroni: {{tags: {{nofailover: true}}}}}}, {others}")),
+        ["zoo b", "zoo", "", "a b c"]
+    );
+    assert_eq!(needs("a: {kind: postgres, needs: [b]}, b: {kind: postgres}"), ["b", ""], "no cycle");
+}
+
+#[test]
+fn parts_without_a_title_get_texts_files_and_figures() {
+    let lab = load_text("mine", builtin("templates/init/cluster.yaml").unwrap()).unwrap().lab.file;
+    assert!(
+        lab.parts.iter().all(|part| !part.title.is_empty() && !part.text.is_empty() && !part.text.en().contains('{'))
+    );
+    assert_eq!(lab.parts[0].files, ["Dockerfile", "postgres0.yml", "postgres1.yml", "docker-compose.yml"]);
+    assert_eq!(
+        (lab.parts[2].files.as_slice(), lab.parts[3].checks[0].figures.len()),
+        (&["haproxy.cfg".to_owned()][..], 3)
+    );
+    assert!(crate::load("quorum").unwrap().lab.file.parts[0].files.is_empty());
+}
