@@ -245,7 +245,7 @@ impl CliError {
             CliError::NoOne { .. }
             | CliError::NoPostgres { .. }
             | CliError::NoDatabase { .. }
-            | CliError::Report(ReportError::NoRun { .. }) => exit::NOT_FOUND,
+            | CliError::Report(ReportError::NoRun { .. } | ReportError::NoLab { .. }) => exit::NOT_FOUND,
             CliError::Mutants(MutantError::Io { .. }) => exit::FAILURE,
             CliError::Mutants(_) => exit::USAGE,
             CliError::Grade(error) => match **error {

@@ -1,7 +1,7 @@
 //! `labrun export`.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::local::programs::Search;
@@ -14,7 +14,7 @@ use labrun_topology::{AGENT_FILE, uses_agent, whole_project};
 /// The folder for the libraries of a labrun-agent that is not static.
 const LIBRARIES: &str = "labrun-agent-libs";
 
-/// Write a lab as a project that runs without labrun.
+/// Write a lab as a project that runs without labrun, or copy a template of the report into a lab.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -32,11 +32,32 @@ enum What {
         #[arg(default_value = "ha-postgres")]
         lab: String,
     },
+    /// Copy a built-in template of the report into a lab, where you can change it.
+    Template {
+        /// Its name, such as report, words, page, checks/failover or questions/restart.
+        name: String,
+        /// The lab's folder.
+        #[arg(default_value = ".")]
+        lab: PathBuf,
+    },
+}
+
+fn export_template(globals: &Globals, name: &str, lab: &Path) -> Result<u8, CliError> {
+    let written = labrun_lab::templates::export(name, lab).map_err(|finding| CliError::Lint(Box::new(finding)))?;
+    if globals.json {
+        output::json(&serde_json::json!({"dir": lab, "files": written}))?;
+    } else {
+        written.iter().try_for_each(|file| output::line(&file.display().to_string()))?;
+    }
+    Ok(exit::OK)
 }
 
 impl Args {
     pub fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        let What::Compose { dir, lab } = self.what;
+        let (dir, lab) = match self.what {
+            What::Compose { dir, lab } => (dir, lab),
+            What::Template { name, lab } => return export_template(globals, &name, &lab),
+        };
         let loaded = labrun_lab::load(&lab)?;
         output::warnings(&loaded);
         labrun_topology::check_runnable(&loaded).map_err(DeployError::from)?;

@@ -78,7 +78,11 @@ impl Details {
             title: lab.title.get(own).trim().to_owned(),
             goal: lab.goal.get(own).trim().to_owned(),
             parts: lab.parts.iter().map(part).collect(),
-            questions: lab.questions.iter().map(|question| question.ask.get(own).trim().to_owned()).collect(),
+            questions: lab
+                .questions
+                .iter()
+                .map(|question| question.asked(&serde_json::json!({"vars": lab.vars})).get(own).trim().to_owned())
+                .collect(),
         }
     }
 

@@ -44,10 +44,18 @@ impl Args {
             }
             None => sketch(&loaded, 0).map_err(DeployError::from)?.project,
         };
-        let (facts, lang) = (facts(&files), loaded.lab.file.language(locale::lang()));
+        let (facts, lang) = (
+            labrun_lab::answers::values(&facts(&files), &loaded.lab.file, None),
+            loaded.lab.file.language(locale::lang()),
+        );
         // Questions that the report answers can be asked, too, if the lab says which answers are correct.
-        let is_asked = |question: &&Question| question.answer.is_none() || !question.accept.is_empty();
-        let without_template = |question: &Question| Question { answer: None, ..question.clone() };
+        let is_asked = |question: &&Question| question.is_for_students() || !question.accept.is_empty();
+        let without_template = |question: &Question| Question {
+            ask: question.asked(&facts),
+            answer: None,
+            answer_text: None,
+            ..question.clone()
+        };
         let asked: Vec<Question> = loaded.lab.file.questions.iter().filter(is_asked).map(without_template).collect();
         if asked.is_empty() {
             output::message!(

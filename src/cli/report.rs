@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{CliError, Globals, exit, hand_in, output};
+use super::{CliError, Globals, exit, hand_in, lab_of_run, output};
 use labrun_deploy::state;
 use labrun_lab::model::Lang;
-use labrun_lab::{library, locale, localized};
+use labrun_lab::{locale, localized};
 use labrun_record::Run;
 use labrun_report::{ReportError, Templates, Written, outputs};
 
@@ -22,6 +22,9 @@ pub struct Args {
     /// run.
     #[arg(long, conflicts_with = "to")]
     complete: bool,
+    /// Take the templates from this lab [default: the run's lab if it still exists, otherwise those that the run has stored]
+    #[arg(long, value_name = "LAB")]
+    lab: Option<String>,
     #[command(flatten)]
     hand_in: hand_in::Args,
 }
@@ -48,8 +51,13 @@ enum Format {
 impl Args {
     pub fn run(self, globals: &Globals) -> Result<u8, CliError> {
         let folder = folder(globals, self.run.as_deref())?;
-        let run = labrun_report::read_run(&folder)?;
-        let templates = templates(&run, &folder)?;
+        let mut run = labrun_report::read_run(&folder)?;
+        let found = lab_of_run::templates(&mut run, &folder, self.lab.as_deref())?;
+        let kept = match found {
+            Some(_) => None,
+            None => self.without_templates(&run, &folder)?,
+        };
+        let templates = found.unwrap_or_else(Templates::builtin);
         if let Some(to) = &self.hand_in.to {
             let saved = self.hand_in.names.write(to, &run, &templates, self.format == Some(Format::Pdf))?;
             if matches!(self.format, None | Some(Format::Pdf)) {
@@ -57,7 +65,7 @@ impl Args {
                 return Ok(exit::OK);
             }
         }
-        let written = write(&run, &folder, locale::lang(), &templates);
+        let written = kept.map_or_else(|| write(&run, &folder, locale::lang(), &templates), Ok);
         if self.complete {
             let rendered = labrun_report::render(&run, run.lab.language(locale::lang()), &templates)?;
             let complete = labrun_report::write(&folder.join("complete"), &rendered)?;
@@ -102,6 +110,36 @@ impl Args {
         }
         output::print(&printed)?;
         Ok(exit::OK)
+    }
+
+    /// The built-in templates could give a worse report than the one that exists, so nothing is replaced. Returns the report
+    /// in the run's folder, if there is one.
+    fn without_templates(&self, run: &Run, folder: &Path) -> Result<Option<Written>, CliError> {
+        let (lang, lab) = (run.lab.language(locale::lang()).code(), run.lab.name.clone());
+        let [markdown, html, main] =
+            [format!("report.{lang}.md"), format!("report.{lang}.html"), "report.md".to_owned()]
+                .map(|it| folder.join(it));
+        let kept = main.exists().then_some(Written { markdown, html, main });
+        let (built_in, answers) = (Templates::builtin(), run.lab.questions.iter().filter_map(|it| it.answer.as_ref()));
+        let lacks_answers =
+            answers.into_iter().any(|it| built_in.get(&format!("questions/{it}.{lang}.md.j2")).is_none());
+        let others = [self.hand_in.to.clone(), self.complete.then(|| folder.join("complete"))];
+        let is_written = others.iter().any(Option::is_some) || (kept.is_none() && self.format.is_none());
+        let has_report =
+            |dir: &PathBuf| dir.join(labrun_report::hand_in::README).exists() || dir.join("report.md").exists();
+        if others.iter().flatten().any(has_report) || (is_written && lacks_answers) {
+            return Err(ReportError::NoLab { lab }.into());
+        }
+        output::message!(
+            "{}",
+            localized!(
+                "примечание: в прогоне нет шаблонов лабораторной `{lab}`, а сама она не найдена, поэтому прежние отчёты не \
+                 заменяются; укажите её папку в `--lab`",
+                "note: the run lacks the templates of the lab `{lab}`, and that lab was not found, so no earlier report is \
+                 replaced; name its folder with `--lab`"
+            )
+        );
+        Ok(kept)
     }
 }
 
@@ -179,20 +217,6 @@ pub fn print_paths(globals: &Globals, written: &Written) -> Result<(), CliError>
             let (markdown, html) = (output::path(&written.markdown), output::path(&written.html));
             output::print(&localized!("отчёт: {markdown}\n       {html}\n", "report: {markdown}\n        {html}\n"))
         }
-    }
-}
-
-/// The templates of the lab (or of the instructor's lab), or the built-in ones if the lab no longer exists.
-fn templates(run: &Run, folder: &Path) -> Result<Templates, CliError> {
-    if let Some(found) = run.checks_from.as_ref().and_then(|source| library::find(source).ok()) {
-        return Ok(Templates::of(&found.library)?);
-    }
-    let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
-    let deployment = real.ancestors().nth(2).and_then(|dir| state::look(dir).ok().flatten());
-    let found = deployment.and_then(|(deployment, _)| library::find(&deployment.lab_source).ok());
-    match found {
-        Some(found) => Ok(Templates::of(&found.library)?),
-        None => Ok(Templates::builtin()),
     }
 }
 

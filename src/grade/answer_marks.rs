@@ -67,7 +67,7 @@ pub fn has_any(dir: &Path, course: &Course) -> bool {
 
 fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<GradedAnswer>, Vec<Mistake>) {
     let questions = &course.graded().lab.file.questions;
-    if questions.iter().all(|question| question.answer.is_some()) {
+    if questions.iter().all(|question| !question.is_for_students()) {
         return (Vec::new(), Vec::new());
     }
     let mut findings = Vec::new();
@@ -87,7 +87,7 @@ fn read(dir: &Path, folder: &Folder, course: &Course, facts: &Value) -> (Vec<Gra
 /// A file that seems to have missing answers, but has another name or format, or is in another folder.
 fn other_file(dir: &Path, root: &Path, course: &Course, texts: &Answers) -> Option<Diagnostic> {
     let (known, questions) = (answers::find(&in_folder(dir)).ok()?, &course.graded().lab.file.questions);
-    questions.iter().find(|question| question.answer.is_none() && !texts.contains_key(&question.id))?;
+    questions.iter().find(|question| question.is_for_students() && !texts.contains_key(&question.id))?;
     let is_other = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
         let is_named = ["answer", "ответ"].iter().any(|word| name.starts_with(word))
@@ -132,5 +132,5 @@ fn facts_of(dir: &Path, run: Option<&Run>, course: &Course) -> Value {
         (Work::Lab, Some(run)) => run.project.clone(),
         (Work::Lab, None) => labrun_deploy::sketch(course.graded(), 0).map(|plan| plan.project).unwrap_or_default(),
     };
-    facts(&project)
+    answers::values(&facts(&project), &course.graded().lab.file, run.map(Run::captured))
 }

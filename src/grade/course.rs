@@ -126,7 +126,7 @@ impl Course {
     }
 
     fn questions(&self) -> impl Iterator<Item = &Question> {
-        self.graded.lab.file.questions.iter().filter(|question| question.answer.is_none())
+        self.graded.lab.file.questions.iter().filter(|question| question.is_for_students())
     }
 
     /// The highest number of points: for all checks and all questions.
@@ -167,7 +167,8 @@ impl Course {
             };
         }
         let texts = run.answers.iter().filter_map(|answer| Some((answer.question.clone(), answer.text.clone()?)));
-        run.answers = answers::grade(&self.graded.lab.file.questions, &texts.collect(), &facts(&run.project));
+        let values = answers::values(&facts(&run.project), &self.graded.lab.file, Some(run.captured()));
+        run.answers = answers::grade(&self.graded.lab.file.questions, &texts.collect(), &values);
         let checks = run.parts.iter().flat_map(|part| &part.checks).map(|check| check.points);
         let answers = run.answers.iter().filter(|answer| answer.is_automatic()).map(|answer| answer.points);
         run.points = checks.chain(answers).fold((0, 0), |sum, points| (sum.0 + points.0, sum.1 + points.1));

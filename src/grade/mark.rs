@@ -255,7 +255,7 @@ impl AnswerMark {
         let explain = question.explain.as_ref().filter(|_| answer.grade == Grade::Wrong);
         AnswerMark {
             question: question.id.clone(),
-            ask: question.ask.clone(),
+            ask: question.asked(facts),
             text: answer.text.clone(),
             grade: answer.grade,
             explain: explain.map(|text| explained(text, facts)),

@@ -1,9 +1,9 @@
-//! Fills in the parameters in the `title` and `proves` of a check. They are also shown for checks that have not run.
+//! Fills in the `title` and `proves` of a check, and the text of a question. They are also shown before a run.
 
 use indexmap::IndexMap;
 use serde_json::{Value, json};
 
-use crate::model::Text;
+use crate::model::{Question, Text};
 use crate::{Check, expr};
 
 impl Check {
@@ -32,15 +32,28 @@ impl Check {
             let name = path.strip_prefix("params.").and_then(|rest| rest.split('.').next());
             name.is_some_and(|name| self.params.contains_key(name) && !params.contains_key(name))
         };
-        let piece = |piece: &str| match expr::check_template(piece) {
-            Ok(names) if names.iter().any(is_pending) => "…".to_owned(),
-            _ => expr::render(piece, &context).unwrap_or_else(|_| piece.to_owned()),
-        };
-        let whole = |text: &str| expr::render(text, &context).unwrap_or_else(|_| by_pieces(text, piece));
-        match text {
-            Text::Same(text) => Text::Same(whole(text)),
-            Text::Each { ru, en } => Text::Each { ru: whole(ru), en: whole(en) },
-        }
+        filled(text, &context, is_pending)
+    }
+}
+
+impl Question {
+    /// Its text with [these values](crate::answers::values). A captured value that they lack is shown as `…`.
+    pub fn asked(&self, values: &Value) -> Text {
+        filled(&self.ask, values, |path| path.split('.').next() == Some("checks"))
+    }
+}
+
+fn filled(text: &Text, context: &Value, is_pending: impl Fn(&String) -> bool) -> Text {
+    let piece = |piece: &str| {
+        expr::render(piece, context).unwrap_or_else(|_| match expr::check_template(piece) {
+            Ok(names) if names.iter().any(&is_pending) => "…".to_owned(),
+            _ => piece.to_owned(),
+        })
+    };
+    let whole = |text: &str| expr::render(text, context).unwrap_or_else(|_| by_pieces(text, piece));
+    match text {
+        Text::Same(text) => Text::Same(whole(text)),
+        Text::Each { ru, en } => Text::Each { ru: whole(ru), en: whole(en) },
     }
 }
 

@@ -29,7 +29,7 @@ mod shape;
 mod short;
 mod source_files;
 pub mod steps;
-mod templates;
+pub mod templates;
 pub mod types;
 mod valid;
 mod validate;
@@ -47,6 +47,7 @@ pub use library::Library;
 pub use load::{load, load_changed, load_text, load_text_in, with_checks_of};
 pub use meaning::{ADDED_FIELDS, MAX_NODES, RESERVED, ROLES, project_files, reserved_roles};
 pub use naming::with_topology;
+pub use released::check_as_run;
 pub use valid::{Check, ChecksFrom, Lab, Loaded, Part};
 pub use validate::{Kind, Validation, validate};
 

@@ -84,6 +84,7 @@ pub fn with_checks_of(student: Loaded, source: &str) -> Result<Loaded, LabError>
     Ok(Loaded {
         lab,
         checks: instructor.checks,
+        captures: instructor.captures,
         answers,
         checks_from: Some(ChecksFrom { source: source.to_owned(), library: instructor.library }),
         warnings: warnings.collect(),
@@ -190,7 +191,8 @@ fn build(
     let resolved = resolve::all(&lab, &described, &checks);
     // Another lab's topology was validated with that lab.
     let has_own_topology = !matches!(subject, Subject::Foreign(_));
-    meaning::lab(&lab, (file, &tree), &library, (&sources, &resolved), has_own_topology, findings);
+    let around = Surroundings { vars, checks: captured.is() };
+    meaning::lab(&lab, (file, &tree), &library, (&sources, &resolved, &around), has_own_topology, findings);
     if findings.iter().any(|finding| !finding.warning) {
         return None;
     }
@@ -204,7 +206,8 @@ fn build(
     let (source, source_text) = (file.name.clone(), file.text.clone());
     let lab = Lab { file: lab, parts };
     let (answers, checks_from, warnings) = Default::default();
-    Some(Loaded { lab, source, source_text, sha256, checks, library, answers, checks_from, warnings })
+    let captures = around.checks;
+    Some(Loaded { lab, source, source_text, sha256, checks, captures, library, answers, checks_from, warnings })
 }
 
 /// Reads the check with this name, if there is one.

@@ -149,7 +149,7 @@ pub fn truth(condition: &str, known: &Value) -> Option<bool> {
 }
 
 /// The check without the steps, conditions and figures that these values rule out.
-fn for_values(written: &Arc<CheckFile>, known: &Value) -> Arc<CheckFile> {
+pub(crate) fn for_values(written: &Arc<CheckFile>, known: &Value) -> Arc<CheckFile> {
     let has_when = |step: &Step| step.when.is_some() || step.condition_whens().next().is_some();
     if !written.steps.iter().chain(&written.finally).any(has_when) && written.figures.is_empty() {
         return Arc::clone(written);

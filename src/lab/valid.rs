@@ -9,6 +9,7 @@ use super::answers::Answers;
 use super::diagnostic::Diagnostic;
 use super::library::Library;
 use super::model::{CheckFile, FaultKind, LabFile, StepAction, Text};
+use super::types::Type;
 
 /// A loaded, valid lab.
 #[derive(Debug, Clone)]
@@ -23,6 +24,8 @@ pub struct Loaded {
     pub sha256: String,
     /// The checks that it uses, as they are written, by name.
     pub checks: IndexMap<String, Arc<CheckFile>>,
+    /// The type of `checks` after the last check.
+    pub captures: Type,
     /// The other files of the lab, such as templates.
     pub library: Library,
     /// The student's answers to control questions.

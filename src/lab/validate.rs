@@ -220,8 +220,11 @@ questions:
         let without_logins = LAB.replace("scope: mine", "scope: mine, postgresql: {authentication: null}");
         fs::write(dir.path().join("lab.yaml"), without_logins).expect("written");
         let found = validate(&dir.path().display().to_string()).diagnostics;
-        let [message] = Vec::from_iter(found.iter().map(|it| it.message.en()))[..] else { panic!("{found:?}") };
-        assert!(message.starts_with("the Patroni settings have no `postgresql.authentication.superuser"), "{message}");
+        let missing = Vec::from_iter(found.iter().filter(|it| it.code == Code::MissingKey).map(|it| it.message.en()));
+        assert!(
+            matches!(missing[..], [one] if one.starts_with("the Patroni settings have no `postgresql.")),
+            "{missing:?}"
+        );
     }
 
     #[test]

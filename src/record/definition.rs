@@ -1,7 +1,7 @@
 //! The definitions of the steps of a run: what their checks asked for. Facts only say what was observed.
 
 use std::collections::BTreeMap;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -11,7 +11,7 @@ use labrun_lab::library::{builtin, builtin_files};
 use labrun_lab::model::{CheckFile, Step, named_steps};
 
 /// The included checks by their paths. Each is parsed when it is first needed.
-static INCLUDED: LazyLock<BTreeMap<&str, OnceLock<Option<CheckFile>>>> =
+static INCLUDED: LazyLock<BTreeMap<&str, OnceLock<Option<Arc<CheckFile>>>>> =
     LazyLock::new(|| builtin_files("checks/").map(|(path, _)| (path, OnceLock::new())).collect());
 
 /// A step as a run stores it: without its texts, its unused keys and its passwords.
@@ -41,7 +41,8 @@ pub fn of(check: &CheckResult, step: &StepResult) -> Option<Step> {
         return Step::deserialize(definition).ok();
     }
     let path = format!("checks/{}.yaml", check.uses);
-    let file = INCLUDED.get(path.as_str())?.get_or_init(|| parse(builtin(&path)?)).as_ref()?;
+    let file = INCLUDED.get(path.as_str())?.get_or_init(|| parse(builtin(&path)?).map(Arc::new)).as_ref()?;
+    let file = labrun_lab::check_as_run(file, &check.params);
     let mut all = named_steps(&file.steps, "").chain(named_steps(&file.finally, "finally-"));
     let (found, _) = all.find(|(found, id)| *id == step.id && found.action.kind() == step.action)?;
     Some(found.clone())

@@ -80,6 +80,34 @@ pub struct Run {
     /// The cluster, if the run is a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<ClusterFacts>,
+    /// The lab's own templates. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub templates: Option<OwnTemplates>,
+    /// The errors that `labrun check` has found in the project's files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mistakes: Vec<FileMistake>,
+}
+
+/// What the report needs of the lab's folder.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct OwnTemplates {
+    /// The lab that has them: its absolute path, or `builtin:NAME`.
+    pub lab: String,
+    /// The texts by their path below `templates/`, except model answers and those of hidden checks.
+    pub files: BTreeMap<String, String>,
+}
+
+/// An error in a file of a project.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct FileMistake {
+    /// The file and the line.
+    pub place: Option<String>,
+    /// What is wrong.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
+    pub message: Text,
+    /// What to do.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
+    pub help: Option<Text>,
 }
 
 /// The value of `run` in expressions. `random` follows from the nanosecond of the start, which no server sees. It begins with
@@ -94,6 +122,17 @@ impl Run {
     pub fn diagnosis(&self) -> Option<&Diagnosis> {
         let mut checks = self.parts.iter().flat_map(|part| &part.checks);
         checks.find(|check| !matches!(check.verdict, Verdict::Pass | Verdict::Skipped))?.diagnosis.as_ref()
+    }
+
+    /// The value of `checks` in questions: what each passed check has captured.
+    pub fn captured(&self) -> Value {
+        let passed = self.parts.iter().flat_map(|part| &part.checks).filter(|check| check.verdict == Verdict::Pass);
+        passed.map(|check| (check.id.clone(), serde_json::json!(check.captures))).collect()
+    }
+
+    /// The values for questions, with these facts about the project.
+    pub fn question_values(&self, project_facts: &Value) -> Value {
+        labrun_lab::answers::values(project_facts, &self.lab, Some(self.captured()))
     }
 
     /// Whether the lab has PostgreSQL nodes. Without them there is no cluster.

@@ -107,6 +107,9 @@ impl Secrets {
 pub fn mask_results(run: &mut Run, mask: Mask<'_>) {
     run.facts.iter_mut().for_each(|fact| mask_fact(fact, mask));
     run.notes.iter_mut().for_each(|note| mask_text(note, mask));
+    for mistake in &mut run.mistakes {
+        mistake.help.iter_mut().chain([&mut mistake.message]).for_each(|text| mask_text(text, mask));
+    }
     for part in &mut run.parts {
         part.reason.iter_mut().for_each(|reason| mask_text(reason, mask));
         part.checks.iter_mut().for_each(|check| mask_check(check, mask));

@@ -1,6 +1,6 @@
 //! The values for templates: the run, arranged for a page. Values are plain (numbers, texts); filters format them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 use super::by_hand::Commands;
 use super::commands;
 use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
+use super::siblings::{self, Sibling};
 use super::words::{Words, sign};
 use super::{key_figures, project_commands, roles, settings, shown};
 use labrun_lab::kinds::{KINDS, Layer};
@@ -15,7 +16,7 @@ use labrun_lab::model::{AgentKind, Lang, Text};
 use labrun_lab::types::{Type, described, report};
 use labrun_record::run::QUESTIONS;
 use labrun_record::{CheckResult, Fact, Run, Source, StepResult, Verdict};
-use labrun_topology::Service;
+use labrun_topology::{ConfigFile, Service};
 
 /// Bytes of a fact's output that the appendix shows; its file in `facts/` is complete.
 const SHOWN_BYTES: usize = 8 * 1024;
@@ -53,13 +54,16 @@ impl Layout<'_> {
 
     /// The values of the page, except for the parts and the answers, which are rendered first and then added.
     pub fn page(&self) -> Value {
-        let run = self.run();
+        let (run, files) = (self.run(), self.files_of_parts());
+        let siblings = siblings::of(&files);
+        let lines = |lines: &[Text]| Vec::from_iter(lines.iter().map(|line| self.text(line)));
         described(
             json!({
                 "w": self.words().page,
                 "short": self.form == Form::Short,
                 "lang": self.lang.code(),
                 "lab": {
+                    "title_page": run.lab.title_page.as_ref().map(|it| json!({"top": lines(&it.top), "bottom": lines(&it.bottom)})),
                     "name": run.lab.name,
                     "title": self.text(&run.lab.title),
                     "topic": self.text(&run.lab.topic),
@@ -85,6 +89,11 @@ impl Layout<'_> {
                     "passed": run.parts.iter().filter(|part| part.verdict == Verdict::Pass).count(),
                     "parts": run.lab.parts.len(),
                     "diagnosis": run.diagnosis().map(|found| found.text(self.lang)),
+                    "mistakes": Vec::from_iter(run.mistakes.iter().map(|mistake| json!({
+                        "place": mistake.place,
+                        "message": self.text(&mistake.message),
+                        "help": mistake.help.as_ref().map(|help| self.text(help)),
+                    }))),
                 },
                 "checks": Vec::from_iter(run.parts.iter().flat_map(|part| {
                     part.checks.iter().map(|check| self.check(&part.id, check)["check"].take())
@@ -94,19 +103,38 @@ impl Layout<'_> {
                 "facts": run.facts.iter().map(|fact| self.fact(fact)).collect::<Vec<_>>(),
                 "roles": self.roles(),
                 "settings": self.settings(),
-                "project_files": run.project.iter().map(|file| json!({
-                    "path": file.path,
-                    "anchor": file_anchor(&file.path),
-                    "printed": run.lab.parts.iter().any(|part| part.files.contains(&file.path)),
-                    "sha256": sha256(file.content.as_bytes()),
-                    "language": language(&file.path),
-                    "content": file.content,
-                    "bytes": file.content.len(),
-                    "lines": file.content.lines().count(),
-                })).collect::<Vec<_>>(),
+                "project_files": Vec::from_iter(run.project.iter().map(|file| {
+                    let is_printed = files.iter().any(|it| it.path == file.path) && !siblings.contains_key(&file.path);
+                    self.project_file(file, is_printed)
+                })),
             }),
             || report::page_frame(labels()),
         )
+    }
+
+    /// The files of the parts that have run, in order.
+    fn files_of_parts(&self) -> Vec<&ConfigFile> {
+        let run = self.run();
+        let has_run = |id: &str| run.parts.iter().any(|part| part.id == id && part.verdict != Verdict::Skipped);
+        let paths = run.lab.parts.iter().filter(|part| has_run(&part.id)).flat_map(|part| &part.files);
+        paths.filter_map(|path| run.project.iter().find(|file| file.path == *path)).collect()
+    }
+
+    fn project_file(&self, file: &ConfigFile, is_printed: bool) -> Value {
+        let is_of_part = self.run().lab.parts.iter().any(|part| part.files.contains(&file.path));
+        // Files with variables are often kept out of the repository to which a report is pushed.
+        let is_wanted = is_of_part || (self.form == Form::Short && !file.path.ends_with(".env"));
+        json!({
+            "path": file.path,
+            "anchor": file_anchor(&file.path),
+            "printed": is_printed,
+            "in_evidence": is_wanted && !is_printed,
+            "sha256": sha256(file.content.as_bytes()),
+            "language": language(&file.path),
+            "content": file.content,
+            "bytes": file.content.len(),
+            "lines": file.content.lines().count(),
+        })
     }
 
     /// A verdict with its sign and label.
@@ -116,12 +144,12 @@ impl Layout<'_> {
 
     /// All parts in the lab's order, including those that the run did not reach; `sections` returns the text of each check.
     pub fn parts(&self, sections: &dyn Fn(&str, &CheckResult) -> Value) -> Value {
-        let run = self.run();
+        let (run, siblings) = (self.run(), siblings::of(&self.files_of_parts()));
         let parts = run.lab.parts.iter().enumerate().map(|(place, part)| {
             let result = run.parts.iter().find(|result| result.id == part.id);
             let verdict = result.map_or(Verdict::Skipped, |result| result.verdict);
             let checks: &[CheckResult] = result.map_or(&[], |result| &result.checks);
-            let files: Vec<Value> = part.files.iter().filter_map(|path| self.file(path)).collect();
+            let files: Vec<Value> = part.files.iter().filter_map(|path| self.file(path, &siblings)).collect();
             json!({
                 "number": place + 1,
                 "id": part.id,
@@ -157,6 +185,7 @@ impl Layout<'_> {
                 "short": self.form == Form::Short,
                 "lang": self.lang.code(),
                 "dcs": self.run().dcs_name(),
+                "agent": self.words().label("agent"),
                 "part_id": part,
                 "check_id": check.id,
                 "alone": alone,
@@ -261,10 +290,11 @@ impl Layout<'_> {
         })
     }
 
-    fn file(&self, path: &str) -> Option<Value> {
+    fn file(&self, path: &str, siblings: &BTreeMap<String, Sibling>) -> Option<Value> {
         let file = self.run().project.iter().find(|file| file.path == path)?;
         Some(json!({
             "path": path,
+            "sibling": siblings.get(path),
             "anchor": file_anchor(path),
             "language": language(path),
             "content": file.content,
@@ -295,6 +325,8 @@ impl Layout<'_> {
                 "w": self.words().page,
                 "short": self.form == Form::Short,
                 "dcs": self.run().dcs_name(),
+                "vars": self.run().lab.vars,
+                "checks": self.run().captured(),
                 "project": project,
                 "ports": ports.collect::<Vec<_>>(),
                 "sql_port": database.as_ref().map(|(sql, _)| sql),
@@ -395,7 +427,7 @@ impl Layout<'_> {
 }
 
 /// The agents that labrun has started. It does not know those of an attached cluster: both answer in the same way.
-fn agents(run: &Run) -> BTreeSet<&'static str> {
+pub(super) fn agents(run: &Run) -> BTreeSet<&'static str> {
     let started = run.nodes.iter().filter(|_| run.backend != "attached");
     let agents = started.filter_map(|node| match node.service {
         Service::Postgres { agent: AgentKind::Labrun, .. } => Some("labrun-agent"),

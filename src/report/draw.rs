@@ -123,7 +123,11 @@ impl Artist {
     fn terminal(&self, scope: &Scope, names: &[&str], is_layout: bool) -> String {
         let steps = names.iter().filter_map(|name| self.evidence.step_facts(scope, name));
         let steps = steps.filter(|(step, _)| is_layout || Some(step.id.as_str()) != self.failed_step(scope));
-        let facts: Vec<&Fact> = steps.filter_map(|(_, facts)| facts.first().copied()).collect();
+        let mut facts: Vec<&Fact> = steps.filter_map(|(_, facts)| facts.first().copied()).collect();
+        // A text that chooses several steps has its own sentence about a fault.
+        if facts.len() > 1 {
+            facts.retain(|fact| self.entry(fact).is_some() || !shown::observation(fact, &self.evidence).is_empty());
+        }
         self.window(scope, &format!("{}-{}-{}", scope.part, scope.check, names.join("-")), &facts)
     }
 
@@ -206,9 +210,14 @@ impl Artist {
             (Source::Logs { .. }, _) => format!("{} {}", self.words().label("log_of"), self.node_and_role(fact)),
             _ => self.node_and_role(fact),
         };
-        let title = self.step_title(fact).map(|title| format!("{title} · ")).unwrap_or_default();
-        let caption = markdown::escape(&format!("{title}{}: {place}", self.words().label("observed")));
-        format!("*{caption}* {}\n\n{}\n", link(&reference(&fact.id)), shown::observation(fact, &self.evidence))
+        let (title, body) = (self.step_title(fact), shown::observation(fact, &self.evidence));
+        let link = link(&reference(&fact.id));
+        if body.is_empty() {
+            let sentence = title.map_or_else(|| format!("{place}."), |title| format!("{title} ({place})."));
+            return format!("{} {link}\n\n", markdown::escape(&sentence));
+        }
+        let caption = title.map_or_else(|| place.clone(), |title| format!("{title} · {place}"));
+        format!("*{}* {link}\n\n{body}\n", markdown::escape(&caption))
     }
 
     fn step_title(&self, fact: &Fact) -> Option<&str> {

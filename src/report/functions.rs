@@ -11,7 +11,9 @@ use super::evidence::{Evidence, Found, Reference, Scope, file_anchor};
 use super::markdown;
 use super::{Templates, format, required};
 use labrun_lab::expr;
+use labrun_lab::library::builtin;
 use labrun_lab::model::Lang;
+use labrun_lab::templates::BUILTIN;
 
 /// A sentence that was left out because its evidence or one of its values does not exist.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,12 +41,22 @@ pub fn environment(templates: &Templates, lang: Lang) -> Environment<'static> {
     let sources: BTreeMap<String, String> =
         templates.all().map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
     env.set_loader(move |name| {
-        Ok(sources.get(name).map(|source| match required::has_sentences(name) {
-            true => expr::strict_page(&required::allow_empty_literals(source)),
-            false => expr::strict_page(source),
-        }))
+        let source = match name.strip_prefix(BUILTIN) {
+            Some(name) => builtin(&format!("templates/{name}")),
+            None => sources.get(name).map(String::as_str),
+        };
+        Ok(source.map(|source| prepared(name, source)))
     });
     env
+}
+
+/// The source of a template as the environment needs it.
+pub(crate) fn prepared(name: &str, source: &str) -> String {
+    if required::has_sentences(name) {
+        expr::strict_page(&required::allow_empty_literals(source))
+    } else {
+        expr::strict_page(source)
+    }
 }
 
 /// Treats missing and empty values as errors: no sentence is better than an incomplete one.
@@ -70,6 +82,7 @@ fn add_filters(env: &mut Environment<'static>, lang: Lang) {
         env.add_filter(name, move |state: &State, text: Value| argument(state, &text).map(|text| safe(mark_up(&text))));
     }
     env.add_filter("own", move |text: String| safe(markdown::lab_text(&text)));
+    env.add_filter("spans", move |text: String| safe(markdown::with_code_spans(&text)));
     env.add_filter("slug", |text: String| markdown::slug(&text));
     env.add_filter("codes", move |state: &State, items: Vec<Value>| {
         let items = items.iter().map(|item| argument(state, item).map(|text| markdown::code(&text)));

@@ -12,6 +12,7 @@ pub fn for_students(run: &Run) -> Cow<'_, Run> {
         return Cow::Borrowed(run);
     }
     let mut run = run.clone();
+    run.templates = None;
     let mut scopes = Vec::new();
     for part in &mut run.parts {
         for check in part.checks.iter_mut().filter(|check| check.hidden) {

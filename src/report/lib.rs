@@ -16,6 +16,7 @@
 //! [`hand_in`] writes the same report with a student's name into another folder.
 
 mod by_hand;
+mod captured;
 mod commands;
 mod context;
 mod diagram;
@@ -37,6 +38,7 @@ pub mod pages;
 mod picture;
 mod project_commands;
 mod prune;
+mod questions;
 pub mod redact;
 mod render;
 mod required;
@@ -44,6 +46,7 @@ mod roles;
 mod sessions;
 mod settings;
 mod shown;
+mod siblings;
 mod stored;
 mod templates;
 mod words;
@@ -176,6 +179,16 @@ pub enum ReportError {
         page: PathBuf,
         /// Why not.
         why: String,
+    },
+    /// A run of an earlier version needs the templates of its lab.
+    #[error("{}", localized!(
+        "отчёт не записан: в прогоне нет шаблонов лабораторной `{lab}`, а сама она не найдена",
+        "the report was not written: the run lacks the templates of the lab `{lab}`, and that lab was not found"
+    ))]
+    #[diagnostic(code(LR0610), help("{}", localized!("укажите её папку в `--lab`", "name its folder with `--lab`")))]
+    NoLab {
+        /// Its name.
+        lab: String,
     },
     /// A file could not be written.
     #[error("{}", localized!("не удалось записать {}: {source}", "cannot write {}: {source}", path.display()))]

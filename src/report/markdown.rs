@@ -33,6 +33,20 @@ pub fn escape(text: &str) -> String {
     out
 }
 
+/// Like [`escape`], but what a message has between backticks becomes code.
+pub fn with_code_spans(text: &str) -> String {
+    let pieces = Vec::from_iter(text.split('`'));
+    if pieces.len() % 2 == 0
+        || pieces.iter().skip(1).step_by(2).any(|piece| piece.trim().is_empty())
+        || text.contains("``")
+    {
+        return escape(text);
+    }
+    let marked =
+        pieces.iter().enumerate().map(|(place, piece)| if place % 2 == 0 { escape(piece) } else { code(piece) });
+    marked.collect()
+}
+
 /// `1.` and `1)` start a list if a space or nothing follows.
 fn ends_list_mark(chars: &[char], place: usize) -> bool {
     let blank = chars.get(place + 1).is_none_or(|c| c.is_whitespace());

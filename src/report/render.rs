@@ -13,9 +13,9 @@ use super::functions::{self, Withheld, WithheldList};
 use super::hand_in::Names;
 use super::prune::prune;
 use super::redact;
+use super::templates::LAYOUT;
 use super::words::Words;
 use super::{ReportError, Templates, drill, html, markdown};
-use labrun_lab::answers::Grade;
 use labrun_lab::library::builtin;
 use labrun_lab::model::Lang;
 use labrun_record::{CheckResult, Run};
@@ -51,7 +51,7 @@ pub fn render(run: &Run, lang: Lang, templates: &Templates) -> Result<Report, Re
             let values = drill::values(&layout, cluster, &page.artist);
             Files { report: page.file("report/drill.md.j2", values)?, ..Files::default() }
         }
-        None => page.files("report/report.md.j2", &Names::default())?,
+        None => page.files(LAYOUT, &Names::default())?,
     };
     let pictures = page.artist.pictures();
     let css = ["report/page.css", "report/picture.css"].map(|name| templates.get(name).unwrap_or_default());
@@ -64,12 +64,12 @@ pub fn render(run: &Run, lang: Lang, templates: &Templates) -> Result<Report, Re
 
 /// Renders the texts of one report, and collects its pictures and the mistakes of its templates.
 pub(crate) struct Page<'p> {
-    env: Environment<'static>,
-    evidence: Arc<Evidence>,
-    templates: &'p Templates,
-    lang: Lang,
+    pub(super) env: Environment<'static>,
+    pub(super) evidence: Arc<Evidence>,
+    pub(super) templates: &'p Templates,
+    pub(super) lang: Lang,
     form: Form,
-    withheld: WithheldList,
+    pub(super) withheld: WithheldList,
     pub artist: Artist,
     pub failures: Vec<ReportError>,
 }
@@ -108,7 +108,7 @@ impl<'p> Page<'p> {
 
     /// The report from this template, and the files beside it.
     pub fn files(&mut self, template: &'static str, names: &Names) -> Result<Files, ReportError> {
-        let values = context! { names => Value::from(Serde(names)), ..self.values()? };
+        let values = context! { names => Value::from(Serde(names)), ..self.values(template)? };
         let report = self.file(template, values.clone())?;
         // A lab's own page can include the appendix.
         let has_evidence = self.form == Form::Complete && report.contains("<a id=\"record\"></a>");
@@ -118,13 +118,16 @@ impl<'p> Page<'p> {
     }
 
     /// The values of the whole page, with the texts of its checks and answers.
-    fn values(&mut self) -> Result<Value, ReportError> {
+    fn values(&mut self, template: &str) -> Result<Value, ReportError> {
         let evidence = Arc::clone(&self.evidence);
         let layout = Layout { evidence: &evidence, lang: self.lang, form: self.form };
-        let mut sections = Vec::new();
+        let (mut sections, shows_diagnosis) = (Vec::new(), self.templates.shows(template, "run.diagnosis", "result"));
         for part in &evidence.run().parts {
             for check in &part.checks {
-                sections.push(((part.id.clone(), check.id.clone()), self.check(&layout, &part.id, check)?));
+                sections.push((
+                    (part.id.clone(), check.id.clone()),
+                    self.check(&layout, &part.id, check, shows_diagnosis)?,
+                ));
             }
         }
         let parts = layout.parts(&|part, check| {
@@ -158,9 +161,15 @@ impl<'p> Page<'p> {
     }
 
     /// Renders a check: with its own template in this language or the one for any check, inside the layout of all checks.
-    fn check(&mut self, layout: &Layout<'_>, part: &str, check: &CheckResult) -> Result<String, ReportError> {
+    fn check(
+        &mut self,
+        layout: &Layout<'_>,
+        part: &str,
+        check: &CheckResult,
+        page_shows_diagnosis: bool,
+    ) -> Result<String, ReportError> {
         let mut values = layout.check(part, check);
-        if !self.templates.get("report/report.md.j2").is_some_and(|page| page.contains("run.diagnosis")) {
+        if !page_shows_diagnosis {
             values["check"]["has_run_diagnosis"] = false.into();
         }
         let name = [check.uses.as_str(), "any"]
@@ -176,56 +185,8 @@ impl<'p> Page<'p> {
         Ok(format!("{section}{note}"))
     }
 
-    fn questions(&mut self, layout: &Layout<'_>) -> Vec<Value> {
-        let run = layout.evidence.run();
-        let values = layout.question();
-        let mut answered = Vec::new();
-        for (place, question) in run.lab.questions.iter().enumerate() {
-            let template = question.answer.as_ref();
-            let template = template.map(|answer| format!("questions/{answer}.{}.md.j2", self.lang.code()));
-            let answer = match template {
-                Some(name) if self.templates.get(&name).is_some() => self.text(&name, Value::from(Serde(&values))),
-                Some(_) => String::new(),
-                None => self.students_answer(&question.id),
-            };
-            let tried = match layout.tried(&question.id) {
-                Some(values) => {
-                    self.text(&format!("report/tried.{}.md.j2", self.lang.code()), Value::from(Serde(&values)))
-                }
-                None => String::new(),
-            };
-            let answer = format!("{}\n\n{}", answer.trim(), tried.trim());
-            answered.push(context! {
-                number => place + 1,
-                id => &question.id,
-                ask => question.ask.get(self.lang).trim(),
-                answer => Value::from_safe_string(answer.trim().to_owned()),
-            });
-        }
-        answered
-    }
-
-    /// A student's answer with its grade.
-    fn students_answer(&self, question: &str) -> String {
-        let evidence = &self.evidence;
-        let Some(answer) = evidence.run().answers.iter().find(|answer| answer.question == question) else {
-            return String::new();
-        };
-        let word = |name: &str| evidence.words().label(name);
-        let (reached, of) = answer.points;
-        let (sign, grade) = match answer.grade {
-            Grade::Correct => ("✓", word("answer_correct")),
-            Grade::Wrong => ("✗", word("answer_wrong")),
-            Grade::Missing => ("–", word("answer_missing")),
-            Grade::ByHand => ("?", word("answer_by_hand")),
-        };
-        let reached = if answer.grade == Grade::ByHand { "…".to_owned() } else { reached.to_string() };
-        let text = answer.text.as_ref().map(|text| markdown::fence(text.trim_end(), "text")).unwrap_or_default();
-        format!("{text}\n\n**{sign} {grade}** · {}: {reached} {} {of}", word("points"), word("of"))
-    }
-
     /// Renders a text of the report. If its template has a mistake, the text is a note about it.
-    fn text(&mut self, name: &str, values: Value) -> String {
+    pub(super) fn text(&mut self, name: &str, values: Value) -> String {
         match self.render(name, values) {
             Ok(text) => text,
             Err(error) => self.failed(error),
@@ -239,14 +200,14 @@ impl<'p> Page<'p> {
             Ok(text) => return Ok((String::new(), text)),
             Err(error) => error,
         };
-        let built_in = builtin(&format!("templates/{name}")).unwrap_or_default();
+        let built_in = [name, LAYOUT].iter().find_map(|name| builtin(&format!("templates/{name}"))).unwrap_or_default();
         let fault = |error| ReportError::template(name, &error);
         let text = self.env.template_from_named_str(name, built_in).map_err(fault)?.render(values).map_err(fault)?;
         Ok((self.failed(error), text))
     }
 
     /// A note in place of a text that could not be written.
-    fn failed(&mut self, error: ReportError) -> String {
+    pub(super) fn failed(&mut self, error: ReportError) -> String {
         let words = self.evidence.words().page.get("not_written").cloned().unwrap_or_default();
         let note = format!("\n> **{words}** {}\n\n", markdown::escape(&error.to_string()));
         // The layout of checks can fail for each of them.
@@ -256,7 +217,7 @@ impl<'p> Page<'p> {
         note
     }
 
-    fn render(&self, name: &str, values: Value) -> Result<String, ReportError> {
+    pub(super) fn render(&self, name: &str, values: Value) -> Result<String, ReportError> {
         let template = self.env.get_template(name);
         template.and_then(|template| template.render(values)).map_err(|error| ReportError::template(name, &error))
     }

@@ -5,10 +5,13 @@ use minijinja::value::Value;
 use minijinja::{Error, State};
 
 use labrun_lab::expr;
+use labrun_lab::library::LAB_FILE;
+use labrun_lab::templates::BUILTIN;
 
 /// Whether a template consists of sentences about the run. The others arrange texts, some of which can be empty.
 pub fn has_sentences(template: &str) -> bool {
-    ["report/checks/", "report/tried.", "questions/"].iter().any(|start| template.starts_with(start))
+    let template = template.trim_start_matches(BUILTIN);
+    ["report/checks/", "report/tried.", "questions/", LAB_FILE].iter().any(|start| template.starts_with(start))
 }
 
 /// The text of a value that the current template writes.

@@ -12,6 +12,19 @@ use labrun_record::{Fact, Source, SqlStage, Verdict};
 const LINES: usize = 12;
 const LINES_OF_LOG: usize = 5;
 const LINES_OF_FAILURE: usize = 24;
+/// What Patroni and labrun-agent log although nothing has happened.
+const ROUTINE: [&str; 10] = [
+    "INFO: no action.",
+    "INFO: Lock owner:",
+    "INFO: does not have lock",
+    "INFO: establishing a new",
+    "INFO: Got response from",
+    "INFO: Reaped pid",
+    "INFO: asking the leader",
+    "INFO: waiting for",
+    "querying the WAL positions",
+    " in progress",
+];
 
 /// A command and what it has printed.
 pub struct Terminal {
@@ -80,7 +93,7 @@ pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
     let has_passed = commands::step_of(fact, evidence.run()).is_none_or(|step| step.verdict == Verdict::Pass);
     let table = match &fact.source {
         _ if !has_passed => None,
-        // The caption says it all.
+        // There is nothing to show but what was done.
         Source::Fault { fault, .. } if ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
             Some(String::new())
         }
@@ -94,7 +107,10 @@ pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
             Source::Logs { .. } => LINES_OF_LOG,
             _ => LINES,
         };
-        let output = excerpt(&fact.output, most);
+        let output = match fact.source {
+            Source::Logs { .. } if has_passed => excerpt(&without_routine(&fact.output), most),
+            _ => excerpt(&fact.output, most),
+        };
         let output = if output.is_empty() { words.label("empty_output").to_owned() } else { output };
         match (request(fact), &fact.source) {
             (Some(statement), Source::Sql { .. }) => fence(&format!("{statement}\n\n{output}"), "text"),
@@ -102,6 +118,14 @@ pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
             (None, _) => fence(&output, "text"),
         }
     })
+}
+
+/// A log without the lines that an agent repeats while it waits. The last line stays, because it shows the outcome.
+fn without_routine(log: &str) -> String {
+    let mut lines = Vec::from_iter(log.trim_end().lines());
+    let last = lines.pop();
+    lines.retain(|line| !ROUTINE.iter().any(|words| line.contains(words)));
+    Vec::from_iter(lines.into_iter().chain(last)).join("\n")
 }
 
 /// The first and the last lines.

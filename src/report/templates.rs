@@ -15,11 +15,10 @@ use labrun_lab::Text;
 use labrun_lab::library;
 use labrun_lab::library::Library;
 use labrun_lab::model::Lang;
+use labrun_lab::templates::{self, BUILTIN, Sources};
 
-/// The folders with the templates of reports.
-const TEMPLATE_DIRS: [&str; 3] = ["templates/report", "templates/report/checks", "templates/questions"];
-/// The extensions of templates.
-const ENDINGS: [&str; 3] = [".j2", ".yaml", ".css"];
+/// The layout of the report.
+pub(crate) const LAYOUT: &str = "report/report.md.j2";
 
 /// Templates, labels and stylesheets by their path below `templates/`.
 #[derive(Debug, Clone)]
@@ -30,7 +29,7 @@ pub struct Templates {
 impl Templates {
     /// The built-in templates.
     pub fn builtin() -> Self {
-        let files = TEMPLATE_DIRS.iter().flat_map(|dir| library::builtin_files(dir));
+        let files = ["templates/report/", "templates/questions/"].into_iter().flat_map(library::builtin_files);
         let own = files.filter_map(|(path, text)| Some((path.strip_prefix("templates/")?.to_owned(), text.to_owned())));
         Templates { sources: own.collect() }
     }
@@ -41,19 +40,22 @@ impl Templates {
             message: finding.message.to_string(),
             advice: finding.help.as_ref().map(Text::to_string),
         };
-        let mut templates = Templates::builtin();
-        for dir in TEMPLATE_DIRS {
-            for ending in ENDINGS {
-                for name in library.names(dir, ending).map_err(unreadable)? {
-                    let path = format!("{dir}/{name}{ending}");
-                    let file = library.file(&path).map_err(unreadable)?;
-                    if let (Some(file), Some(name)) = (file, path.strip_prefix("templates/")) {
-                        templates.sources.insert(name.to_owned(), file.text.clone());
-                    }
-                }
-            }
-        }
-        Ok(templates)
+        Ok(Templates::builtin().with_all(templates::of_report(library).map_err(unreadable)?))
+    }
+
+    /// Adds or replaces several templates.
+    pub fn with_all(mut self, sources: Sources) -> Self {
+        self.sources.extend(sources);
+        self
+    }
+
+    /// Whether a layout shows a value, which the built-in one shows in this block.
+    pub(crate) fn shows(&self, layout: &str, value: &str, block: &str) -> bool {
+        let text = self.get(layout).unwrap_or_default();
+        let is_replaced = text.contains(&format!("block {block}")) && !text.contains("super()");
+        let is_in_other = text.contains(&format!("{BUILTIN}{LAYOUT}"))
+            || (layout != LAYOUT && text.contains(LAYOUT) && self.shows(LAYOUT, value, block));
+        text.contains(value) || (is_in_other && !is_replaced)
     }
 
     /// Adds or replaces a template.

@@ -78,6 +78,11 @@ impl Words {
             self.page.extend(self.without_postgres.clone());
             self.picture.whole_cluster = self.label("whole_cluster").to_owned();
         }
+        if let Some(agent) = agent_name(run) {
+            self.page.insert("agent".to_owned(), agent.to_owned());
+            let service = self.services.get("named_agent").map(|words| fill(words, &[agent]));
+            self.services.extend(service.map(|words| ("postgres".to_owned(), words)));
+        }
         for labels in [&mut self.roles, &mut self.services, &mut self.page].into_iter().filter(|_| run.is_plain()) {
             for (name, label) in labels {
                 if let Some(other) = self.without_agents.get(name) {
@@ -170,6 +175,16 @@ pub fn fill(text: &str, values: &[&str]) -> String {
         out.push_str(piece);
     }
     out
+}
+
+/// The agent of all nodes, if labrun has started it, or if the files of the project install it.
+fn agent_name(run: &Run) -> Option<&'static str> {
+    let mentions = |word: &str| run.project.iter().any(|file| file.content.to_lowercase().contains(word));
+    match Vec::from_iter(super::context::agents(run))[..] {
+        [only] => Some(only),
+        [] if !run.is_plain() && mentions("patroni") && !mentions("labrun-agent") => Some("Patroni"),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use labrun_lab::patroni_keys::without_effect;
 use labrun_lab::{Loaded, answers, settings};
 use labrun_operation::file_error::FileAct;
 use labrun_record::drill::ClusterFacts;
-use labrun_record::run::RUN_FORMAT;
+use labrun_record::run::{OwnTemplates, RUN_FORMAT};
 use labrun_record::{NodeFacts, Run, Verdict, texts};
 
 /// What to verify, and where to store the run.
@@ -270,6 +270,7 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         address: plan.address.to_string(),
         published: deployment.node(&plan.name).map(|node| node.published.clone()).unwrap_or_default(),
     });
+    let values = answers::values(&facts(&deployment.plan.project), &loaded.lab.file, None);
     Run {
         format: RUN_FORMAT.to_owned(),
         id: id.to_owned(),
@@ -292,9 +293,17 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         timeline: Vec::new(),
         outages: Vec::new(),
         tried: Vec::new(),
-        answers: answers::grade(&loaded.lab.file.questions, &loaded.answers, &facts(&deployment.plan.project)),
+        answers: answers::grade(&loaded.lab.file.questions, &loaded.answers, &values),
         checks_from: loaded.checks_from.as_ref().map(|from| from.source.clone()),
         notes: Vec::new(),
         drill: None,
+        templates: own_templates(loaded),
+        mistakes: Vec::new(),
     }
+}
+
+fn own_templates(loaded: &Loaded) -> Option<OwnTemplates> {
+    let source = loaded.checks_from.as_ref().map_or(&loaded.source, |from| &from.source);
+    let lab = std::fs::canonicalize(source).map_or_else(|_| source.clone(), |path| path.display().to_string());
+    Some(OwnTemplates { lab, files: labrun_lab::templates::for_run(loaded)? })
 }

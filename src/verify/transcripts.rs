@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use regex::Regex;
+use serde_json::Value;
 
 use crate::Observation;
 use crate::world::World;
@@ -17,6 +18,9 @@ use labrun_lab::library::Library;
 use labrun_record::{Source, SqlClient, Transcript};
 
 const LIMIT: Duration = Duration::from_secs(5);
+/// How long the keys of members can be behind their state: Patroni's usual `loop_wait`, and a little more.
+const KEY_DELAY: Duration = Duration::from_secs(12);
+const PAUSE: Duration = Duration::from_millis(300);
 /// The longest output, in bytes.
 const MAX_OUTPUT: usize = 8_000;
 /// What may precede a parenthesis in a query that is sent again. Any other function could change something.
@@ -60,7 +64,7 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
         // These two can be repeated.
         return docker(engine, fault, node.filter(|_| is_single && ["stop", "start"].contains(&fault.as_str()))?).await;
     }
-    let client = running_member(node, world).await?;
+    let client = running_member(node.or(leader(seen, world)), world).await?;
     let (argv, expected) = match &seen.source {
         Source::Cluster if seen.value["cluster"]["dcs_seen"] == true => {
             let service = project.services.iter().find(|service| service.name == service_of(&client.name, world))?;
@@ -93,12 +97,47 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
     transcript.filter(|it| it.output.contains(expected) && it.output.len() <= MAX_OUTPUT)
 }
 
+/// `patronictl list`, as soon as it shows the roles that the step has seen.
+pub async fn current_members(seen: &Observation, world: &dyn World) -> Option<Transcript> {
+    let begun = tokio::time::Instant::now();
+    while begun.elapsed() < KEY_DELAY {
+        let list = of(seen, true, world).await?;
+        if has_same_roles(&list.output, &seen.value["cluster"]) {
+            return Some(list);
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    None
+}
+
+fn has_same_roles(list: &str, cluster: &Value) -> bool {
+    let is_listed = |member: &Value| {
+        let role = match member["role"].as_str() {
+            Some("leader") => "Leader",
+            Some("sync_standby") if member["sync_state"] == "quorum" => "Quorum Standby",
+            Some("sync_standby") => "Sync Standby",
+            Some("replica") if member["state"] == "streaming" => "Replica",
+            _ => return true,
+        };
+        list.lines().map(|row| Vec::from_iter(row.split('|').map(str::trim))).any(|cells| {
+            let runs = cells.contains(&"running") || cells.contains(&"streaming");
+            cells.get(1).copied() == member["member"].as_str() && cells.contains(&role) && runs
+        })
+    };
+    cluster["members"].as_array().is_some_and(|members| members.iter().all(is_listed))
+}
+
+/// Other nodes may be cut off from the store.
+fn leader<'w>(seen: &Observation, world: &'w dyn World) -> Option<&'w DeployedNode> {
+    world.deployment().node(seen.value["cluster"]["leader"].as_str()?)
+}
+
 /// `patronictl list` on a node of labrun's own deployment.
 async fn members(seen: &Observation, world: &dyn World) -> Option<Transcript> {
     if seen.source != Source::Cluster || seen.value["cluster"]["dcs_seen"] != true {
         return None;
     }
-    let (node, argv) = (running_member(None, world).await?.name.clone(), words(&["patronictl", "list"]));
+    let (node, argv) = (running_member(leader(seen, world), world).await?.name.clone(), words(&["patronictl", "list"]));
     let end = world.exec(&node, &argv, Box::pin(tokio::time::sleep(LIMIT))).await.ok()?;
     let ProgramEnd::Exited(ran) = end else { return None };
     let is_list = ran.code == Some(0) && ran.stdout.contains("| Member") && ran.stdout.len() <= MAX_OUTPUT;
@@ -197,6 +236,16 @@ mod tests {
         ] {
             assert!(!is_harmless(other), "{other}");
         }
+    }
+
+    #[test]
+    fn a_list_is_current_if_it_has_the_observed_roles() {
+        let cluster = serde_json::json!({"members": [
+            {"member": "a", "role": "down"}, {"member": "b", "role": "leader"}, {"member": "c", "role": "sync_standby"},
+        ]});
+        let list = |c: &str| format!("| Member | Host |\n| b | b | Leader | running | 2 |\n| c | c | {c} | 2 |\n");
+        let found = ["Sync Standby | streaming", "Replica | streaming", "Sync Standby | stopped"];
+        assert_eq!(found.map(|c| has_same_roles(&list(c), &cluster)), [true, false, false]);
     }
 
     #[test]

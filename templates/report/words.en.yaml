@@ -20,6 +20,7 @@ services:
   zookeeper: ZooKeeper
   etcd: etcd
   postgres: PostgreSQL with its agent
+  named_agent: PostgreSQL and {}
   haproxy: HAProxy
   pgbouncer: PgBouncer
 phases:
@@ -203,6 +204,16 @@ page:
   output_cut_short: bytes are not shown; the complete report has the whole output
   picture_number: Figure
   observed: labrun's observation
+  observations_note: Terminals show what commands have printed; tables and excerpts without a prompt are labrun's own observations.
+  agent: the agent
+  not_run: "Parts that were not run:"
+  mistakes: "Errors in the project's files:"
+  remedy: "What to do:"
+  differences: Its differences from
+  no_differences: It is the same as
+  whole_file: whole file
+  check_not_run: There is no answer, because the check “{}” did not run.
+  check_not_passed: There is no answer, because the check “{}” did not pass.
   state: State
   server: Server
   close: Close

@@ -115,8 +115,9 @@ fn check(text: &str) -> Result<(), String> {
         _ => {}
     }
     let mut errors = Vec::new();
-    for name in ["cluster", "database", "services", "roles"] {
-        let lab = fs::read_to_string(format!("{ROOT}/tests/examples/labs/{name}.yaml")).unwrap();
+    let own = ["cluster", "database", "services", "roles"].map(|name| format!("tests/examples/labs/{name}.yaml"));
+    for name in own.iter().map(String::as_str).chain(["templates/init/cluster.yaml"]) {
+        let lab = fs::read_to_string(format!("{ROOT}/{name}")).unwrap();
         let lab = placed(serde_saphyr::from_str(&lab).unwrap(), example.clone());
         match validate("lab.yaml", &format!("{lab:#}")) {
             Ok(()) => return Ok(()),

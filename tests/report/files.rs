@@ -82,6 +82,7 @@ fn every_code_block_has_valid_syntax() {
                     "dockerfile" => dockerfile(&text),
                     "haproxy" => haproxy(&text),
                     "bash" => shell(&text),
+                    "diff" => assert!(text.lines().all(|line| line.starts_with(['-', '+'])), "{name}: {text}"),
                     "console" | "text" => {
                         assert!(!text.contains('\u{1b}'), "{name}: an escape sequence of a terminal: {text}")
                     }
@@ -97,7 +98,8 @@ fn each_part_contains_its_files_unchanged() {
     let run = fixture::passed();
     let markdown = report(&run, Lang::Ru).markdown;
     for (heading, files) in [
-        ("## Часть 1.", &["Dockerfile", "postgres0.yml", "postgres1.yml", "docker-compose.yml"][..]),
+        ("## Часть 1.", &["Dockerfile", "postgres0.yml", "docker-compose.yml"][..]),
+        ("# Приложение", &["postgres1.yml"][..]),
         ("## Часть 3.", &["haproxy.cfg"][..]),
     ] {
         let page = read::page(section(&markdown, heading));

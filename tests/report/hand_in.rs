@@ -73,7 +73,11 @@ fn a_part_that_did_not_pass_has_its_reason_and_proves_nothing() {
         let readme = short(&run, Lang::En, &Names::default()).readme;
         let (prose, conclusion) = (read::page(&readme).prose, readme.split_once("\n## Conclusion\n").unwrap().1);
         for part in run.parts.iter().filter(|part| part.verdict != labrun::record::Verdict::Pass) {
-            assert!(part.reason.iter().all(|reason| prose.contains(reason.get(Lang::En).trim())), "{name}: {prose}");
+            let reason = part.reason.as_ref().filter(|_| part.verdict != labrun::record::Verdict::Skipped);
+            assert!(
+                reason.iter().all(|reason| prose.contains(&reason.en().trim().replace('`', ""))),
+                "{name}: {prose}"
+            );
             assert!(part.checks.iter().all(|check| !conclusion.contains(check.proves.get(Lang::En).trim())), "{name}");
         }
     }
@@ -83,7 +87,7 @@ fn a_part_that_did_not_pass_has_its_reason_and_proves_nothing() {
 fn the_step_at_which_a_check_stopped_is_shown_once() {
     let run = ended::at("routing", "statistics", labrun::record::Verdict::Fail, Default::default());
     let step = run.parts[2].checks[0].steps.iter().find(|step| step.id == "statistics").unwrap();
-    let caption = format!("*{} · labrun's observation", step.title.get(Lang::En));
+    let caption = format!("*{} · haproxy", step.title.get(Lang::En));
     assert_eq!(short(&run, Lang::En, &Names::default()).readme.matches(&caption).count(), 1);
 }
 

@@ -10,6 +10,7 @@ mod fixture;
 mod hand_in;
 mod languages;
 mod look;
+mod own_layout;
 mod own_project;
 mod own_templates;
 mod pages;
@@ -22,6 +23,7 @@ mod secrets;
 mod services;
 mod settings;
 mod snapshots;
+mod stored_templates;
 mod unproved;
 
 use labrun::lab::model::Lang;

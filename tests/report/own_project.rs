@@ -52,11 +52,13 @@ fn transcribe(run: &mut Run, step: &str, verb: &str, argv: &[&str], output: &str
 #[test]
 fn a_stored_run_without_transcripts_has_no_prompt() {
     let made = hand_in(&checked(), Lang::En);
-    assert_has(&made.readme, &["labrun's observation: stop pg-master", "| pg-slave | leader |", "following a leader"]);
+    assert_has(&made.readme, &["labrun's own observations", "| pg-slave | leader |", "following a leader"]);
     for (path, text) in made.files() {
         assert!(!text.contains(">$<") && !text.contains("\n$ ") && !text.contains("labrun sql"), "{path}");
     }
     assert_eq!(made.readme.matches("labrun ran the checks").count(), 1);
+    assert!(made.readme.matches("observation").count() == 1 && !made.readme.contains("stop pg-master"));
+    assert!(hand_in(&checked(), Lang::Ru).readme.contains("остановке Patroni завершает"));
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn the_result_and_every_part_that_did_not_pass_show_their_verdict() {
             let outcome = section(&markdown, if lang == Lang::Ru { "## Итог" } else { "## Result" });
             let first = outcome.lines().nth(2).expect("a line");
             assert!(first.replace("\\!", "!").starts_with(badge(run.verdict, lang)), "{name}: {first}");
-            for (place, part) in run.parts.iter().enumerate() {
+            for (place, part) in run.parts.iter().enumerate().filter(|(_, part)| part.verdict != Verdict::Skipped) {
                 let text = section(&markdown, &part_heading(place, lang)).replace("\\!", "!");
                 let has_badge = text.lines().nth(2).is_some_and(|line| line.starts_with(badge(part.verdict, lang)));
                 assert_eq!(has_badge, part.verdict != Verdict::Pass, "{name}: {text}");
@@ -62,8 +62,8 @@ fn each_verdict_has_its_colour_on_the_page() {
     };
     let [passed, failed, infra] = ends.map(|(_, run)| of(&run));
     assert_eq!(passed, [true, false, false, false, false]);
-    assert_eq!(failed, [true, true, false, true, false]);
-    assert_eq!(infra, [true, false, false, true, true]);
+    assert_eq!(failed, [true, true, false, false, false]);
+    assert_eq!(infra, [true, false, false, false, true]);
     assert!(of(&ended::inconclusive())[2]);
 }
 
@@ -76,7 +76,7 @@ fn only_a_passed_part_states_what_it_proves() {
                 Lang::En => ("## Conclusion", "**Not proved:**"),
             };
             let markdown = report(&run, lang).markdown;
-            for (place, part) in run.parts.iter().enumerate() {
+            for (place, part) in run.parts.iter().enumerate().filter(|(_, part)| part.verdict != Verdict::Skipped) {
                 let text = section(&markdown, &part_heading(place, lang));
                 let passed = part.verdict == Verdict::Pass;
                 assert_eq!(text.contains(should), !passed, "{name}: {text}");
@@ -166,13 +166,10 @@ fn an_interrupted_run_is_marked_in_the_result() {
 fn parts_that_the_run_did_not_record_are_shown_as_not_reached() {
     let mut run: Run = fixture::passed();
     run.parts.truncate(2);
-    for (lang, words) in [(Lang::En, "This part was not run."), (Lang::Ru, "Эта часть не выполнялась.")]
+    for (lang, words) in [(Lang::En, "Parts that were not run: 3 ("), (Lang::Ru, "Не выполнялись части: 3 (")]
     {
         let markdown = report(&run, lang).markdown;
-        for place in 2..5 {
-            let part = section(&markdown, &part_heading(place, lang));
-            assert!(part.contains(words) && part.contains(badge(Verdict::Skipped, lang)), "{part}");
-        }
+        assert!(markdown.contains(words) && (2..5).all(|place| !markdown.contains(&part_heading(place, lang))));
     }
 }
 

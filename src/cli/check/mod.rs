@@ -14,10 +14,11 @@ use super::{CliError, Globals, exit, hand_in, output};
 use labrun_grade::check::OwnProject;
 use labrun_grade::course::Course;
 use labrun_lab::{library, locale, localized};
+use labrun_record::Verdict;
 use labrun_report::hand_in::{ensure_replaceable, save_logs};
 use labrun_report::{Templates, read_run};
-use labrun_verify::cancellation;
 use labrun_verify::summary::summary;
+use labrun_verify::{VerifyError, cancellation, store};
 use progress::CheckProgress;
 
 /// Start and verify your own compose project, and write the report to hand in.
@@ -83,7 +84,11 @@ impl Args {
         listening.abort();
         let Some((outcome, kept)) = outcome? else { return Ok(exit::INTERRUPTED) };
 
-        let run = outcome.run.as_ref().map(|run| read_run(&runs.join(run))).transpose()?;
+        let mut run = outcome.run.as_ref().map(|run| read_run(&runs.join(run))).transpose()?;
+        if let Some(run) = run.as_mut().filter(|run| run.verdict != Verdict::Pass) {
+            run.mistakes = result::errors_for_report(&outcome.mistakes);
+            store::amend(&runs.join(&run.id), run).map_err(VerifyError::from)?;
+        }
         if !globals.json {
             let table = run.as_ref().map(|run| summary(run, lang, globals.colors_out()) + "\n");
             output::paragraphs(&format!("\n{}", result::conclusion(&outcome, table, lang)))?;

@@ -7,7 +7,24 @@ use labrun_grade::mark::{CheckMark, Mistake, Outcome, Points, Status};
 use labrun_lab::answers::Grade;
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
+use labrun_record::run::FileMistake;
 use labrun_record::{Verdict, texts};
+
+/// A longer help can be a whole corrected file, with its passwords.
+const LINES_OF_HELP: usize = 3;
+
+/// The errors in the files, as a run stores them.
+pub fn errors_for_report(mistakes: &[Mistake]) -> Vec<FileMistake> {
+    let stored = |mistake: &Mistake| FileMistake {
+        place: mistake
+            .file
+            .as_ref()
+            .map(|file| mistake.line.map_or_else(|| file.clone(), |line| format!("{file}:{line}"))),
+        message: mistake.message.clone(),
+        help: mistake.help.clone().filter(|help| help.en().lines().count() <= LINES_OF_HELP),
+    };
+    mistakes.iter().filter(|mistake| !mistake.is_warning).map(stored).collect()
+}
 
 /// A mistake with its place and what to do.
 fn mistake(mistake: &Mistake, lang: Lang) -> String {
@@ -18,9 +35,8 @@ fn mistake(mistake: &Mistake, lang: Lang) -> String {
     };
     let line = mistake.line.map(|line| format!(":{line}")).unwrap_or_default();
     let place = mistake.file.as_ref().map(|file| format!("{file}{line}: ")).unwrap_or_default();
-    // A long help can be a whole corrected file, with its passwords.
     let help = mistake.help.as_ref().map(|help| match help.get(lang) {
-        help if help.lines().count() > 3 => {
+        help if help.lines().count() > LINES_OF_HELP => {
             localized!("  исправление показывает `labrun lint`\n", "  `labrun lint` shows the correction\n")
         }
         help => format!("  {help}\n"),

@@ -72,7 +72,13 @@ pub(super) fn compare(question: &Question, text: &str, facts: &Value) -> Compari
             || numbers::is_mentioned(&answer, accepted)
             || (is_name && contains_misspelled(&answer, accepted))
     };
-    if accepted.iter().any(is_near) { Comparison::Unclear } else { Comparison::Wrong }
+    // The answer may be the value of a check that has not passed.
+    let is_unknown = |written: &String| written.contains("checks") && expr::render(written, facts).is_err();
+    if accepted.iter().any(is_near) || question.accept.iter().any(is_unknown) {
+        Comparison::Unclear
+    } else {
+        Comparison::Wrong
+    }
 }
 
 /// The choice that an answer names, alone or before its reason: `No, the image stays`.

@@ -10,9 +10,9 @@ mod read;
 use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::model::Question;
+use super::model::{LabFile, Question};
 use compare::{Comparison, compare};
 pub use read::{answered_in, find, read};
 
@@ -60,9 +60,14 @@ pub enum Grade {
     ByHand,
 }
 
+/// The values for the texts of questions: the facts about a `project`, the lab's `vars`, and what its `checks` have captured.
+pub fn values(project_facts: &Value, lab: &LabFile, checks: Option<Value>) -> Value {
+    json!({"project": project_facts["project"], "vars": lab.vars, "checks": checks.unwrap_or_else(|| json!({}))})
+}
+
 /// Grades the answers to all questions that students answer themselves. `facts` has the values for templates in `accept`.
 pub fn grade(questions: &[Question], answers: &Answers, facts: &Value) -> Vec<GradedAnswer> {
-    let asked = questions.iter().filter(|question| question.answer.is_none());
+    let asked = questions.iter().filter(|question| question.is_for_students());
     let graded = asked.map(|question| {
         let text = answers.get(&question.id).cloned();
         let comparison = compare(question, text.as_deref().unwrap_or_default(), facts);

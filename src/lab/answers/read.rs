@@ -34,7 +34,7 @@ pub fn find(library: &Library) -> Result<Vec<Arc<File>>, Diagnostic> {
 /// Reads the answers. A mistake concerns only the answer that has it. After an error, an answer may be in the file although
 /// it is not in the result.
 pub fn read(library: &Library, questions: &[Question], findings: &mut Vec<Diagnostic>) -> Answers {
-    let questions: Vec<&Question> = questions.iter().filter(|question| question.answer.is_none()).collect();
+    let questions: Vec<&Question> = questions.iter().filter(|question| question.is_for_students()).collect();
     let files = find(library).unwrap_or_else(|finding| {
         findings.push(finding);
         Vec::new()
@@ -54,7 +54,7 @@ pub fn read(library: &Library, questions: &[Question], findings: &mut Vec<Diagno
 
 /// The names of the questions that any text answers.
 pub fn answered_in<'a>(text: &'a str, questions: &'a [Question]) -> Vec<&'a str> {
-    let questions: Vec<&Question> = questions.iter().filter(|question| question.answer.is_none()).collect();
+    let questions: Vec<&Question> = questions.iter().filter(|question| question.is_for_students()).collect();
     let entries = divide(text, &questions).entries;
     let is_answered =
         |name: &&str| entries.iter().any(|entry| entry.question.id == *name && entry.text(None).is_some());

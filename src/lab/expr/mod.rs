@@ -15,6 +15,7 @@ mod extract;
 pub mod infer;
 mod mismatch;
 mod number;
+mod outline;
 mod plain;
 mod search;
 mod strict;
@@ -35,6 +36,7 @@ use serde_json::Value;
 
 use infer::{Scope, Unknown};
 use mismatch::Mismatch;
+pub use outline::{Named, Outline};
 pub use plain::brief;
 use strict::Strict;
 pub use truth::{Purpose, Truth, constant_parts, subject};

@@ -71,7 +71,7 @@ pub fn lab(
     lab: &LabFile,
     (file, tree): (&Arc<File>, &Node),
     library: &Library,
-    (checks, resolved): (&Checks, &[Vec<Resolved>]),
+    (checks, resolved, around): (&Checks, &[Vec<Resolved>], &Surroundings),
     has_own_topology: bool,
     findings: &mut Vec<Diagnostic>,
 ) {
@@ -94,7 +94,7 @@ pub fn lab(
         meaning.access_rules(&lab.topology, &used);
     }
     meaning.parts(lab, has_own_topology.then_some(&site));
-    meaning.questions(lab, library);
+    meaning.questions(lab, library, around);
     meaning.uses(lab, library, (checks, resolved), has_own_topology);
     meaning.plain_steps(&lab.topology, checks);
     if has_own_topology && !lab.topology.is_plain() {

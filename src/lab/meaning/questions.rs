@@ -5,15 +5,14 @@ use std::cell::OnceCell;
 use regex::Regex;
 
 use super::Meaning;
-use super::scope::AnswerScope;
+use super::scope::{AnswerScope, Surroundings};
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::library::Library;
-use crate::localized;
-use crate::model::{LabFile, Lang, Mistake, Question};
-use crate::text;
+use crate::model::{LabFile, Lang, Mistake, Question, Text};
+use crate::{localized, templates, text};
 
 impl Meaning<'_> {
-    pub(super) fn questions(&mut self, lab: &LabFile, library: &Library) {
+    pub(super) fn questions(&mut self, lab: &LabFile, library: &Library, around: &Surroundings) {
         // The names of the existing templates, read when first needed.
         let known = OnceCell::new();
         for (index, question) in lab.questions.iter().enumerate() {
@@ -21,14 +20,49 @@ impl Meaning<'_> {
             if let Some(model) = &question.model {
                 self.template_of_answer(("model", model), &path, lab.languages(), library, &known);
             }
-            match &question.answer {
-                Some(answer) => {
-                    self.template_of_answer(("answer", answer), &path, lab.languages(), library, &known);
-                    self.only_for_students(question, &path);
-                }
-                None => self.students_answer(question, &path),
+            if let Some(answer) = &question.answer {
+                self.template_of_answer(("answer", answer), &path, lab.languages(), library, &known);
             }
-            self.accepted(question, &path);
+            if let Some(text) = &question.answer_text {
+                self.short_answer(question, text, &path, library, around);
+            }
+            if question.is_for_students() {
+                self.students_answer(question, &path);
+            } else {
+                self.only_for_students(question, &path);
+            }
+            // A question can be about the templates of another program, and is then shown as it is written.
+            let (before, scope) = (self.findings.len(), AnswerScope { around });
+            self.template_text(&question.ask, &[&path[..], &["ask"]].concat(), &scope);
+            self.findings[before..].iter_mut().for_each(|finding| finding.warning = true);
+            self.accepted(question, &path, &scope);
+        }
+    }
+
+    fn short_answer(
+        &mut self,
+        question: &Question,
+        text: &Text,
+        path: &[&str],
+        library: &Library,
+        around: &Surroundings,
+    ) {
+        let path = [path, &["answer_text"]].concat();
+        if question.answer.is_some() {
+            let message =
+                text!("у вопроса есть и `answer`, и `answer_text`", "a question has both `answer` and `answer_text`");
+            self.error(Code::Twice, message, self.key(&path))
+                .with_help(text!("оставьте один ключ", "keep one of them"));
+        }
+        for lang in [Lang::Ru, Lang::En] {
+            let place = match text {
+                Text::Same(_) => self.value(&path),
+                Text::Each { .. } => self.value(&[&path[..], &[lang.code()]].concat()),
+            };
+            match templates::unknown_in_answer(text.get(lang), library, around) {
+                Ok(unknown) => self.unknown(text.get(lang), unknown, &place),
+                Err(error) => self.not_well_formed(text.get(lang), &error, place),
+            }
         }
     }
 
@@ -44,7 +78,13 @@ impl Meaning<'_> {
         let place = self.value(&[path, &[key]].concat());
         let before = self.findings.len();
         self.id(answer, place.clone());
-        if self.findings.len() > before {
+        if let Some(finding) = self.findings.get_mut(before) {
+            if key == "answer" && answer.contains(' ') {
+                finding.help = Some(text!(
+                    "`answer` — это имя шаблона; сам ответ пишут в `answer_text`",
+                    "`answer` names a template; write the answer itself in `answer_text`"
+                ));
+            }
             return;
         }
         let mut missing = Vec::new();
@@ -97,13 +137,13 @@ impl Meaning<'_> {
     }
 
     /// The correct answers, and their explanation.
-    fn accepted(&mut self, question: &Question, path: &[&str]) {
+    fn accepted(&mut self, question: &Question, path: &[&str], scope: &AnswerScope<'_>) {
         for (index, accepted) in question.accept.iter().enumerate() {
             let place = self.value(&[path, &["accept", &index.to_string()]].concat());
-            self.template(accepted, place, &AnswerScope);
+            self.template(accepted, place, scope);
         }
         if let Some(explain) = &question.explain {
-            self.template_text(explain, &[path, &["explain"]].concat(), &AnswerScope);
+            self.template_text(explain, &[path, &["explain"]].concat(), scope);
         }
         if let Some(Err(error)) = question.matches.as_ref().map(|pattern| Regex::new(pattern)) {
             self.mistake(path, Mistake::bad_pattern(&["matches"], &error));

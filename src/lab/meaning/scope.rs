@@ -161,16 +161,24 @@ impl Scope for AssumptionScope<'_> {
     }
 }
 
-/// The names for the accepted answers to a question.
-pub struct AnswerScope;
+/// The names for a question and its accepted answers.
+pub struct AnswerScope<'a> {
+    /// The lab.
+    pub around: &'a Surroundings,
+}
 
-impl Scope for AnswerScope {
+impl Scope for AnswerScope<'_> {
     fn get(&self, name: &str) -> Option<Type> {
-        (name == "project").then(project)
+        match name {
+            "project" => Some(project()),
+            "vars" => Some(self.around.vars.clone()),
+            "checks" => Some(self.around.checks.clone()),
+            _ => None,
+        }
     }
 
     fn names(&self) -> Vec<String> {
-        vec!["project".to_owned()]
+        ["checks", "project", "vars"].map(str::to_owned).to_vec()
     }
 }
 

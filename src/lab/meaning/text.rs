@@ -75,7 +75,7 @@ impl Meaning<'_> {
         }
     }
 
-    fn not_well_formed(&mut self, text: &str, error: &ExprError, place: Range<usize>) {
+    pub(super) fn not_well_formed(&mut self, text: &str, error: &ExprError, place: Range<usize>) {
         let span = self.within(text, error.range.clone(), place);
         let finding = self.error(Code::BadExpression, error.message.clone(), span);
         if let Some(help) = &error.help {

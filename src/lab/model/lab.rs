@@ -24,6 +24,9 @@ pub struct LabFile {
     /// The goal of the lab, a section of the report.
     #[serde(default, serialize_with = "crate::bilingual")]
     pub goal: Text,
+    /// The lines of a title page before the report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title_page: Option<TitlePage>,
     /// The lab's entry in a catalogue: who it is for, and what it teaches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<About>,
@@ -69,6 +72,18 @@ impl LabFile {
     pub fn language(&self, asked: Lang) -> Lang {
         self.lang.unwrap_or(asked)
     }
+}
+
+/// The lines of a title page, as plain text. The title, the topic and the student's name stand between them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct TitlePage {
+    /// The lines at the top, such as the university and the course.
+    #[serde(serialize_with = "crate::bilingual")]
+    pub top: Vec<Text>,
+    /// The lines at the bottom, such as the city and the year.
+    #[serde(serialize_with = "crate::bilingual")]
+    pub bottom: Vec<Text>,
 }
 
 /// How a lab treats a cluster that labrun did not start.
@@ -234,18 +249,21 @@ pub struct Figure {
 pub struct Question {
     /// The question's name.
     pub id: String,
-    /// The text of the question.
+    /// The text of the question. It can use `vars` and `checks`.
     #[serde(serialize_with = "crate::bilingual")]
     pub ask: Text,
     /// The template of the answer: `templates/questions/ANSWER.LANG.md.j2`, built-in or in the lab's folder [default: the
     /// student answers the question].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
+    /// A short answer in place of `answer`: the template itself.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "crate::bilingual")]
+    pub answer_text: Option<Text>,
     /// The template of a model answer, like `answer`. `labrun grade` shows it to the instructor beside the student's answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// The correct answers of a student. Upper and lower case, surrounding quotes and final punctuation make no difference.
-    /// An answer can be a template with the facts about the student's `project`.
+    /// An answer can be a template with `vars`, `checks` and the facts about the student's `project`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept: Vec<String>,
     /// A regular expression that a student's correct answer must match. Without `accept` and `matches`, the answer is
@@ -256,7 +274,7 @@ pub struct Question {
     #[serde(default, skip_serializing_if = "Vec::is_empty", serialize_with = "crate::bilingual")]
     pub choices: Vec<Text>,
     /// Why the correct answer is correct. `labrun quiz` and the feedback of `labrun grade` show it after a wrong answer. It is
-    /// a template with the facts about the student's `project`.
+    /// a template, like `accept`.
     #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "crate::bilingual")]
     pub explain: Option<Text>,
     /// The points for a student's correct answer [default: 1].
@@ -266,6 +284,13 @@ pub struct Question {
     /// containers; other backends skip them.
     #[serde(default, rename = "try", skip_serializing_if = "Option::is_none")]
     pub experiment: Option<Experiment>,
+}
+
+impl Question {
+    /// Whether students answer it, and not the report.
+    pub fn is_for_students(&self) -> bool {
+        self.answer.is_none() && self.answer_text.is_none()
+    }
 }
 
 /// A test for a control question.

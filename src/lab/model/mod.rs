@@ -30,7 +30,9 @@ pub use certificate::Certificate;
 pub use check::{CheckFile, CheckFiles, CheckLevel, Param, REPEATED, Step, named_steps};
 pub use condition::{DescribedCondition, StepCondition};
 pub use duration::{Budget, Deadline, Span};
-pub use lab::{About, Attach, CheckUse, Expects, Experiment, Figure, LabFile, Part, Question, ReplicationMode};
+pub use lab::{
+    About, Attach, CheckUse, Expects, Experiment, Figure, LabFile, Part, Question, ReplicationMode, TitlePage,
+};
 pub use labrun_locale::{Lang, Text};
 pub use roles::{RoleGroup, output_pattern};
 pub use storage::{Backups, DiskSize};

@@ -11,6 +11,9 @@ pub struct ClusterStep {
     /// The cluster (its `scope`), in a lab with several clusters; a template [default: the first one].
     #[serde(default)]
     pub of: Option<String>,
+    /// Also run `patronictl list` for the report. That waits up to 12 s until it shows the same roles.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub list: bool,
 }
 
 impl Action for ClusterStep {

@@ -2,19 +2,26 @@
 //! configuration files.
 
 mod evidence;
+mod export;
+mod layout;
+mod usage;
 mod words;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::diagnostic::{Code, Diagnostic, File};
-use super::expr::infer::{self, Scope};
+use super::expr::infer::{self, Scope, Unknown};
 use super::expr::{self, ExprError};
-use super::library::Library;
+pub use super::library::BUILTIN_TEMPLATE as BUILTIN;
+use super::library::{Library, builtin_files};
+use super::meaning::Surroundings;
 use super::types::language::{CONFIG, Language, REPORT};
-use super::types::{Type, config, report};
+use super::types::{Field, Type, config, report};
 use super::valid::Loaded;
 use evidence::{LabEvidence, Origin};
+pub use export::export;
+pub use usage::{Sources, for_run, of_report};
 
 /// The folders with templates.
 pub const FOLDERS: [&str; 4] =
@@ -25,18 +32,21 @@ pub const ENDING: &str = ".j2";
 const REPORTED: usize = 20;
 
 /// Finds the mistakes in the lab's own templates. Without a valid lab, nothing is known about its steps.
-pub fn check(library: &Library, lab: Option<&Loaded>) -> Vec<Diagnostic> {
+pub(crate) fn check(library: &Library, lab: Option<&Loaded>) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     let own = own_templates(library, &mut findings);
     words::check(library, &mut findings);
     if !own.is_empty() {
         all(&own, library, lab, &mut findings);
     }
+    if let Some(lab) = lab {
+        usage::check(lab, &mut findings);
+    }
     findings
 }
 
 /// Finds the mistakes in one template of a lab: `templates/FOLDER/NAME.j2`. `None` if labrun does not read such a file.
-pub fn check_one(path: &str, library: &Library, lab: Option<&Loaded>) -> Option<Vec<Diagnostic>> {
+pub(crate) fn check_one(path: &str, library: &Library, lab: Option<&Loaded>) -> Option<Vec<Diagnostic>> {
     let (folder, name) = path.rsplit_once('/')?;
     (FOLDERS.contains(&folder) && name.ends_with(ENDING)).then(|| {
         let mut findings = Vec::new();
@@ -52,15 +62,38 @@ fn all(paths: &[String], library: &Library, lab: Option<&Loaded>, findings: &mut
     for path in paths {
         match library.file(path) {
             Ok(Some(file)) => {
-                let (values, language, origin) = values_of(path, library);
+                let (mut values, language, origin) = values_of(path, library);
+                if let Some(lab) = lab.filter(|_| path.starts_with("templates/questions/")) {
+                    let vars = Type::names(lab.lab.file.vars.keys());
+                    values = with_lab(&values, &Surroundings { vars, checks: lab.captures.clone() });
+                }
                 let templates = if language.functions.is_empty() { BTreeSet::new() } else { included.clone() };
                 let page = Page { values, evidence: evidence.as_ref(), origin, templates };
                 one(&file, language, &page, findings);
+                layout::check(path, &file, library, findings);
             }
             Ok(None) => {}
             Err(finding) => findings.push(finding),
         }
     }
+}
+
+/// Finds the unknown names in an answer that stands in the lab's file.
+pub(crate) fn unknown_in_answer(
+    text: &str,
+    library: &Library,
+    around: &Surroundings,
+) -> Result<Vec<Unknown>, ExprError> {
+    let values = with_lab(&report::question(words::page(library, None)), around);
+    let templates = included(library, &mut Vec::new());
+    expr::unknown_in_page(text, REPORT, &Page { values, evidence: None, origin: Origin::Nothing, templates })
+}
+
+/// The values of an answer, with the types that `vars` and `checks` have in this lab.
+fn with_lab(values: &Type, around: &Surroundings) -> Type {
+    let own =
+        [("vars", &around.vars), ("checks", &around.checks)].map(|(name, is)| (name.into(), Field::of(is.clone())));
+    Type::record(values.fields().map(|fields| (**fields).clone()).unwrap_or_default().into_iter().chain(own))
 }
 
 /// The paths of the lab's own templates.
@@ -84,6 +117,8 @@ fn included(library: &Library, findings: &mut Vec<Diagnostic>) -> BTreeSet<Strin
             Ok(names) => found.extend(names.iter().map(|name| format!("{folder}/{name}{ENDING}"))),
             Err(finding) => findings.push(finding),
         }
+        let prefix = format!("templates/{folder}/");
+        found.extend(builtin_files(&prefix).map(|(path, _)| path.replacen("templates/", BUILTIN, 1)));
     }
     found
 }
@@ -169,7 +204,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::library::{builtin_files, builtin_labs};
+    use crate::library::builtin_labs;
     use crate::load;
 
     /// The built-in templates that the report of a lab uses.
@@ -229,3 +264,6 @@ mod tests {
         }
     }
 }
+
+#[cfg(test)]
+mod own_tests;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::Text;
 use crate::diagnostic::{Code, Diagnostic, File, did_you_mean, nearest, typo};
-use crate::library::{Library, builtin};
+use crate::library::{LAB_FILE, Library, builtin};
 use crate::text;
 use crate::types::{Field, Type};
 use crate::yaml::{self, Entry, Node};
@@ -40,15 +40,22 @@ pub fn check(library: &Library, findings: &mut Vec<Diagnostic>) {
         };
         let known = builtin(&path).and_then(|text| yaml::parse(&Arc::new(File::new("", text))).ok());
         match (read(), known) {
-            (Ok(Some((file, tree))), Some(known)) => sections(&file, &tree, &known, findings),
+            (Ok(Some((file, tree))), Some(known)) => sections(&file, &tree, &known, &readers(library), findings),
             (Err(finding), _) => findings.push(finding),
             _ => {}
         }
     }
 }
 
+/// The texts that can read a word that the lab adds.
+fn readers(library: &Library) -> Vec<String> {
+    let templates = super::of_report(library).unwrap_or_default().into_iter().filter(|(name, _)| name.ends_with(".j2"));
+    let lab = library.file(LAB_FILE).ok().flatten().map(|file| file.text.clone());
+    templates.map(|(_, text)| text).chain(lab).collect()
+}
+
 /// Compares a lab's file with the built-in one. `page` can have additional texts for the lab's own templates.
-fn sections(file: &Arc<File>, tree: &Node, known: &Node, findings: &mut Vec<Diagnostic>) {
+fn sections(file: &Arc<File>, tree: &Node, known: &Node, readers: &[String], findings: &mut Vec<Diagnostic>) {
     for section in tree.entries() {
         let Some(texts) = known.get(&section.key) else {
             findings.push(unknown(file, section, known, &text!("раздела", "section")));
@@ -59,6 +66,17 @@ fn sections(file: &Arc<File>, tree: &Node, known: &Node, findings: &mut Vec<Diag
         for text in section.value.entries().iter().filter(|text| texts.get(&text.key).is_none()) {
             if !can_add || typo(&text.key, names(texts)).is_some() {
                 findings.push(unknown(file, text, texts, &text!("текста", "text")));
+            } else if section.key == "page" && !readers.iter().any(|reader| reader.contains(&text.key)) {
+                let message = text!("ни один шаблон не читает `w.{}`", "no template reads `w.{}`", text.key);
+                let listed = || {
+                    text!(
+                        "все ключи записывает `labrun export template words`",
+                        "`labrun export template words` writes all keys"
+                    )
+                };
+                let help = nearest(&text.key, names(texts)).map_or_else(listed, did_you_mean);
+                findings
+                    .push(Diagnostic::warning(Code::Unused, message).at(file, text.key_span.clone(), "").advice(help));
             }
         }
     }

@@ -281,6 +281,7 @@ const REPORT_FILTERS: &[Filter] = &[
     filter(&["code_in_cell"], Gives::Text, "a text as code in a table"),
     filter(&["codes"], Gives::Text, "a list of texts as code, separated by commas"),
     filter(&["own"], Gives::Text, "a text of the lab file, which can contain Markdown"),
+    filter(&["spans"], Gives::Text, "a message of labrun, with its backticks as code"),
     filter(&["slug"], Gives::Text, "a text as the name of a link target"),
     filter(&["role"], Gives::Text, "a role in the report's language"),
     filter(&["node"], Gives::Text, "the node with this address"),

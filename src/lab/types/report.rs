@@ -22,6 +22,8 @@ pub fn question(words: Type) -> Type {
         w(words),
         short(),
         dcs(),
+        field("vars", Type::Any, "the lab's values"),
+        field("checks", Type::Any, "the values that each passed check has captured"),
         field("project", project(), "the compose project"),
         field("ports", Type::list(port), "the ports of all services"),
         or_none("sql_port", Type::Text, "the SQL port of a PostgreSQL node"),
@@ -36,6 +38,7 @@ pub fn check(words: Type) -> Type {
         short(),
         lang(),
         dcs(),
+        field("agent", Type::Text, "what to call the agent: `Patroni`, `labrun-agent`, or a word for both"),
         field("part_id", Type::Text, "the part"),
         field("check_id", Type::Text, "the check's name in the lab"),
         field("alone", Type::Bool, "whether it is the only check of its part"),
@@ -217,7 +220,12 @@ fn step() -> Type {
 }
 
 fn lab() -> Type {
+    let title_page = Type::record([
+        field("top", Type::list(Type::Text), "the lines at the top"),
+        field("bottom", Type::list(Type::Text), "the lines at the bottom"),
+    ]);
     Type::record([
+        or_none("title_page", title_page, "its title page"),
         field("name", Type::Text, "its name"),
         field("title", Type::Text, "its title"),
         field("topic", Type::Text, "its topic"),
@@ -227,7 +235,13 @@ fn lab() -> Type {
 }
 
 fn run() -> Type {
+    let mistake = Type::record([
+        or_none("place", Type::Text, "its file and line"),
+        field("message", Type::Text, "what is wrong"),
+        or_none("help", Type::Text, "what to do"),
+    ]);
     Type::record([
+        field("mistakes", Type::list(mistake), "the errors that `labrun check` has found in the project's files"),
         field("id", Type::Text, "its id"),
         field("labrun_version", Type::Text, "labrun's version"),
         field("deployment", Type::Text, "the deployment"),
@@ -289,7 +303,12 @@ fn node() -> Type {
 
 /// The parts on the page.
 pub fn parts() -> Type {
+    let sibling = Type::record([
+        field("path", Type::Text, "its path"),
+        field("differences", Type::Text, "the lines that differ, after `-` and `+`"),
+    ]);
     let file = Type::record([
+        or_none("sibling", sibling, "an earlier file that is nearly the same"),
         field("path", Type::Text, "its path"),
         field("anchor", Type::Text, "its link target"),
         field("language", Type::Text, "its language, for `fence`"),
@@ -354,7 +373,8 @@ fn project_file() -> Type {
     Type::record([
         field("path", Type::Text, "its path"),
         field("anchor", Type::Text, "its link target"),
-        field("printed", Type::Bool, "whether a part shows it"),
+        field("printed", Type::Bool, "whether a part shows all of it"),
+        field("in_evidence", Type::Bool, "whether the evidence shows it instead"),
         field("sha256", Type::Text, "its checksum"),
         field("language", Type::Text, "its language, for `fence`"),
         field("content", Type::Text, "its content"),

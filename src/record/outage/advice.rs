@@ -55,7 +55,7 @@ fn words(cause: &Cause, evidence: &Evidence<'_>, lang: Lang) -> String {
             time(*ms, lang)
         ),
         Cause::KeyKept { node, ms } => localized!(
-            "PostgreSQL на {node} уже не работал, но ключ лидера оставался у его агента ещё {}",
+            "PostgreSQL на {node} уже не работал, но ключ лидера оставался за этим узлом ещё {}",
             "PostgreSQL on {node} had already stopped, but its agent held the leader key for another {}",
             time(*ms, lang)
         ),

@@ -65,7 +65,7 @@ pub fn why(field: &Field, kind: DcsKind, leader: Option<&str>, hit: &str) -> Opt
     let paused = dcs.config.as_ref().and_then(|config| config.get("pause")).is_some_and(is_true);
     if paused {
         because.push(text!(
-            "кластер на паузе: агенты не повышают реплики",
+            "кластер на паузе, поэтому реплики не повышаются",
             "the cluster is paused: agents do not promote standbys"
         ));
     }
@@ -92,7 +92,7 @@ fn reasons(field: &Field, (kind, dcs): (DcsKind, &DcsView), member: &str, rest: 
     let mut reasons = Vec::new();
     let mut add = |ru: String, en: String| reasons.push(Text::new(ru, en));
     if rest.is_none() {
-        add("агент не отвечает".to_owned(), "its agent does not answer".to_owned());
+        add("его REST API не отвечает".to_owned(), "its agent does not answer".to_owned());
     }
     let Some(key) = key else {
         add(

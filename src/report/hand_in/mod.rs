@@ -9,10 +9,12 @@ use super::context::Form;
 use super::draw::Picture;
 use super::files::{FileNames, Files, with_anchor_names};
 use super::render::Page;
+use super::templates::LAYOUT;
 use super::words::Words;
 use super::{ReportError, Templates, html};
 use labrun_lab::library::builtin;
 use labrun_lab::model::Lang;
+use labrun_lab::templates::BUILTIN;
 use labrun_record::Run;
 
 pub use folder::{Saved, ensure_replaceable, save, save_logs};
@@ -23,7 +25,7 @@ pub const README: &str = "README.md";
 /// The facts.
 pub const EVIDENCE: &str = "evidence.md";
 const BY_HAND: &str = "by-hand.md";
-const LAYOUT: &str = "report/report.md.j2";
+const OWN_LAYOUT: &str = "report/hand-in.md.j2";
 const PDF: &str = "report.pdf";
 /// Written instead of the PDF if no browser can print it.
 const HTML: &str = "report.html";
@@ -55,12 +57,14 @@ pub struct HandIn {
 /// Renders the report to hand in. The same run, language, names and templates always give the same files.
 pub fn render(run: &Run, lang: Lang, templates: &Templates, names: &Names) -> Result<HandIn, ReportError> {
     // A lab may have a layout of its own for this report. Its layout for the run is used only if it shows the names.
-    let built_in = builtin(&format!("templates/{LAYOUT}"));
-    let own =
-        templates.get("report/hand-in.md.j2").or(templates.get(LAYOUT).filter(|layout| layout.contains("names.")));
-    let templates = &templates.clone().with(LAYOUT, own.or(built_in).unwrap_or_default());
-    let mut page = Page::new(run, lang, templates, Form::Short)?;
-    let files = page.files(LAYOUT, names)?.linked(&FileNames([README, EVIDENCE, BY_HAND].map(str::to_owned)));
+    let mut templates = templates.clone();
+    let layout = if templates.get(OWN_LAYOUT).is_some() { OWN_LAYOUT } else { LAYOUT };
+    let text = templates.get(LAYOUT).unwrap_or_default();
+    if layout == LAYOUT && !text.contains("names.") && !text.contains(&format!("{BUILTIN}{LAYOUT}")) {
+        templates = templates.with(LAYOUT, builtin(&format!("templates/{LAYOUT}")).unwrap_or_default());
+    }
+    let mut page = Page::new(run, lang, &templates, Form::Short)?;
+    let files = page.files(layout, names)?.linked(&FileNames([README, EVIDENCE, BY_HAND].map(str::to_owned)));
     let [readme, evidence, by_hand] =
         [files.report, files.evidence, files.by_hand].map(|text| with_anchor_names(&text));
     let styles = ["report/page.css", "report/hand-in.css", "report/picture.css"];

@@ -12,6 +12,7 @@ pub fn block(language: &str, text: &str) -> String {
         "dockerfile" => |line| first_word(line, |word, _| word.bytes().all(|byte| byte.is_ascii_uppercase())),
         "haproxy" => |line| first_word(line, |_, indent| indent.len() <= 4),
         "console" => console,
+        "diff" => |line| span(if line.starts_with('+') { "s" } else { "c" }, line),
         _ => escape,
     };
     let mut html = String::from(if language == "console" { "<pre class=\"console\"><code>" } else { "<pre><code>" });

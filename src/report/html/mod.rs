@@ -48,13 +48,13 @@ pub fn page(
 /// The Markdown as HTML.
 pub fn body(markdown: &str, pictures: &[Picture]) -> String {
     let mut events = Vec::new();
-    let mut writer = HtmlWriter { pictures, image: None, code: None, table: None, strong: false };
+    let mut writer = HtmlWriter { pictures, image: None, code: None, table: None, strong: false, open_divs: 0 };
     for event in Parser::new_ext(markdown, options()) {
         writer.take(event, &mut events);
     }
     let mut html = String::with_capacity(markdown.len() * 2);
     pulldown_cmark::html::push_html(&mut html, events.into_iter());
-    html
+    html + &"</div>".repeat(writer.open_divs)
 }
 
 /// The elements that are open.
@@ -67,6 +67,7 @@ struct HtmlWriter<'p> {
     table: Option<Table>,
     /// Whether bold text has just started.
     strong: bool,
+    open_divs: usize,
 }
 
 impl HtmlWriter<'_> {
@@ -126,7 +127,7 @@ impl HtmlWriter<'_> {
                 self.table = None;
                 events.push(raw("</tbody></table></div>\n".to_owned()));
             }
-            Event::Html(html) => events.push(raw(sanitize::html(&html))),
+            Event::Html(html) => events.push(raw(sanitize::block(&html, &mut self.open_divs))),
             Event::InlineHtml(html) => events.push(Event::InlineHtml(CowStr::from(sanitize::html(&html)))),
             other => events.push(other),
         }

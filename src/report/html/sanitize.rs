@@ -6,6 +6,33 @@ use crate::picture::svg::escape;
 /// Tags that are kept.
 const TAGS: [&str; 6] = ["</a>", "<br/>", "<details>", "</details>", "<summary>", "</summary>"];
 
+/// The tags that centre a text and that end a page.
+const DIVS: [&str; 3] =
+    ["<div align=\"center\">", "<div style=\"page-break-after: always\">", "<div style=\"page-break-after: always;\">"];
+const END_OF_DIV: &str = "</div>";
+
+/// A line of an HTML block. It can also begin and end `DIVS`, of which `open` are open, but cannot end the page's own.
+pub fn block(line: &str, open: &mut usize) -> String {
+    let (mut out, mut rest) = (String::new(), line);
+    loop {
+        let tag = match DIVS.iter().find(|tag| rest.starts_with(**tag)) {
+            Some(tag) => tag,
+            None if *open > 0 && rest.starts_with(END_OF_DIV) => END_OF_DIV,
+            None => break,
+        };
+        *open = if tag == END_OF_DIV { *open - 1 } else { *open + 1 };
+        out.push_str(tag);
+        rest = &rest[tag.len()..];
+    }
+    match rest.trim_end().strip_suffix(END_OF_DIV).filter(|_| *open > 0) {
+        Some(text) => {
+            *open -= 1;
+            out + &html(text) + END_OF_DIV + "\n"
+        }
+        None => out + &html(rest),
+    }
+}
+
 /// The HTML with all tags escaped except those that reports use.
 pub fn html(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
@@ -57,6 +84,13 @@ mod tests {
         for tag in ["<details><summary>text</summary>", "</details>", "<a id=\"f12\"></a>", "<a id=\"a\" name=\"a\">"] {
             assert_eq!(html(tag), tag);
         }
+    }
+
+    #[test]
+    fn a_text_can_be_centred_but_cannot_end_the_pages_own_elements() {
+        let mut open = 0;
+        let lines = [DIVS[0], "</div></div>", "<div onclick=\"x\">"].map(|line| block(line, &mut open));
+        assert_eq!(lines, [DIVS[0], "</div>&lt;/div&gt;", "&lt;div onclick=&quot;x&quot;&gt;"]);
     }
 
     #[test]

@@ -35,11 +35,12 @@ fn items(run: &Run, lang: Lang) -> Vec<Item> {
         points: check.points,
         why: line(check.reason.as_ref(), lang),
     });
+    let values = run.question_values(&labrun_compose::project::facts(&run.project));
     let answers = run.answers.iter().filter(|answer| answer.is_automatic());
     let of_answers = answers.map(|answer| {
         let asked = run.lab.questions.iter().find(|question| question.id == answer.question);
         Item {
-            name: asked.map_or_else(|| answer.question.clone(), |question| line(Some(&question.ask), lang)),
+            name: asked.map_or_else(|| answer.question.clone(), |question| line(Some(&question.asked(&values)), lang)),
             passed: answer.grade == Grade::Correct,
             points: answer.points,
             why: match answer.grade {

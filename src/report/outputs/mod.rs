@@ -60,6 +60,8 @@ pub(crate) mod example {
             checks_from: None,
             notes: Vec::new(),
             drill: None,
+            templates: None,
+            mistakes: Vec::new(),
         }
     }
 

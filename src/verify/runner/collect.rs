@@ -42,7 +42,7 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
     let clusters = run.world.deployment().clusters();
     let mut questions = vec![(state_name(run).to_owned(), StepAction::Cluster(ClusterStep::default()))];
     for cluster in clusters.into_iter().skip(1) {
-        let step = ClusterStep { of: Some(cluster.to_owned()) };
+        let step = ClusterStep { of: Some(cluster.to_owned()), list: false };
         questions.push((format!("{CLUSTER}-{cluster}"), StepAction::Cluster(step)));
     }
     if run.world.deployment().plan.roles.is_some() {

@@ -194,7 +194,6 @@ impl ActiveRun<'_> {
         let loaded = self.lab.get();
         run.lab.clone_from(&loaded.lab.file);
         run.lab_sha256.clone_from(&loaded.sha256);
-        run.answers = answers::grade(&loaded.lab.file.questions, &loaded.answers, &facts(&run.project));
         let mut done = done.iter();
         let mut parts: Vec<PartResult> = Vec::new();
         for part in chosen(&loaded.lab, only) {
@@ -209,6 +208,8 @@ impl ActiveRun<'_> {
             parts.push(result);
         }
         run.parts = parts;
+        let values = run.question_values(&facts(&run.project));
+        run.answers = answers::grade(&loaded.lab.file.questions, &loaded.answers, &values);
     }
 
     /// Restarts a check: the results from there on no longer count, and all their effects are undone.

@@ -10,7 +10,9 @@ use labrun_record::{CheckResult, PartResult, Verdict, texts};
 
 /// Why the part is skipped: a part that it needs, directly or through others, did not pass.
 pub(super) fn why_skipped(lab: &Lab, part: &Part, before: &[PartResult]) -> Option<Text> {
-    unmet(lab, part, before).first().map(|needed| texts::skipped_for("части", "part", &needed.id, needed.verdict))
+    let unmet = unmet(lab, part, before);
+    let cause = unmet.iter().find(|needed| needed.verdict != Verdict::Skipped).or(unmet.first())?;
+    Some(texts::skipped_for("части", "part", &cause.id, cause.verdict))
 }
 
 /// Whether a part that would be skipped can be tested in any cluster that [`replicates`].

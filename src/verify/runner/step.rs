@@ -19,7 +19,7 @@ use crate::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
 use crate::{Cancel, Observation, cancellation, transcripts};
 use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
-use labrun_lab::model::{Budget, Deadline, FaultKind, Lang, Span, Step, StepAction, Text, WorkloadStep};
+use labrun_lab::model::{Budget, CheckLevel, Deadline, FaultKind, Lang, Span, Step, StepAction, Text, WorkloadStep};
 use labrun_lab::text;
 use labrun_lab::types::workload;
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -177,7 +177,9 @@ impl CheckRun<'_> {
             }
             let span = (began_ms, self.run.recorder.now_ms());
             let transcript = match (ruling.verdict, &end) {
-                (Verdict::Pass, End::Decided | End::Watched(_)) => self.transcript(&result.id, &seen.observation).await,
+                (Verdict::Pass, End::Decided | End::Watched(_)) => {
+                    self.transcript(step, &result.id, &seen.observation).await
+                }
                 _ => None,
             };
             let fact = self.run.recorder.transcribed(name, span, seen.observation, transcript);
@@ -209,17 +211,20 @@ impl CheckRun<'_> {
     }
 
     /// Under other faults than stopped nodes, a command could hang and delay the next step.
-    async fn transcript(&self, step: &str, seen: &Observation) -> Option<Transcript> {
-        let faults = self.run.faults.in_effect();
+    async fn transcript(&self, step: &Step, id: &str, seen: &Observation) -> Option<Transcript> {
+        let (faults, world) = (self.run.faults.in_effect(), self.run.world);
+        if matches!(&step.action, StepAction::Cluster(step) if step.list) {
+            return Box::pin(transcripts::current_members(seen, world)).await;
+        }
         let are_down = faults.iter().all(|fault| matches!(fault.spec().kind, FaultKind::Stop | FaultKind::Kill));
-        let is_attached = matches!(self.run.world.deployment().placement, Placement::Attached(_));
-        // A member's key is behind its state for a while after each change, so a lab shows only the first list.
-        let is_wanted =
-            if is_attached { are_down } else { faults.is_empty() && self.check.check.name == "cluster-ready" };
-        if !is_wanted || !transcripts::is_shown(self.run.lab.get().report_library(), &self.check.check.name, step) {
+        let is_attached = matches!(world.deployment().placement, Placement::Attached(_));
+        // A member's key is behind its state for a while after each change, but not in a cluster that is ready.
+        let is_ready = faults.is_empty() && self.check.check.effective_level() == Some(CheckLevel::Readiness);
+        let is_wanted = if is_attached { are_down } else { is_ready };
+        if !is_wanted || !transcripts::is_shown(self.run.lab.get().report_library(), &self.check.check.name, id) {
             return None;
         }
-        Box::pin(transcripts::of(seen, !faults.is_empty(), self.run.world)).await
+        Box::pin(transcripts::of(seen, !faults.is_empty(), world)).await
     }
 
     /// Repeats attempts until one decides the step, and returns the last one.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use minijinja::machinery::ast::{self, Expr, Stmt};
 
 use super::{Infer, Local, syntax};
+use crate::library::BUILTIN_TEMPLATE as BUILTIN;
 use crate::text;
 use crate::types::{Field, Type};
 
@@ -128,7 +129,8 @@ impl<'a, 't> Infer<'a, 't> {
         let (Some(written), Some(templates)) = (syntax::literal(name), self.scope.templates()) else { return };
         if !templates.contains(written) {
             let message = text!("шаблона `{written}` нет", "there is no template `{written}`");
-            self.report(syntax::range(name), message, written, templates.iter().map(String::as_str));
+            let is_alike = |known: &&String| known.starts_with(BUILTIN) == written.starts_with(BUILTIN);
+            self.report(syntax::range(name), message, written, templates.iter().filter(is_alike).map(String::as_str));
         }
     }
 
