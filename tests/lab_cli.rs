@@ -139,7 +139,7 @@ fn a_project_is_linted_with_locations_in_its_files() {
 
     let flat = labrun(&["lint", &project("flattened")], dir.path());
     assert_eq!(code(&flat), 1);
-    for part in ["LR0104", "docker-compose.yml:1:", "the likely original", "      use_pg_rewind: true"] {
+    for part in ["LR0104", "docker-compose.yml:2:", "the likely original", "      use_pg_rewind: true"] {
         assert!(err(&flat).contains(part), "{part} in {}", err(&flat));
     }
     assert!(

@@ -36,7 +36,8 @@ pub use containers::REPLICA_OF;
 pub use endpoints::{EndpointsFile, is_endpoints_file, parse, reach_etcd, reach_rest};
 pub use error::AttachError;
 pub use find::{
-    Counterpart, Counterparts, Doubt, MappingProblem, Survey, check_labels, survey, with_ports, with_remedy,
+    Counterpart, Counterparts, Doubt, LABEL_PREFIX, MappingProblem, Survey, check_labels, survey, with_ports,
+    with_remedy,
 };
 pub use leave::{Before, before, tidy};
 pub use mapping::{Interpreter, Mapping};

@@ -50,6 +50,8 @@ pub struct Submission {
     pub compose_trees: Vec<(Arc<File>, Node)>,
     /// The entries in the files of Patroni that a later one with the same key replaces.
     pub replaced: Vec<(Arc<File>, Entry)>,
+    /// The paths that only Windows and macOS find as they are written.
+    pub respelled: Vec<crate::files::Respelled>,
     /// The other contents of the project's folder.
     pub folder: Folder,
     /// What the cluster can have outside the project.
@@ -81,7 +83,7 @@ impl Submission {
         Submission::of_files(&read)
     }
 
-    fn of_files(Read { files, unread, folder, compose_files }: &Read) -> Submission {
+    fn of_files(Read { files, unread, folder, compose_files, respelled }: &Read) -> Submission {
         let mut folder = folder.clone();
         folder.home = home(compose_files).to_owned();
         let folder = &folder;
@@ -211,6 +213,7 @@ impl Submission {
             other_compose_files,
             compose_trees,
             replaced,
+            respelled: respelled.clone(),
             folder,
             surroundings: Surroundings::default(),
             sources,

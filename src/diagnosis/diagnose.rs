@@ -54,7 +54,7 @@ impl Observations<'_> {
     /// The diagnosis of one node; `None` if it works.
     pub fn of_node(&self, node: &Node) -> Option<Diagnosis> {
         let symptom = node.symptom.clone()?;
-        let log = node.log.completed();
+        let log = node.completed_log();
         let errors = self.errors(node, &log);
         let (quotes, origin) = match &node.process {
             Process::OutOfMemory => (Vec::new(), Origin::Node),
@@ -100,7 +100,7 @@ impl Observations<'_> {
 
     /// The number of messages before the first and the last appearance of the node's error.
     pub fn span_of_error(&self, node: &Node) -> Option<(u64, u64)> {
-        self.errors(node, &node.log.completed()).first().map(|error| (error.first, error.last))
+        self.errors(node, &node.completed_log()).first().map(|error| (error.first, error.last))
     }
 
     /// The errors that the node has not got past, with the reasons that precede them. The earliest comes first.

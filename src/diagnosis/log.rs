@@ -11,6 +11,8 @@ use crate::message::{Severity, is_routine, is_unlabelled, severity, without_pref
 const MOST_MESSAGES: usize = 1_000;
 /// The lines that are kept of one message, and of the log's end.
 const MOST_LINES: usize = 4;
+/// A program can clean up in this many messages after its reason.
+const LAST_WORDS: u64 = 3;
 /// The labels of lines that continue a message.
 const DETAILS: [&str; 5] = ["DETAIL: ", "HINT: ", "CONTEXT: ", ": detail: ", ": hint: "];
 
@@ -18,6 +20,8 @@ const DETAILS: [&str; 5] = ["DETAIL: ", "HINT: ", "CONTEXT: ", ": detail: ", ": 
 pub(crate) struct Message {
     pub lines: Vec<String>,
     pub severity: Severity,
+    /// Its severity, if it counts as plain only because working clusters log it, too.
+    pub as_last_words: Option<Severity>,
     pub times: u64,
     /// The number of messages before its first and its last appearance.
     pub first: u64,
@@ -82,6 +86,19 @@ impl Log {
         log
     }
 
+    /// The same for a program that has ended. What it logged just before is never routine.
+    pub(crate) fn ended(&self) -> Log {
+        let mut log = self.completed();
+        let count = log.count;
+        // The log can already have the first lines of the next start.
+        let last_error = log.messages.values().filter(|it| it.severity == Severity::Error).map(|it| it.last).max();
+        for message in log.messages.values_mut() {
+            let is_last = count - message.last <= LAST_WORDS || last_error == Some(message.last + 1);
+            message.severity = message.as_last_words.filter(|_| is_last).unwrap_or(message.severity);
+        }
+        log
+    }
+
     fn add_line(&mut self, line: String) {
         let (text, is_indented) = (line.trim_start(), line.starts_with(' '));
         let is_frame = is_indented && (self.is_in_traceback || text.starts_with("at ") || text.starts_with("... "));
@@ -132,10 +149,11 @@ impl Log {
             let severity = if has_exception { Severity::Error } else { severity(&lines[0]) };
             self.progress += u64::from(severity == Severity::Plain);
             self.different += 1;
-            let severity = if lines.iter().any(|line| is_routine(line)) { Severity::Plain } else { severity };
+            let as_last_words = lines.iter().any(|line| is_routine(line)).then_some(severity);
             Message {
                 lines,
-                severity,
+                severity: if as_last_words.is_some() { Severity::Plain } else { severity },
+                as_last_words,
                 times: 0,
                 first: self.count,
                 last: 0,

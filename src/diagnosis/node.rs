@@ -85,6 +85,10 @@ impl Node {
         }
     }
 
+    pub(crate) fn completed_log(&self) -> Log {
+        if self.process.has_ended() { self.log.ended() } else { self.log.completed() }
+    }
+
     /// Sets the state of the process. An engine forgets a lack of memory when it starts the container again.
     pub fn update(&mut self, process: Process) {
         if !matches!((&self.process, &process), (Process::OutOfMemory, Process::Restarted(_))) {

@@ -48,7 +48,14 @@ pub struct Running<'a> {
     pub cancel: &'a Cancel,
 }
 
-/// The attempts with one order of the containers.
+/// One of the ways in which a project can be meant.
+#[derive(Debug, Clone, Copy, Default)]
+struct Variant {
+    order: usize,
+    has_writable_mounts: bool,
+}
+
+/// The attempts with one variant.
 struct Attempts {
     last: Ran,
     decision: Decision,
@@ -74,13 +81,27 @@ impl Running<'_> {
         folder: &Folder,
         started: impl Fn(&str),
     ) -> Option<Outcome> {
-        let mut best = self.attempts(&mut outcome, chosen, folder, 0, &started).await?;
+        let mut best = self.attempts(&mut outcome, chosen, folder, Variant::default(), &started).await?;
+        let mut has_writable_mounts = false;
+        // Writable files are not the first choice, because some programs refuse them.
+        if best.last.caveats().is_some_and(|it| it.lacks_permission) {
+            let variant = Variant { order: 0, has_writable_mounts: true };
+            let other = self.attempts(&mut outcome, chosen, folder, variant, &started).await?;
+            if other.last.caveats().is_some_and(|it| !it.lacks_permission) && other.points() >= best.points() {
+                (best, has_writable_mounts) = (other, true);
+                outcome.notes.push(text!(
+                    "подключённые файлы открыты на запись всем пользователям, как в Docker Desktop; в Linux это пришлось бы сделать вам",
+                    "the mounted files were made writable for all users, as Docker Desktop does; on Linux, you would have to do that"
+                ));
+            }
+        }
         let orders = best.last.caveats().map_or(0, |it| it.orders);
         for order in (1..orders).filter(|_| orders <= MOST_ORDERS) {
             if !best.is_decided() || best.last.run().is_some_and(|run| run.verdict == Verdict::Pass) {
                 break;
             }
-            let other = self.attempts(&mut outcome, chosen, folder, order, &started).await?;
+            let other =
+                self.attempts(&mut outcome, chosen, folder, Variant { order, has_writable_mounts }, &started).await?;
             // An order without a result could have been the best one.
             if !other.is_decided() || other.points() > best.points() {
                 best = other;
@@ -89,13 +110,12 @@ impl Running<'_> {
         Some(self.conclude(outcome, best))
     }
 
-    /// Runs the cluster with one order of its equal containers.
     async fn attempts(
         &self,
         outcome: &mut Outcome,
         chosen: &Chosen,
         folder: &Folder,
-        order: usize,
+        Variant { order, has_writable_mounts }: Variant,
         started: &impl Fn(&str),
     ) -> Option<Attempts> {
         let (project, root, runs, mut seen, mut last) =
@@ -114,6 +134,7 @@ impl Running<'_> {
                 project,
                 root,
                 order,
+                has_writable_mounts,
                 permit: Some(&permit),
                 sources,
                 name: self.name,

@@ -281,9 +281,13 @@ async fn place(containers: Option<bool>, owner: &str) -> Result<Place, GradeErro
 
 /// A stored result that is still valid. If only the points or accepted answers changed, they are applied to the stored run.
 fn reused(folder: &Folder, outcome: &Outcome, course: &Course) -> Option<Outcome> {
+    // Versions before 0.3.0 ran such a project with the paths as they are written.
+    let has_resolved_paths = |it: &Outcome| it.mistakes.iter().any(|one| one.rule.as_deref() == Some("path-spelling"));
     let is_same_run = |known: &Outcome| {
         let (old, new) = (&known.basis, &outcome.basis);
-        known.points.is_some() && (&old.files, &old.checks, &old.place) == (&new.files, &new.checks, &new.place)
+        known.points.is_some()
+            && has_resolved_paths(known) == has_resolved_paths(outcome)
+            && (&old.files, &old.checks, &old.place) == (&new.files, &new.checks, &new.place)
     };
     let known = [folder.next(), folder.result()].into_iter().flatten().find(is_same_run)?;
     // A team can get another member, and the same files can be submitted again.

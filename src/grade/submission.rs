@@ -50,6 +50,10 @@ pub fn prepare(
         return done(outcome.open(why));
     }
     outcome.project = chosen.dir.strip_prefix(folder.files()).ok().map(|dir| dir.display().to_string());
+    let shown = outcome.project.clone().filter(|path| !path.is_empty()).unwrap_or_else(|| name.to_owned());
+    if let Some(why) = course.is_none().then(|| project::other_lab_by_files(&chosen.dir, &shown, expected)).flatten() {
+        return done(outcome.open(why));
+    }
     outcome.notes.extend(about(&chosen, folder));
     if chosen.is_unclear {
         outcome.attention.push(text!(
@@ -76,7 +80,10 @@ pub fn prepare(
     }
     match course {
         Some(course) if has_invalid_key => done(outcome.graded(course.nothing())),
-        Some(_) => Prepared::Ready(Box::new(outcome), chosen),
+        Some(_) => match labrun_compose::read_files(&chosen.dir).map(|read| read.write_resolved(&chosen.dir)) {
+            Ok(Err(error)) => done(outcome.open(Text::of(error))),
+            _ => Prepared::Ready(Box::new(outcome), chosen),
+        },
         None => {
             // No run makes up for what the files did not show.
             outcome.notes.extend(skipped);

@@ -55,22 +55,22 @@ pub fn lost(file: &Arc<File>, header: Range<usize>, child: Range<usize>) -> Diag
             "`{key}:` is empty, because the indentation was lost"
         ),
     )
-    .at(file, header, text!("у этого ключа нет значения", "this key is empty"))
     .at(file, child, text!("сдвиньте эту строку на два пробела вправо", "indent this line by two spaces"))
+    .at(file, header, text!("у этого ключа нет значения", "this key is empty"))
 }
 
-struct Line<'a> {
+pub(crate) struct Line<'a> {
     /// The position of the first character that is not a space.
-    start: usize,
+    pub start: usize,
     /// The line's content without a trailing comment.
-    text: &'a str,
-    indent: usize,
+    pub text: &'a str,
+    pub indent: usize,
     /// The column of its key, after `- ` if there is one.
-    key_indent: usize,
+    pub key_indent: usize,
 }
 
 /// All lines except empty ones and comments.
-fn content_lines(text: &str) -> impl Iterator<Item = Line<'_>> {
+pub(crate) fn content_lines(text: &str) -> impl Iterator<Item = Line<'_>> {
     let mut offset = 0;
     text.split_inclusive('\n').filter_map(move |raw| {
         let begin = offset;

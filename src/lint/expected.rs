@@ -11,11 +11,13 @@ pub struct Expected {
     pub services: Vec<String>,
     /// The programs of these.
     pub programs: Vec<String>,
+    /// Their ports.
+    pub ports: Vec<u16>,
 }
 
 impl Default for Expected {
     fn default() -> Expected {
-        Expected { has_patroni: true, services: Vec::new(), programs: Vec::new() }
+        Expected { has_patroni: true, services: Vec::new(), programs: Vec::new(), ports: Vec::new() }
     }
 }
 
@@ -25,6 +27,7 @@ impl Expected {
         let services: Vec<_> = topology.nodes_to_find().map(|(name, _)| name.to_owned()).collect();
         let has_agents = topology.postgres_nodes().next().is_some() && !topology.is_plain();
         let programs = services.iter().flat_map(|name| topology.program_names(name)).collect();
-        Expected { has_patroni: services.is_empty() || has_agents, services, programs }
+        let ports = services.iter().flat_map(|name| topology.ports_of(name)).map(|port| port.number).collect();
+        Expected { has_patroni: services.is_empty() || has_agents, services, programs, ports }
     }
 }

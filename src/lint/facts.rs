@@ -19,7 +19,15 @@ pub(crate) struct Source {
 /// An image that cannot be pulled: its name, its tag or `None` for all, and what to use instead.
 type Withdrawn = (&'static str, Option<&'static str>, &'static str);
 
-pub(crate) const WITHDRAWN: [Fact<Withdrawn>; 3] = [
+pub(crate) const WITHDRAWN: [Fact<Withdrawn>; 4] = [
+    Fact {
+        value: ("bitnami/zookeeper", None, "zookeeper"),
+        source: Source {
+            subject: "`bitnami/zookeeper` has no tags",
+            date: "2025-09-02",
+            url: "https://github.com/bitnami/containers/issues/85844",
+        },
+    },
     Fact {
         value: ("bitnami/etcd", None, "quay.io/coreos/etcd"),
         source: Source {
@@ -81,8 +89,26 @@ pub(crate) const LAST_BITNAMI_ETCD: Fact<(u32, u32)> = Fact {
     },
 };
 
-/// The releases for which the repository in the images of PostgreSQL has no packages.
-pub(crate) const ARCHIVED: [Fact<&str>; 2] = [
+/// The first version of the image `postgres` that refuses a volume at this path.
+pub(crate) const FORMER_DATA_PATH: Fact<(u32, &str)> = Fact {
+    value: (18, "/var/lib/postgresql/data"),
+    source: Source {
+        subject: "`postgres:18` refuses a volume at `/var/lib/postgresql/data`",
+        date: "2026-04-21",
+        url: "https://github.com/docker-library/postgres/pull/1409",
+    },
+};
+
+/// The releases for which a repository in the images of PostgreSQL has no packages.
+pub(crate) const ARCHIVED: [Fact<&str>; 3] = [
+    Fact {
+        value: "bullseye",
+        source: Source {
+            subject: "the security updates for Debian 11 have expired",
+            date: "2026-09-10",
+            url: "https://github.com/mondoohq/installer/pull/767",
+        },
+    },
     Fact {
         value: "stretch",
         source: Source {
@@ -189,6 +215,7 @@ pub(crate) fn sources() -> impl Iterator<Item = Source> {
         LAST_BITNAMI_ETCD.source,
         MANAGED_PYTHON.source,
         POSTGRES_PROGRAMS.source,
+        FORMER_DATA_PATH.source,
         SPILO_STORES.source,
     ];
     single

@@ -29,6 +29,36 @@ pub struct UnmetCondition {
     pub waiting: Text,
     /// The expression with its values, unless the reason is the same.
     pub evidence: Option<Text>,
+    /// What a student is told if it has no value.
+    pub for_students: Option<ForStudents>,
+}
+
+/// A condition without a value, in words that have no advice for the lab's author.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ForStudents {
+    /// The response lacks a field that the condition reads.
+    MissingField(Text),
+    /// Anything else.
+    Unknown(Text),
+}
+
+/// `stated` is the condition in words, or its expression.
+fn for_students(expression: &str, stated: &Text, error: Option<&ExprError>, context: &Value) -> Option<ForStudents> {
+    let (error, names) = (error?, expr::check_expression(expression).ok()?);
+    let reads = |name: &String| ["json", "body", "headers"].iter().any(|it| name.split('.').next() == Some(it));
+    let has_response = context["result"]["status"].is_number() && context["result"]["truncated"].is_null();
+    Some(if has_response && names.iter().any(reads) && !error.has_wrong_types {
+        ForStudents::MissingField(text!(
+            "в ответе нет значения, которое нужно для {stated}",
+            "the response lacks a value for {stated}"
+        ))
+    } else {
+        ForStudents::Unknown(text!(
+            "нет значения для {stated}: {}",
+            "there is no value for {stated}: {}",
+            error.message
+        ))
+    })
 }
 
 /// A condition of any clause.
@@ -64,7 +94,33 @@ pub fn not_captured(name: &str, expression: &str, context: &Value) -> UnmetCondi
     let cause = error.as_ref().map(cause).unwrap_or_default();
     let reason = text!("не удалось получить значение `{name}`: {cause}", "the value `{name}` is not known: {cause}");
     let evidence = Some(error.as_ref().map(with_remedy).unwrap_or_default());
-    UnmetCondition { is_unknown: true, waiting: reason.clone(), reason, evidence }
+    let for_students = for_students(expression, &text!("`{}`", expr::brief(expression)), error.as_ref(), context);
+    UnmetCondition { is_unknown: true, waiting: reason.clone(), reason, evidence, for_students }
+}
+
+/// What an expression counts: the items before `| length`, or the rows of a statement.
+fn counted(expression: &str, context: &Value) -> Option<Text> {
+    let list = match expression.rsplit_once('|') {
+        Some((list, filter)) if ["length", "count"].contains(&filter.trim()) => list,
+        _ if expression == "count" && context["result"]["rows"].is_array() => "rows",
+        _ => return None,
+    };
+    let items = |expression: &str| {
+        value(expression, context).ok().filter(|it| it.as_array().is_some_and(|all| !all.is_empty()))
+    };
+    // The members of a cluster are known by their nodes.
+    let named = |items: Value| {
+        let name = |item: &Value| item.get("node").or(item.get("name")).unwrap_or(item).clone();
+        expr::plain_text(&items.as_array().into_iter().flatten().map(name).collect())
+    };
+    match (items(list), items(list.split('|').next()?)) {
+        (Some(found), _) => Some(named(found)),
+        (None, Some(all)) => {
+            let all = named(all);
+            Some(text!("ни один из: {all}", "none of {all}"))
+        }
+        (None, None) => (list == "rows").then(|| text!("строк нет", "no rows")),
+    }
 }
 
 /// An error for the author of the expression.
@@ -116,7 +172,9 @@ impl<'a> Assertion<'a> {
         let found = found.filter(|value| !value.is_boolean() && value != "t" && value != "f");
         // The text of `until` already says that something is missing.
         let found = found.filter(|value| self.clause != Clause::Until || !value.is_null());
-        found.map(|value| text!("; {label}: {}", expr::plain_text(&value))).unwrap_or_default()
+        let counted =
+            shown.and_then(|shown| counted(shown, context)).map(|what| text!(" ({what})")).unwrap_or_default();
+        found.map(|value| text!("; {label}: {}{counted}", expr::plain_text(&value))).unwrap_or_default()
     }
 
     /// `values` explain a condition without a text.
@@ -158,18 +216,24 @@ impl<'a> Assertion<'a> {
         };
         let evidence = Some(self.with_values(self.expression, truth)).filter(|full| *full != reason);
         let waiting = self.waiting(truth, context);
-        UnmetCondition { is_unknown: false, reason, waiting, evidence }
+        UnmetCondition { is_unknown: false, reason, waiting, evidence, for_students: None }
     }
 
     fn unknown(&self, context: &Value) -> UnmetCondition {
         let error = self.truth(context).err();
+        let stated = self.statement(context).map(|text| text!("«{text}»", "“{text}”"));
+        let stated = stated.unwrap_or_else(|| text!("`{}`", expr::brief(self.expression)));
+        let for_students = for_students(self.expression, &stated, error.as_ref(), context).map(|found| match found {
+            ForStudents::MissingField(text) if self.clause == Clause::Require => ForStudents::Unknown(text),
+            other => other,
+        });
         let (cause, full) = error.map(|error| (cause(&error), with_remedy(&error))).unwrap_or_default();
         let reason = match self.statement(context) {
             Some(text) => text!("неизвестно, верно ли, что {text}: {cause}", "it is not known whether {text}: {cause}"),
             None => full.clone(),
         };
         let evidence = Some(full).filter(|full| *full != reason);
-        UnmetCondition { is_unknown: true, reason, waiting: self.waiting(&cause, context), evidence }
+        UnmetCondition { is_unknown: true, reason, waiting: self.waiting(&cause, context), evidence, for_students }
     }
 }
 

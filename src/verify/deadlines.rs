@@ -55,6 +55,8 @@ fn terms(budget: Budget, timing: &Timing) -> Vec<Term> {
         // The lease expires, a candidate notices this after at most one loop_wait, and the election and the promotion
         // may each need a retry.
         Budget::Failover => vec![ttl, loops(1), retries],
+        // Without HAProxy, a step still needs time to ask the nodes, and they to learn of a change.
+        Budget::Proxy if timing.inter_ms == 0 => terms(Budget::Replication, timing),
         // The change happens right after a check, and if the host is down, every check takes its full timeout.
         Budget::Proxy => vec![proxy, checks],
         // The member's old session expires, its agent finds the leader and follows it, and the leader confirms the standby.
@@ -126,6 +128,17 @@ mod tests {
     fn derived(budget: Budget) -> (u64, String) {
         let allowed = allowed(Deadline::Budget(budget), &reference());
         (millis(allowed.time), allowed.derivation)
+    }
+
+    #[test]
+    fn no_budget_is_empty_in_a_lab_without_haproxy_or_agents() {
+        let without_proxy = Timing { inter_ms: 0, fall: 0, rise: 0, ..reference() };
+        let plain = Timing { ttl_ms: 0, loop_wait_ms: 0, retry_timeout_ms: 0, ..without_proxy.clone() };
+        for budget in [Budget::Failover, Budget::Proxy, Budget::Rejoin, Budget::Replication, Budget::Ready] {
+            for timing in [&without_proxy, &plain] {
+                assert!(allowed(Deadline::Budget(budget), timing).time >= Duration::from_secs(5), "{budget:?}");
+            }
+        }
     }
 
     #[test]

@@ -16,4 +16,4 @@ parts:
         expect: ["answers == {'web1': 5, 'web2': 5}"]
       - fault: {do: kill, on: web1}
       - fault: {do: kill, on: web2}
-      - {http: {on: lb, path: /}, within: 30s, expect: [status >= 500], hint: The balancer must not answer by itself}
+      - {http: {on: lb, path: /}, within: 15s, expect: [error is not none or status >= 500], hint: The balancer must not answer by itself}

@@ -75,7 +75,10 @@ fn a_part_that_did_not_pass_has_its_reason_and_proves_nothing() {
         for part in run.parts.iter().filter(|part| part.verdict != labrun::record::Verdict::Pass) {
             let reason = part.reason.as_ref().filter(|_| part.verdict != labrun::record::Verdict::Skipped);
             assert!(
-                reason.iter().all(|reason| prose.contains(&reason.en().trim().replace('`', ""))),
+                reason.iter().all(|reason| reason
+                    .en()
+                    .split('`')
+                    .all(|piece| readme.contains(piece) || prose.contains(piece.trim()))),
                 "{name}: {prose}"
             );
             assert!(part.checks.iter().all(|check| !conclusion.contains(check.proves.get(Lang::En).trim())), "{name}");

@@ -81,9 +81,22 @@ impl<'a> Assignment<'a> {
                 |it: &&Candidate| it.has_failed() && self.wanted.iter().all(|node| node.fit(it).is_none());
             pool.extend(self.free().filter(is_unclaimed).take(nodes.len() - pool.len()).map(|it| (Fit::FAILED, it)));
         }
+        if let ([node], [], [], false) = (&nodes[..], &others[..], &pool[..], first.is_postgres()) {
+            let mut listening = self.free().filter(|it| it.is_running() && !it.ports().is_empty());
+            if let (Some(last), None) = (listening.next(), listening.next()) {
+                drop(listening);
+                self.pairs.push((node, last));
+                return Ok(());
+            }
+        }
         if let Some(node) = nodes.get(pool.len()) {
-            let seen = Text::join(&Vec::from_iter(self.candidates.iter().map(Candidate::described)), "; ");
-            return Err(MappingProblem::Missing { node: node.name.clone(), seen });
+            let (node, seen) = (node.name.clone(), Vec::from_iter(self.candidates.iter().map(Candidate::described)));
+            let (seen, is_attempt) = (Text::join(&seen, "; "), !self.pairs.is_empty() || !pool.is_empty());
+            // The steps that need a service with only ports fail without it, and the others still run.
+            if is_attempt && self.free().count() == pool.len() && !first.has_only_ports {
+                return Err(MappingProblem::TooFew { node, seen });
+            }
+            return Err(MappingProblem::Missing { node, seen });
         }
         let primaries = nodes.iter().filter(|node| node.place == Place::Primary).count();
         let is_primary = |(fit, it): &(Fit, &Candidate)| fit.sign == Sign::Serves && !it.is_standby();
@@ -137,6 +150,11 @@ impl<'a> Assignment<'a> {
             )),
             _ if is_stated => None,
             Some(other) => Some(could_be(node, chosen, other)),
+            None if name != service && own.is_none() && !chosen.ports().is_empty() => Some(text!(
+                "сервис `{service}` принят за узел `{name}` только потому, что других не осталось; {}",
+                "the service `{service}` was taken for the node `{name}` only because no other one is left; {}",
+                node_advice(name)
+            )),
             None => (name != service && own?.sign == Sign::Ports).then(|| {
                 text!(
                     "сервис `{service}` принят за узел `{name}` только по портам; {}",

@@ -82,6 +82,8 @@ pub struct Survey {
     pub found: Result<Counterparts, MappingProblem>,
     /// Whether a container that is still starting can change this.
     pub can_change: bool,
+    /// Whether a script waits, or a container that is no node runs. Either may yet supply what a node lacks.
+    pub has_pending_work: bool,
 }
 
 /// Looks at the running compose project `name`, whose files are `project`.
@@ -92,10 +94,10 @@ pub async fn survey(engine: &Engine, name: &str, project: &Project, lab: &Topolo
 pub(crate) async fn in_containers(engine: &Engine, all: &Containers, project: &Project, lab: &Topology) -> Survey {
     let wanted = wanted::of_lab(lab);
     if wanted.is_empty() {
-        return Survey { found: Ok(Counterparts::default()), can_change: false };
+        return Survey { found: Ok(Counterparts::default()), can_change: false, has_pending_work: false };
     }
     if let Err(problem) = check_labels(project, lab) {
-        return Survey { found: Err(problem), can_change: false };
+        return Survey { found: Err(problem), can_change: false, has_pending_work: false };
     }
     conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await, all.order)
 }
@@ -111,10 +113,17 @@ fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate], orde
             }
         },
         Err(MappingProblem::Ambiguous { .. } | MappingProblem::Missing { .. }) => candidate.ports().is_empty(),
+        Err(MappingProblem::TooFew { .. }) => false,
         // A server can open its ports one after another.
         Err(MappingProblem::AmbiguousPort { service, .. } | MappingProblem::Label { service, .. }) => {
             *service == candidate.service
         }
     });
-    Survey { found, can_change }
+    let is_node =
+        |it: &candidate::Candidate| found.iter().flat_map(|all| &all.nodes).any(|node| node.service == it.service);
+    let waits = |it: &candidate::Candidate| {
+        !it.ports().is_empty() && it.commands.iter().any(|command| command.starts_with("sleep "))
+    };
+    let has_pending_work = candidates.iter().any(|it| it.is_running() && (!is_node(it) || waits(it)));
+    Survey { found, can_change, has_pending_work }
 }

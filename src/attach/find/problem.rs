@@ -21,6 +21,16 @@ pub enum MappingProblem {
         /// The state of each container.
         seen: Text,
     },
+    /// The project has nodes of the lab, but no container at all is left for this one.
+    #[error("{}", localized!("для узла `{node}` из лабораторной в проекте нет контейнера ({})",
+        "the project has no container for the lab's node `{node}` ({})", seen.get(lang())))]
+    #[diagnostic(code(LR0864), help("{}", localized!("добавьте сервис для него", "add a service for it")))]
+    TooFew {
+        /// The lab's node.
+        node: String,
+        /// The state of each container.
+        seen: Text,
+    },
     /// Several containers fit a node equally well.
     #[error("{}", localized!("узлом `{node}` из лабораторной может быть любой из сервисов {}",
         "the lab's node `{node}` can be any of the services {}", listed(services.iter().map(String::as_str))))]

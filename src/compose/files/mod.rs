@@ -4,6 +4,7 @@
 pub(crate) mod contents;
 mod relevance;
 mod search;
+mod spelling;
 
 use std::io::{self, Read as _};
 use std::path::Path;
@@ -17,6 +18,7 @@ use crate::lab::locale::{Text, lang};
 use crate::lab::text;
 use crate::lab::yaml::MAX_BYTES;
 use search::Found;
+pub use spelling::Respelled;
 
 /// The files of a project's folder.
 #[derive(Debug, Clone, Default)]
@@ -29,6 +31,8 @@ pub struct Read {
     pub folder: Folder,
     /// The compose files that the user selected; empty for those that Compose finds itself.
     pub compose_files: Vec<String>,
+    /// The paths that only Windows and macOS find as they are written. `files` has the resolved ones.
+    pub respelled: Vec<Respelled>,
 }
 
 /// A file or folder that was not read.
@@ -151,6 +155,7 @@ pub fn read_selected(dir: &Path, compose_files: &[String]) -> Result<Read, Diagn
             Err(error) => read.unread.push(Unread::broken(name, &error)),
         }
     }
+    spelling::resolve(&root, &mut read);
     Ok(read)
 }
 

@@ -98,6 +98,10 @@ pub async fn of_ports(node: &DeployedNode, probe: Probe) -> Option<Text> {
                 Err(error) => Some(Text::of(&error)),
             }
         }
+        // A container that has ended has no address.
+        Probe::Sql | Probe::Tcp(_) | Probe::Http { .. } if main.port() == 0 => {
+            Some(text!("{title} не работает", "{title} is not running"))
+        }
         Probe::Sql => greet(main, QUESTION_LIMIT).await.err().map(|error| {
             text!("{title} на {main} ещё не отвечает: {error}", "{title} at {main} does not answer yet: {error}")
         }),

@@ -26,6 +26,7 @@ const LONG_WORD: usize = 7;
 const SHORT_WORD: usize = 4;
 
 static POSITION: Pattern = LazyLock::new(|| pattern(r#"([A-Za-z0-9_./-]+)"?(?:: ?|[,:]? line )([0-9]+)"#));
+static LINE: Pattern = LazyLock::new(|| pattern(r"(?-u)\bline ([0-9]+)"));
 
 struct Search<'a> {
     lines: Vec<Line<'a>>,
@@ -84,8 +85,14 @@ impl<'a> Search<'a> {
 
     /// The lines that the error names by their number or quotes whole, and those with which they disagree.
     fn named_lines(&self, error: &str, sources: &Sources<'_>) -> Vec<Line<'a>> {
-        let numbered = POSITION.captures_iter(error).filter_map(|at| {
-            let (file, number) = (sources.source_of(&at[1])?.path, at[2].parse::<usize>().ok()?);
+        let beside_file =
+            POSITION.captures_iter(error).filter_map(|at| Some((sources.source_of(&at[1])?.path, at[2].parse().ok()?)));
+        let mut positions: Vec<(&str, usize)> = beside_file.collect();
+        let mut files = sources.files.iter().filter(|file| has_word(error, file.path));
+        if let (true, Some(only), None) = (positions.is_empty(), files.next(), files.next()) {
+            positions.extend(LINE.captures_iter(error).filter_map(|at| Some((only.path, at[1].parse().ok()?))));
+        }
+        let numbered = positions.into_iter().filter_map(|(file, number)| {
             // A parser can stumble over a comment or the end of the file.
             let known = self.lines.iter().find(|line| line.file == file && line.number == number).copied();
             let file = self.lines.iter().find(|line| line.file == file)?.file;

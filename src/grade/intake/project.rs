@@ -4,8 +4,10 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use labrun_attach::LABEL_PREFIX;
 use labrun_compose::Submission;
-use labrun_compose::project::COMPOSE_NAMES;
+use labrun_compose::project::{COMPOSE_NAMES, Port, Service};
+use labrun_lab::diagnostic::listed;
 use labrun_lab::encoding::decode;
 use labrun_lab::model::Text;
 use labrun_lab::text;
@@ -67,6 +69,22 @@ pub fn other_lab(dir: &Path, expected: &Expected) -> Option<Text> {
         text!(
             "в работе есть проект, но в нём нет Patroni; возможно, это другая лабораторная",
             "the submission contains a project, but none with Patroni; it may be another lab"
+        )
+    })
+}
+
+/// The same for a lab without Patroni, if only the files are graded.
+pub fn other_lab_by_files(dir: &Path, shown: &str, expected: &Expected) -> Option<Text> {
+    let read = labrun_compose::read(dir).ok().filter(|read| !expected.has_patroni && read.broken.is_empty())?;
+    let has_port = |port: &Port| port.container.parse().is_ok_and(|number| expected.ports.contains(&number));
+    let is_meant =
+        |it: &Service| it.ports.iter().any(has_port) || it.labels.keys().any(|key| key.starts_with(LABEL_PREFIX));
+    let services = &read.project.services;
+    (!services.is_empty() && !has_service(&read, expected) && !services.iter().any(is_meant)).then(|| {
+        let names = listed(expected.services.iter().map(String::as_str));
+        text!(
+            "в проекте `{shown}` нет сервиса, похожего на {names}; возможно, это другая лабораторная",
+            "the project `{shown}` has no service like {names}; it may be another lab"
         )
     })
 }
@@ -136,7 +154,7 @@ fn projects(folder: &Path) -> Vec<PathBuf> {
         dirs.dedup_by(|below, above| below.starts_with(above));
         dirs
     };
-    let by_compose = having(&|name| COMPOSE_NAMES.contains(&name));
+    let by_compose = having(&|name| COMPOSE_NAMES.contains(&name.to_lowercase().as_str()));
     if !by_compose.is_empty() {
         return by_compose;
     }
@@ -192,11 +210,18 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         write(dir.path(), "cluster/compose.yaml", CLUSTER, 0);
         write(dir.path(), "site/compose.yaml", "services: {web: {image: nginx}}\n", 10);
-        let expected =
-            Expected { has_patroni: false, services: vec!["lb".to_owned()], programs: vec!["nginx".to_owned()] };
+        let expected = Expected {
+            has_patroni: false,
+            services: vec!["lb".to_owned()],
+            programs: vec!["nginx".to_owned()],
+            ports: vec![80],
+        };
         let chosen = choose(&[(dir.path().to_owned(), 0)], &expected).unwrap();
         assert_eq!((chosen.dir.as_path(), chosen.older.len()), (dir.path().join("site").as_path(), 0));
         assert!(other_lab(&chosen.dir, &expected).is_none() && other_lab(&chosen.dir, &Expected::default()).is_some());
+        let by_files = |name: &str| other_lab_by_files(&dir.path().join(name), name, &expected);
+        write(dir.path(), "own/compose.yaml", "services: {front: {image: caddy, ports: ['8080:80']}}\n", 0);
+        assert_eq!(["site", "own", "cluster"].map(|name| by_files(name).is_some()), [false, false, true]);
     }
 
     #[test]

@@ -66,6 +66,8 @@ pub struct Subject<'a> {
     pub root: &'a Path,
     /// Which order of equal containers to take.
     pub order: usize,
+    /// Whether every user of a container can change the mounted files, as with Docker Desktop.
+    pub has_writable_mounts: bool,
     /// Its right to run.
     pub permit: Option<&'a admission::Permit<'a>>,
     /// Its text files.
@@ -94,6 +96,8 @@ pub struct Caveats {
     pub choices: Vec<Text>,
     /// The number of orders of equal containers, if a check has failed.
     pub orders: usize,
+    /// Whether a container has lacked a permission for a mounted file.
+    pub lacks_permission: bool,
     /// Whether a container may need the Internet to start.
     pub may_download: bool,
     /// Whether all containers of the cluster were running when the checks began.

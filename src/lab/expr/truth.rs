@@ -96,6 +96,13 @@ pub fn constant_parts(text: &str) -> Vec<Range<usize>> {
     found
 }
 
+/// The line of a longer text that has what a condition looks for.
+fn line_with(wanted: &Value, text: &Value) -> Option<Value> {
+    let (wanted, text) = (wanted.as_str().filter(|it| !it.is_empty())?, text.as_str()?.trim());
+    let line = text.lines().find(|line| line.contains(wanted)).filter(|line| *line != text && wanted != text)?;
+    Some(Value::from(format!("… {} …", line.trim())))
+}
+
 struct Evaluation<'t> {
     text: &'t str,
     env: Environment<'static>,
@@ -140,7 +147,7 @@ impl Evaluation<'_> {
         for (side, value) in sides.iter().filter(|(side, _)| !syntax::is_literal(side)) {
             let source = plain::brief(syntax::source(self.text, side));
             if self.values.len() < MOST_PARTS && self.values.iter().all(|(known, _)| *known != source) {
-                self.values.push((source, value.clone()));
+                self.values.push((source, line_with(&sides[0].1, value).unwrap_or_else(|| value.clone())));
             }
         }
         // `not value` asks whether there is none, but `never: [value]` must see a false one.

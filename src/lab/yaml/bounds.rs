@@ -6,7 +6,7 @@ use serde_saphyr::granit_parser::ErrorKind;
 use serde_saphyr::localizer::ExternalMessageSource;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
-use super::{Node, cause, lookalikes};
+use super::{Node, cause, indent, lookalikes};
 use crate::diagnostic::{Code, Diagnostic, File};
 use crate::indentation;
 use crate::text;
@@ -90,8 +90,11 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
     }
     let what = Diagnostic::error(Code::NotYaml, text!("ошибка в YAML: {}", "invalid YAML: {}", message(error)));
     let what = what.at(file, start..end, text!("здесь", "here"));
+    let usual = cause::of(&file.text, start, &message(error));
+    let moved = || indent::cause(&file.text, start, &message(error), |text| error_line(text).is_none());
+    let moved = usual.is_none().then(moved).flatten();
     match indentation::first_lost(&file.text) {
-        Some(lost) if lost.may_cause(&file.text, start) => {
+        Some(lost) if lost.may_cause(&file.text, start) && moved.iter().all(|it| it.span.start == lost.child.start) => {
             indentation::lost(file, lost.header, lost.child).advice(text!(
                 "сдвиньте строки, которые относятся к `{}:`, ещё на два пробела вправо; отступы часто теряются при \
              копировании через чат или текстовый редактор (разбор остановился в {}: {})",
@@ -102,7 +105,7 @@ fn explain(file: &Arc<File>, error: &serde_saphyr::Error) -> Diagnostic {
                 message(error),
             ))
         }
-        _ => match cause::of(&file.text, start, &message(error)) {
+        _ => match usual.or(moved) {
             Some(cause) => Diagnostic::error(Code::NotYaml, cause.message)
                 .at(file, cause.span, text!("здесь", "here"))
                 .advice(cause.advice),

@@ -45,10 +45,7 @@ pub(super) fn of(text: &str, at: usize, message: &str) -> Option<Cause> {
     if let Some(cause) = split_at_comma(text, &line, at).filter(|_| message.contains(AFTER_QUOTE)) {
         return Some(cause);
     }
-    let value = value(text, &line, at);
-    let Some(value) = value else {
-        return if message.contains(NESTED) { indented_too_far(text, line) } else { None };
-    };
+    let value = value(text, &line, at)?;
     let in_braces = message.contains(NO_COMMA) && text[at..].starts_with(':');
     let what = match text[value.clone()].chars().next()? {
         _ if in_braces || message.contains(NESTED) => text!("содержит `: `", "contains `: `"),
@@ -145,26 +142,6 @@ fn quoted(text: &str) -> String {
         true => format!("'{}'", text.replace('\'', "''")),
         false => format!("\"{text}\""),
     }
-}
-
-/// A key below a key that already has a value on its own line.
-fn indented_too_far(text: &str, line: Range<usize>) -> Option<Cause> {
-    let above = text[..line.start].lines().rev().find(|above| !above.trim().is_empty())?;
-    let indent = |line: &str| line.len() - line.trim_start_matches(' ').len();
-    let (key, _) = above.trim_start().trim_start_matches("- ").split_once(": ")?;
-    let start = line.start + indent(&text[line.clone()]);
-    let name = text[start..line.end].split(':').next().unwrap_or_default();
-    (indent(&text[line.clone()]) > indent(above)).then(|| Cause {
-        message: text!(
-            "у `{name}` слишком большой отступ: у `{key}` строкой выше уже есть значение",
-            "`{name}` is indented too far: `{key}` above it already has a value"
-        ),
-        span: start..start + name.len(),
-        advice: text!(
-            "начните `{name}` в том же столбце, что и `{key}`",
-            "start `{name}` in the same column as `{key}`"
-        ),
-    })
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 mod bounds;
 mod cause;
+mod indent;
 pub(crate) mod lookalikes;
 mod tree;
 

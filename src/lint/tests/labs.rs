@@ -54,7 +54,7 @@ fn messages(expected: &Expected, files: &[(&str, &str)]) -> Vec<String> {
 #[test]
 fn a_lab_of_services_needs_its_services_and_no_cluster() {
     let expected =
-        Expected { has_patroni: false, services: vec!["web".to_owned(), "lb".to_owned()], programs: Vec::new() };
+        Expected { has_patroni: false, services: vec!["web".to_owned(), "lb".to_owned()], ..Expected::default() };
     let compose = "services:\n  web: {image: 'caddy:2'}\n  lb:\n    image: haproxy:2.4\n    depends_on: [web]\n    \
                        volumes: ['./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg']\n";
     let config = "defaults\n  mode http\nlisten site\n  bind *:8080\n  server web web:80 check\n";

@@ -237,8 +237,13 @@ impl Faults {
 
     /// Undoes all active faults, the newest first, and returns the result for each.
     pub async fn undo_all(&self, world: &dyn World) -> Vec<(Injected, Result<(), Text>)> {
+        self.undo_since(0, world).await
+    }
+
+    /// The same, except for the first `earlier` faults of the run.
+    pub async fn undo_since(&self, earlier: usize, world: &dyn World) -> Vec<(Injected, Result<(), Text>)> {
         let mut undone = Vec::new();
-        for fault in self.in_effect() {
+        for fault in self.injected().into_iter().skip(earlier).rev().filter(|fault| !fault.undone) {
             let result = self.undo(&fault.entry, world).await;
             undone.push((fault, result));
         }

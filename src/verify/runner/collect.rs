@@ -112,7 +112,7 @@ pub(super) async fn diagnose(
     let lines = fact.iter().flat_map(|fact| fact.output.lines()).filter(|line| !line.trim().is_empty());
     // A request without a response has only labrun's own words, which are the reason already.
     let lines = lines.filter(|_| fact.is_some_and(|fact| fact.value.get("status") != Some(&serde_json::Value::Null)));
-    found.output = lines.take(OUTPUT_LINES).map(|line| plain(&steps::bounded(line, OUTPUT_WIDTH))).collect();
+    found.output = excerpt(&Vec::from_iter(lines));
     let node = found.node.as_ref().or(concern.node.as_ref()).and_then(|name| deployment.planned(name));
     if let Some(node) = node.filter(|node| fact.is_some() && !node.service.named_ports().is_empty()) {
         found.listening = run.world.listening(&node.name).await;
@@ -120,6 +120,16 @@ pub(super) async fn diagnose(
     let service = node.map(|node| node.compose_service.as_deref().unwrap_or(&node.name));
     locate(&mut found, &deployment.plan.project, &[], service, step);
     Some(found)
+}
+
+/// The start of an output, which says what it is, and its end, where programs give their reason.
+fn excerpt(lines: &[&str]) -> Vec<String> {
+    let shown = |line: &&str| plain(&steps::bounded(line, OUTPUT_WIDTH));
+    if lines.len() <= OUTPUT_LINES {
+        return lines.iter().map(shown).collect();
+    }
+    let (start, end) = (&lines[..2], &lines[lines.len() - (OUTPUT_LINES - 3)..]);
+    start.iter().chain(&["…"]).chain(end).map(shown).collect()
 }
 
 fn of_node(node: &DeployedNode) -> Vec<(String, StepAction)> {
@@ -172,5 +182,15 @@ fn question(action: StepAction) -> Step {
         expect: Vec::new(),
         hint: None,
         proves: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_long_output_keeps_its_end_and_shows_the_cut() {
+        let lines = Vec::from_iter("a b c d e f g h i reason".split(' '));
+        assert_eq!(super::excerpt(&lines).join(" "), "a b … f g h i reason");
+        assert_eq!(super::excerpt(&lines[2..]), lines[2..]);
     }
 }

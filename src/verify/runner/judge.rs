@@ -3,7 +3,7 @@
 use indexmap::IndexMap;
 use serde_json::Value;
 
-use crate::conditions::{self, Assertion, Clause, UnmetCondition, first_unmet};
+use crate::conditions::{self, Assertion, Clause, ForStudents, UnmetCondition, first_unmet};
 use crate::scope::Scope;
 use crate::steps::{Attempt, Trouble};
 use labrun_lab::expr;
@@ -27,6 +27,23 @@ pub struct Ruling {
     pub words: Text,
     /// The captured values, as far as they exist.
     pub captures: IndexMap<String, Value>,
+    /// What a student is told of a condition without a value.
+    pub for_students: Option<ForStudents>,
+}
+
+impl Ruling {
+    /// The ruling for a graded project. The instructor has tried the lab, so a field that a response lacks is a wrong answer.
+    pub fn in_grading(mut self) -> Ruling {
+        match self.for_students.take() {
+            Some(ForStudents::MissingField(reason)) => {
+                Ruling { verdict: Verdict::Fail, reason: Some(reason), condition: None, ..self }
+            }
+            Some(ForStudents::Unknown(reason)) => {
+                Ruling { reason: Some(texts::unproved(reason)), condition: None, ..self }
+            }
+            None => self,
+        }
+    }
 }
 
 /// Decides the verdict of an attempt of `step`. `workload` contains the counts of the workloads.
@@ -42,12 +59,14 @@ pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> 
             condition: None,
             words: Text::default(),
             captures,
+            for_students: None,
         };
     };
     let is_expression = verdict == Verdict::Fail && condition.as_ref().is_some_and(|it| it.evidence.is_none());
+    let for_students = condition.as_ref().and_then(|it| it.for_students.clone());
     let (words, condition) = condition.map_or_else(|| (texts::brief(&reason), None), |it| (it.waiting, it.evidence));
     let hint = hint(step, attempt, scope, workload, &captures);
-    Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures }
+    Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures, for_students }
 }
 
 /// Why an attempt does not pass.
@@ -238,6 +257,32 @@ mod tests {
         assert_eq!(verdict, Verdict::Inconclusive, "{reason}");
         let capturing = step(json!({"capture": {"x": "missing"}, "expect": ["true"]}));
         assert_eq!(ruled(&capturing, &seen(json!({}), None)).0, Verdict::Inconclusive);
+    }
+
+    #[test]
+    fn in_grading_a_response_without_an_expected_field_is_wrong_and_gets_no_advice() {
+        let graded = |conditions: Value, status: Value| {
+            let seen = seen(json!({"status": status, "json": {"health": "ok"}}), None);
+            let ruling = rule(&step(conditions), &seen, &Scope::default(), &json!({})).in_grading();
+            assert!(!ruling.reason.unwrap().en().contains("is defined"));
+            ruling.verdict
+        };
+        let field = json!(["json.state == 'ok'"]);
+        assert_eq!(graded(json!({"expect": field}), json!(200)), Verdict::Fail);
+        assert_eq!(graded(json!({"expect": field}), Value::Null), Verdict::Inconclusive);
+        assert_eq!(graded(json!({"require": field}), json!(200)), Verdict::Inconclusive);
+    }
+
+    #[test]
+    fn a_count_comes_with_what_was_counted_and_a_forbidden_text_with_its_line() {
+        let count = step(
+            json!({"expect": [{"holds": "members | selectattr('primary') | list | length == 1", "en": "one primary"}]}),
+        );
+        let members = json!({"members": [{"node": "a", "primary": false}, {"node": "b", "primary": false}]});
+        assert_eq!(ruled(&count, &seen(members, None)).1, "expected: one primary; observed: 0 (none of a, b)");
+        let output = json!({"stdout": format!("{}\nCOLOUR=green\nB=2", "A=1\n".repeat(100))});
+        let reason = ruled(&step(json!({"expect": ["'COLOUR' not in stdout"]})), &seen(output, None)).1;
+        assert!(reason.ends_with("stdout = \"… COLOUR=green …\""), "{reason}");
     }
 
     #[test]

@@ -14,6 +14,7 @@ mod judge;
 mod needs;
 #[cfg(test)]
 mod operate_tests;
+mod recovery;
 mod repeat;
 mod review;
 #[cfg(test)]
@@ -105,10 +106,15 @@ impl ActiveRun<'_> {
             if at.check == 0 || restarted {
                 self.recorder.publish(Event::PartStarted { part: at.part.id.clone(), title: at.part.title.clone() });
             }
+            let earlier_faults = self.faults.injected().len();
             restarted = match self.check(&loaded.lab, &at, only, &done, run, save).await {
                 CheckEnd::Done(result) => {
+                    let has_failed = result.verdict != Verdict::Pass;
                     done.push(*result);
                     self.checked(&at, only, &done, run, save);
+                    if has_failed && self.partial_credit && will_run_more(&loaded.lab, &at, run) {
+                        self.recover(earlier_faults, run).await;
+                    }
                     false
                 }
                 CheckEnd::Restart(to) => {
@@ -253,7 +259,11 @@ impl ActiveRun<'_> {
 
     /// Undoes all active faults of this run.
     async fn undo_faults(&self, run: &mut Run) {
-        for (fault, undone) in self.faults.undo_all(self.world).await {
+        self.note_failures(self.faults.undo_all(self.world).await, run);
+    }
+
+    fn note_failures(&self, undone: Vec<(crate::faults::Injected, Result<(), Text>)>, run: &mut Run) {
+        for (fault, undone) in undone {
             if let Err(why) = undone {
                 let words = fault.spec().words();
                 run.notes.push(text!(
@@ -330,6 +340,13 @@ struct At<'a> {
     part: &'a Part,
     /// Its position in the part.
     check: usize,
+}
+
+/// Whether a later part does not need the one that has just failed.
+fn will_run_more(lab: &Lab, at: &At<'_>, run: &Run) -> bool {
+    let before = &run.parts[..=at.slot];
+    at.check + 1 < at.part.checks.len()
+        || lab.parts.iter().skip(at.slot + 1).any(|part| needs::why_skipped(lab, part, before).is_none())
 }
 
 /// The check after `done` completed ones.

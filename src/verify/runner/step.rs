@@ -403,6 +403,7 @@ impl CheckRun<'_> {
             }
             None => {}
         }
+        let ruling = if self.run.partial_credit { ruling.in_grading() } else { ruling };
         Try { began_ms, attempt, ruling, is_unobserved, unanswered: 0 }
     }
 }

@@ -39,6 +39,10 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 "the step reads the rows of the result, but the statement failed: {error}"
             ))
         }
+        StepAction::Http(_) if result["error"].is_string() => needs(&["/body", "/json", "/headers"]).then(|| {
+            let error = result["error"].as_str().unwrap_or_default();
+            text!("шаг читает ответ, но его нет: {error}", "the step reads the response, but there is none: {error}")
+        }),
         StepAction::Http(http) if http.method == HttpMethod::Head && needs(&["/body", "/json"]) => {
             Some(text!("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
         }

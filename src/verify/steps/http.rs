@@ -54,12 +54,15 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
         Some(pattern) => Some(pattern.find(&answer.body)?.as_str().to_owned()),
         None => Some(answer.body.clone()),
     });
+    // As in `sql`, a condition that reads the error decides.
+    let is_error_expected =
+        answer.is_err() && asked.contains("error") && step.expect_status.is_none() && pattern.is_none();
     let missing = pattern.filter(|pattern| response.is_some_and(|answer| !pattern.is_match(&answer.body)));
     let missing = missing.map(|pattern| text!("в ответе нет `{pattern}`", "the body does not match `{pattern}`"));
     Ok(ActionResult {
         answer: counted,
         caveat,
-        unmet: unmet(step.expect_status, asked, &answer).or(missing).map(Unmet::from),
+        unmet: unmet(step.expect_status, asked, &answer).filter(|_| !is_error_expected).or(missing).map(Unmet::from),
         observation: Observation {
             // A secret that is cut in two would not be found later.
             output: bounded(&env.recorder.masked(output(&answer)), MAX_OUTPUT),

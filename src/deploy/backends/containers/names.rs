@@ -28,9 +28,10 @@ pub fn owned_by(owner: &str) -> HashMap<String, Vec<String>> {
     HashMap::from([("label".to_owned(), vec![format!("{OWNER}={owner}")])])
 }
 
-/// The name of a node's container: the node's name, with a prefix if the deployment's name differs from the lab's.
+/// The name of a node's container: the node's name, with a prefix if the deployment's name differs from the lab's, or if
+/// the name has one character, which Docker refuses.
 pub fn container(placement: &DockerPlacement, lab: &str, node: &str) -> String {
-    if placement.project == lab { node.to_owned() } else { format!("{}-{node}", placement.project) }
+    if placement.project == lab && node.len() > 1 { node.to_owned() } else { format!("{}-{node}", placement.project) }
 }
 
 /// The name of the network, as in compose.
@@ -103,6 +104,7 @@ mod tests {
         };
         assert_eq!(container(&placement("lab"), "lab", "zoo"), "zoo");
         assert_eq!(container(&placement("mine"), "lab", "zoo"), "mine-zoo");
+        assert_eq!(container(&placement("lab"), "lab", "a"), "lab-a");
         assert_eq!(volume(&placement("lab"), "zoo-data"), "lab_zoo-data");
         assert!(placement("lab").owner.ends_with(":/out/lab"));
     }

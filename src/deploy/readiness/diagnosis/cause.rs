@@ -197,6 +197,15 @@ pub fn apart(views: &[ClusterView], settings: &BTreeMap<String, Value>) -> Optio
     Some(different(&members.find(|member| member.primary)?.node, first.leader.as_ref()?, settings))
 }
 
+/// Two files with the name of one member. labrun then cannot tell the nodes apart, so whatever else it sees may be wrong.
+pub fn same_name(files: &[Value]) -> Option<Diagnosis> {
+    let mut seen = std::collections::BTreeSet::new();
+    let mut members = files.iter().filter_map(|file| Some((file["scope"].as_str()?, file["name"].as_str()?)));
+    let (_, name) = members.find(|member| !seen.insert(*member))?;
+    let text = text!("у двух узлов одно имя: `{name}`", "two nodes have the same name, `{name}`");
+    Some(Diagnosis::of_settings(text, &[&format!("name: {name}")]))
+}
+
 /// Why two nodes accept writes: by the names of their clusters.
 fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Diagnosis {
     let cluster = |node: &str| {
@@ -206,6 +215,9 @@ fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Di
     let (own, other) = (cluster(node), cluster(leader));
     let key = if own.1 == other.1 { "namespace" } else { "scope" };
     let (own, other) = if own.1 == other.1 { (own.0, other.0) } else { (own.1, other.1) };
+    // Without the settings of both, their clusters are unknown.
+    let (own, other) =
+        if settings.contains_key(node) && settings.contains_key(leader) { (own, other) } else { ("", "") };
     let text = match own == other {
         true => text!(
             "{node} принимает запись, хотя ключ лидера держит {leader}",
@@ -361,6 +373,10 @@ mod tests {
         let text = apart(&views(&other), &settings).unwrap().summary;
         assert!(text.get(Lang::En).ends_with("`scope` of b is `two`, and that of a is `one`"), "{text:?}");
         assert_eq!(apart(&[ready()], &settings), None);
+        let only_one = BTreeMap::from_iter(settings.into_iter().take(1));
+        assert!(!apart(&views(&other), &only_one).unwrap().summary.en().contains("different clusters"));
+        let files = ["a", "b", "a"].map(|name| json!({"scope": "one", "name": name}));
+        assert_eq!((same_name(&files[..2]), same_name(&files).unwrap().settings), (None, vec!["name: a".to_owned()]));
     }
 
     #[test]

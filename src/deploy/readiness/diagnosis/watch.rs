@@ -10,7 +10,7 @@ use labrun_topology::{Service, Timing};
 use serde_json::Value;
 
 use super::NodeWatch;
-use super::cause::{Findings, apart, without_agents};
+use super::cause::{Findings, apart, same_name, without_agents};
 use super::proxy::ProxyConfig;
 use super::stability::Stability;
 use super::symptoms::{Symptom, symptom, unapplied_wal};
@@ -232,6 +232,13 @@ impl<'a> Watch<'a> {
         let started = self.nodes.nodes.iter().filter(|node| node.process != Process::Stopped);
         let started = &started.map(|node| node.name.clone()).collect();
         let (settings, dcs) = (&settings(deployment), (deployment.dcs(), servers.as_slice()));
+        let mut members = deployment.nodes.iter().filter_map(|node| node.service.member());
+        let mut names = std::collections::BTreeSet::new();
+        if members.any(|name| !names.insert(name))
+            && let Some(found) = same_name(&Vec::from_iter(yaml_files(deployment)))
+        {
+            return Some(found);
+        }
         let proxy = concern.uses_proxy.then(|| ProxyConfig::of(deployment).unwrap_or_default());
         let apart = apart(&self.views, settings);
         // HAProxy's checks pass on both, so it would be blamed.

@@ -85,7 +85,7 @@ impl Build {
         })
     }
 
-    /// The path of the Dockerfile. BuildKit also accepts `dockerfile`, and Windows and macOS ignore the case of any name.
+    /// The path of the Dockerfile. BuildKit also accepts `dockerfile`, and Windows and macOS any case of the default name.
     pub fn dockerfile_path(&self) -> PathBuf {
         let path = self.context.join(self.dockerfile.as_deref().unwrap_or("Dockerfile"));
         let is_same_name = |other: &PathBuf| other.as_os_str().eq_ignore_ascii_case(&path);

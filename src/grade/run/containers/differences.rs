@@ -49,15 +49,13 @@ impl Differences {
     pub fn of_failure(&self, diagnosis: Option<&Diagnosis>) -> Option<Text> {
         let of_node = diagnosis.and_then(|found| {
             let (name, service) = self.services.get_key_value(found.node.as_ref()?)?;
-            let text = found.error().map(|error| error.lines.join(" ").to_lowercase()).unwrap_or_default();
             if found.ending == Some(Ending::OutOfMemory) && limits::lowers_memory(service) {
                 return Some(text!(
                     "в копии у {name} только 1 ГиБ памяти, а проект разрешает больше",
                     "in the copy, {name} has only 1 GiB of memory, although the project allows more"
                 ));
             }
-            let is_in_mount = bound_paths(service).any(|path| text.contains(&path.to_lowercase()));
-            (is_in_mount && (text.contains("permission") || text.contains("not permitted"))).then(|| {
+            self.lacks_permission(found).then(|| {
                 text!(
                     "в копии у подключённых к {name} файлов могут быть другие владелец и права, чем у автора",
                     "in the copy, the mounted files of {name} can have another owner and mode than the author's"
@@ -73,6 +71,14 @@ impl Differences {
             diagnosis.is_some_and(|it| it.origin == Origin::Network || (it.node.is_none() && it.error().is_some()));
         let of_network = (self.has_external_network && is_about_network).then_some(of_network);
         of_node.or(of_network).or_else(|| self.lacks_buildkit.then(missing_buildkit_note))
+    }
+
+    /// Whether the node's error is about the permissions of a mounted file or folder.
+    pub fn lacks_permission(&self, found: &Diagnosis) -> bool {
+        let text = found.error().map(|error| error.lines.join(" ").to_lowercase()).unwrap_or_default();
+        let mut paths = found.node.iter().filter_map(|name| self.services.get(name)).flat_map(bound_paths);
+        paths.any(|path| text.contains(&path.to_lowercase()))
+            && (text.contains("permission") || text.contains("not permitted"))
     }
 
     /// Why the project itself can fail where the copy has worked. The containers must still exist.

@@ -272,6 +272,18 @@ fn mounts(
     json!(mounts)
 }
 
+/// The files and folders of the project that are mounted without `ro`. A folder need not exist.
+pub fn writable_mounts(services: &Map<String, Value>) -> Vec<Copied> {
+    let of_service = |(name, service): (&String, &Value)| {
+        let mounts = service["volumes"].as_array().into_iter().flatten().filter(|mount| !is_read_only(mount));
+        let paths = mounts
+            .filter_map(parts)
+            .filter_map(|(source, target)| Some((source.filter(|it| it.starts_with('/'))?, target)));
+        Vec::from_iter(paths.map(|(source, target)| Copied { service: name.clone(), source: source.into(), target }))
+    };
+    services.iter().flat_map(of_service).collect()
+}
+
 pub fn is_read_only(mount: &Value) -> bool {
     let options = mount.as_str().and_then(|text| text.splitn(3, ':').nth(2)).unwrap_or_default();
     mount["read_only"] == true || options.split(',').any(|option| option == "ro")

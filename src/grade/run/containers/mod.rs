@@ -181,6 +181,7 @@ impl Containers {
         }
         if run.verdict != Verdict::Pass && (!has_points(&run) || diagnosis.iter().any(|found| found.node.is_some())) {
             caveats.doubts.extend(differences.of_failure(diagnosis.as_ref()));
+            caveats.lacks_permission = diagnosis.iter().any(|found| differences.lacks_permission(found));
         }
         if has_points(&run) {
             differences.allow_rewriting(&found, &project, &course.visible().lab.file.topology);
@@ -290,9 +291,10 @@ fn not_started(
 ) -> Ran {
     let with_lines = |mut found: Diagnosis| {
         let service = found.node.clone();
+        // Compose names the files of the copy. Its path is not the student's, and must select no line.
+        let folders = [subject.project, subject.root, subject.runs].map(|folder| folder.display().to_string());
+        found.mask(&|text| folders.iter().for_each(|it| *text = text.replace(&format!("{it}/"), "").replace(it, ".")));
         subject.sources.complete(&mut found, service.as_deref(), None);
-        // Compose names the files of the copy.
-        found.mask(&|text| *text = text.replace(&format!("{}/", subject.project.display()), ""));
         Box::new(found)
     };
     match failure {
@@ -300,6 +302,7 @@ fn not_started(
             let has_services = course.visible().lab.file.topology.nodes_to_find().next().is_some();
             let of_isolation = services.isolation_doubt().filter(|_| has_services);
             caveats.doubts.extend(differences.of_failure(Some(&found)).or(of_isolation));
+            caveats.lacks_permission = differences.lacks_permission(&found);
             Ran::Broken { diagnosis: with_lines(*found), caveats }
         }
         Failure::Unmapped(why) => Ran::Unmapped { why, diagnosis: services.any_failure().map(with_lines) },

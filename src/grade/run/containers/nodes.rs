@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use labrun_attach::{AttachError, Attachment, NOWHERE, Source, attach_in_order, survey, with_remedy};
+use labrun_attach::{AttachError, Attachment, MappingProblem, NOWHERE, Source, attach_in_order, survey, with_remedy};
 use labrun_compose::project::Project;
 use labrun_diagnosis::{Diagnosis, Layer, Origin, Process};
 use labrun_lab::Text;
@@ -16,6 +16,8 @@ const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
 const ATTACH_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a service that the engine restarts has to stay up. HAProxy, for example, ends until its servers have names.
 const RESTART_LIMIT: Duration = Duration::from_secs(20);
+/// How long a node may keep ending with the same error while all others listen. The first check gives it more time.
+const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Containers {
     /// Returns the nodes when the checks can begin.
@@ -53,13 +55,21 @@ impl Containers {
         lab: &Topology,
         services: &mut Services<'_>,
     ) -> Result<(), Failure> {
-        let (started, mut last) = (Instant::now(), None);
+        let (started, mut last, mut ending_since) = (Instant::now(), None, None::<Instant>);
         while lab.nodes_to_find().next().is_some() {
             services.look(subject, &*self.progress).await?;
             let now = survey(&self.engine, subject.name, project, lab).await;
             let now = now.map_err(|error| Failure::Machine(Text::of(error)))?;
-            if (!now.can_change && last.as_ref() == Some(&now)) || started.elapsed() > CREATION_LIMIT {
-                let found = now.found.map_err(|problem| Failure::Unmapped(with_remedy(&problem)))?;
+            let keeps_ending =
+                !now.has_pending_work && now.found.as_ref().is_ok_and(|found| services.keep_ending(found));
+            ending_since = ending_since.or(Some(Instant::now())).filter(|_| keeps_ending);
+            services.are_stuck = ending_since.is_some_and(|since| since.elapsed() >= PATIENCE);
+            let is_settled = !now.can_change && last.as_ref() == Some(&now);
+            if is_settled || services.are_stuck || started.elapsed() > CREATION_LIMIT {
+                let found = now.found.map_err(|problem| match problem {
+                    MappingProblem::TooFew { .. } => Diagnosis::new(with_remedy(&problem), Origin::Cluster).into(),
+                    _ => Failure::Unmapped(with_remedy(&problem)),
+                })?;
                 services.set_nodes(&found);
                 break;
             }
@@ -83,8 +93,9 @@ impl Containers {
             let attached =
                 attach_in_order(&source, subject.order, &lab, subject.output, subject.name, "labrun grade").await;
             services.look(subject, &*self.progress).await?;
-            let is_final =
-                !services.any(|it| matches!(it.process, Process::Restarted(_))) || started.elapsed() > RESTART_LIMIT;
+            let is_final = services.are_stuck
+                || !services.any(|it| matches!(it.process, Process::Restarted(_)))
+                || started.elapsed() > RESTART_LIMIT;
             let is_late = started.elapsed() > CREATION_LIMIT;
             let has_lost_a_node =
                 services.any(|it| it.layer == Layer::Member && services.watch.has_failed_for_good(it));

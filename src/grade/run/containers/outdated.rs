@@ -28,8 +28,12 @@ const KEYS: [(&str, Version); 19] = [
     ("provenance", (2, 39)),
     ("sbom", (2, 39)),
 ];
-/// The errors about keys that have got new values.
-const VALUES: [(&str, &str, Version); 3] = [
+/// The errors about keys that have got new values, and those of Compose 1 about a key beside `services`.
+const VALUES: [(&str, &str, Version); 7] = [
+    ("'include' must be a mapping", "include", (2, 20)),
+    ("'include' does not match any", "include", (2, 20)),
+    ("'name' must be a mapping", "name", (2, 4)),
+    ("'name' does not match any", "name", (2, 4)),
     ("env_file.0 must be a string", "env_file", (2, 24)),
     ("unsupported env_file format", "env_file", (2, 30)),
     ("pull_policy must be one of", "pull_policy", (2, 34)),
@@ -74,6 +78,7 @@ mod tests {
             assert!(is_excused("2.26.1-4\n", error) && !is_excused("v5.5.1", error), "{error}");
         }
         assert!(is_excused("1.29.2", "Unsupported config option for services.a: 'post_start'"));
+        assert!(is_excused("1.29.2", "In file './compose.yaml', services 'include' must be a mapping not an array."));
         assert!(!is_excused("2.26.1", "services.provenance Additional property prots is not allowed"));
         assert_eq!(version("dev"), None);
     }

@@ -17,6 +17,8 @@ use crate::run::{RunProgress, Subject};
 /// The services of a project that is starting.
 pub struct Services<'a> {
     pub watch: NodeWatch<'a>,
+    /// Whether nodes keep ending although the others work, so that nothing needs to wait for them.
+    pub are_stuck: bool,
     /// Those whose error the user has seen.
     announced: BTreeSet<String>,
 }
@@ -31,7 +33,7 @@ impl<'a> Services<'a> {
             _ => Layer::Other,
         };
         let services = project.services.iter().map(|service| (service.name.clone(), layer(service.kind)));
-        Services { watch: NodeWatch::of_project(containers, services), announced: BTreeSet::new() }
+        Services { watch: NodeWatch::of_project(containers, services), are_stuck: false, announced: BTreeSet::new() }
     }
 
     /// Takes these as the members in a lab without a cluster. The end of one that is in doubt proves nothing.
@@ -50,13 +52,30 @@ impl<'a> Services<'a> {
             return Err(found.into());
         }
         for (node, mut found) in failures(&self.watch) {
-            let is_shown = node.layer == Layer::Member || (node.layer != Layer::Other && found.ending.is_some());
+            // In a lab without a cluster, the nodes are known only when they listen.
+            let may_be_node = node.layer != Layer::Other || self.watch.of_layer(Layer::Member).count() == 0;
+            let is_shown = node.layer == Layer::Member || (may_be_node && found.ending.is_some());
             if is_shown && found.origin <= Origin::Cluster && self.announced.insert(node.name.clone()) {
                 subject.sources.complete(&mut found, Some(&node.name), None);
                 progress.error(&found);
             }
         }
         Ok(())
+    }
+
+    /// Whether some nodes end with an error of their own at each start, and all others listen.
+    pub fn keep_ending(&self, found: &Counterparts) -> bool {
+        let keeps_ending = |service: &str| {
+            let node = self.watch.nodes.iter().find(|node| node.name == service);
+            let found = node
+                .filter(|it| matches!(it.process, Process::Restarted(2..)))
+                .and_then(|it| self.watch.seen().of_node(it));
+            found.is_some_and(|found| {
+                found.origin <= Origin::Cluster && found.error().is_some_and(|error| error.times > 1)
+            })
+        };
+        let mut silent = found.nodes.iter().filter(|node| !node.is_listening).peekable();
+        silent.peek().is_some() && silent.all(|node| keeps_ending(&node.service))
     }
 
     /// The failure of any service that has ended with an error, or repeats one.

@@ -71,7 +71,9 @@ impl Containers {
         // This downloads the other images.
         up(&["up", "--no-start", "--no-build"], step).await?;
         write(compose.to_string())?;
-        upload::upload(&self.engine, subject.name, &files).await.map_err(Failure::Machine)?;
+        let writable =
+            if subject.has_writable_mounts { isolate::writable_mounts(&differences.services) } else { Vec::new() };
+        upload::upload(&self.engine, subject.name, &files, &writable).await.map_err(Failure::Machine)?;
         // In other labs, the page can be part of the task.
         if course.visible().lab.file.attach.add_statistics {
             for file in configurations_with_statistics(&self.engine, subject.name).await {

@@ -1,5 +1,6 @@
 //! Copies the project's files into its containers, and removes the containers.
 
+use std::collections::BTreeSet;
 use std::fs::{File, Permissions};
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -12,11 +13,11 @@ use labrun_lab::model::Text;
 use super::isolate::Copied;
 use crate::intake::unpack::files;
 
-/// Copies the files. The containers exist and are not running yet.
-pub async fn upload(engine: &Engine, project: &str, copied: &[Copied]) -> Result<(), Text> {
+/// Copies the files, and lets everybody change those in `writable`. The containers exist and are not running yet.
+pub async fn upload(engine: &Engine, project: &str, copied: &[Copied], writable: &[Copied]) -> Result<(), Text> {
     let containers = engine.project(project).containers().await.map_err(Text::of)?;
-    for one in copied {
-        let packed = pack(one).map_err(Text::of)?;
+    for one in copied.iter().filter(|one| !writable.contains(one)).chain(writable) {
+        let packed = pack(one, writable.contains(one)).map_err(Text::of)?;
         for (id, _) in containers.iter().filter(|(_, service)| *service == one.service) {
             match engine.container(id).upload(packed.clone()).await {
                 // A folder is mounted on a file of the image. The start then fails as it does for the author.
@@ -57,9 +58,21 @@ pub fn allow_scripts(project: &Path) {
 }
 
 /// A file, or the files of a folder, with their paths in the container.
-fn pack(copied: &Copied) -> std::io::Result<Vec<u8>> {
+fn pack(copied: &Copied, is_writable: bool) -> std::io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
-    let all = if copied.source.is_dir() { files(&copied.source) } else { vec![copied.source.clone()] };
+    let is_folder = copied.source.is_dir() || (is_writable && !copied.source.exists());
+    let all = if is_folder { files(&copied.source) } else { vec![copied.source.clone()] };
+    if is_folder && is_writable {
+        let below =
+            all.iter().filter_map(|file| file.parent()?.strip_prefix(&copied.source).ok()).flat_map(Path::ancestors);
+        for folder in BTreeSet::from_iter(below.chain([Path::new("")])) {
+            let mut header = tar::Header::new_gnu();
+            header.set_entry_type(tar::EntryType::Directory);
+            header.set_size(0);
+            header.set_mode(0o777);
+            archive.append_data(&mut header, Path::new(copied.target.trim_start_matches('/')).join(folder), &[][..])?;
+        }
+    }
     let is_data =
         |file: &&PathBuf| file.ancestors().take_while(|dir| dir.starts_with(&copied.source)).any(is_server_data);
     for file in all.iter().filter(|file| !is_data(file)) {
@@ -70,7 +83,7 @@ fn pack(copied: &Copied) -> std::io::Result<Vec<u8>> {
         let mut header = tar::Header::new_gnu();
         let content = std::fs::read(file)?;
         header.set_size(content.len() as u64);
-        header.set_mode(file.metadata()?.permissions().mode() & 0o777);
+        header.set_mode(file.metadata()?.permissions().mode() & 0o777 | if is_writable { 0o666 } else { 0 });
         archive.append_data(&mut header, path, content.as_slice())?;
     }
     archive.into_inner()
@@ -90,11 +103,15 @@ mod tests {
             std::fs::set_permissions(path, Permissions::from_mode(0o644)).unwrap();
         }
         allow_scripts(dir.path());
-        let packed = pack(&Copied { service: "pg".into(), source: dir.path().into(), target: "/x".into() }).unwrap();
-        let mut archive = tar::Archive::new(packed.as_slice());
-        let entries = archive.entries().unwrap().flatten();
-        let found: Vec<_> =
-            entries.map(|entry| (entry.path().unwrap().into_owned(), entry.header().mode().unwrap())).collect();
-        assert_eq!(found, [("x/a.yml".into(), 0o644), ("x/start.sh".into(), 0o755)]);
+        let modes = |is_writable| {
+            let packed =
+                pack(&Copied { service: "pg".into(), source: dir.path().into(), target: "/x".into() }, is_writable);
+            let packed = packed.unwrap();
+            let mut archive = tar::Archive::new(packed.as_slice());
+            let entries = archive.entries().unwrap().flatten();
+            Vec::from_iter(entries.map(|entry| (entry.path().unwrap().into_owned(), entry.header().mode().unwrap())))
+        };
+        assert_eq!(modes(false), [("x/a.yml".into(), 0o644), ("x/start.sh".into(), 0o755)]);
+        assert!(modes(true).contains(&("x".into(), 0o777)) && modes(true).contains(&("x/a.yml".into(), 0o666)));
     }
 }

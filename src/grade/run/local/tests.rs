@@ -29,6 +29,7 @@ fn prepared(student: &Path, course: &Course) -> Result<Loaded, String> {
     let subject = Subject {
         root: std::path::Path::new(""),
         order: 0,
+        has_writable_mounts: false,
         permit: None,
         project: student,
         name: "anna",

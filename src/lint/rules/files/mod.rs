@@ -6,5 +6,6 @@ pub(crate) mod file_too_large;
 pub(crate) mod included_file_missing;
 pub(crate) mod indentation_lost;
 pub(crate) mod invalid_yaml;
+pub(crate) mod path_spelling;
 pub(crate) mod script_line_ends;
 pub(crate) mod unreadable_file;

@@ -1,0 +1,34 @@
+use labrun_compose::files::Respelled;
+use labrun_lab::diagnostic::Code;
+
+use crate::context::Context;
+use crate::finding::Problem;
+use crate::rule::{Effect, Example, Explanation, Rule};
+use labrun_lab::text;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "path-spelling",
+    code: Code::InvalidCompose,
+    effect: Effect::Start,
+    explanation: Explanation {
+        en: "Windows accepts `\\` in paths, and both Windows and macOS ignore the case of names. Linux does neither. labrun \
+             uses the file that is meant.",
+        ru: "Windows допускает в путях `\\`, а регистр букв в именах не важен ни в Windows, ни в macOS. В Linux это не так. \
+             labrun берёт тот файл, который имелся в виду.",
+    },
+    example: Example { file: "compose.yaml", wrong: "./HAProxy.cfg", right: "./haproxy.cfg", setup: &[] },
+    check: |context| context.respelled.iter().filter_map(|one| check(context, one)).collect(),
+};
+
+fn check(context: &Context, Respelled { file, span, written, resolved }: &Respelled) -> Option<Problem> {
+    let file = context.source(file).filter(|_| context.project.parts.contains(file))?;
+    let message = text!(
+        "в Linux `{written}` не будет найден; labrun использует `{resolved}`",
+        "Linux would not find `{written}`; labrun uses `{resolved}`"
+    );
+    let help = match span {
+        Some(_) => text!("напишите `{resolved}`", "write `{resolved}`"),
+        None => text!("переименуйте файл в `{resolved}`", "rename the file to `{resolved}`"),
+    };
+    Some(Problem::new(message).on(file, span.clone().unwrap_or(0..0)).advice(help).doubtful())
+}

@@ -1,0 +1,40 @@
+//! Undoes the faults of a check that has ended early, so that they do not decide the later checks of a graded project.
+
+use std::time::Duration;
+
+use super::ActiveRun;
+use crate::deadlines::allowed;
+use crate::steps::target;
+use labrun_lab::model::{Budget, Deadline};
+use labrun_observe::ClusterView;
+use labrun_record::Run;
+
+const PAUSE: Duration = Duration::from_millis(500);
+
+impl ActiveRun<'_> {
+    /// `earlier` is the number of faults before the check. Those stay in effect, because the lab may rely on them.
+    pub(super) async fn recover(&self, earlier: usize, run: &mut Run) {
+        let undone = self.faults.undo_since(earlier, self.world).await;
+        let (has_undone, deployment) = (!undone.is_empty(), self.world.deployment());
+        self.note_failures(undone, run);
+        if !has_undone || !deployment.has_postgres() || deployment.is_plain() || !self.faults.in_effect().is_empty() {
+            return;
+        }
+        let formed = async {
+            while !target::view(None, self.world).await.is_ok_and(|view| has_formed(&view)) {
+                tokio::time::sleep(PAUSE).await;
+            }
+        };
+        // If it does not form again, the next check says so.
+        let limit = allowed(Deadline::Budget(Budget::Failover), deployment.timing()).time;
+        tokio::select! {
+            _ = tokio::time::timeout(limit, formed) => {}
+            () = self.cancel.cancelled() => {}
+        }
+    }
+}
+
+fn has_formed(view: &ClusterView) -> bool {
+    let works = |member: &labrun_observe::MemberView| member.primary || member.state == "streaming";
+    view.dcs_seen && view.leader.is_some() && view.disagreements.is_empty() && view.members.iter().all(works)
+}
