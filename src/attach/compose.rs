@@ -68,7 +68,8 @@ pub async fn understand(
         page = page.or(own_page);
     }
     let is_node = |found: &&Found| is_counterpart(&found.service) || nodes.iter().any(|it| it.name == found.service);
-    let ended = containers.with_replicas().filter(is_node).filter(|found| !found.running);
+    let is_job = |name: &str| counterparts.nodes.iter().any(|node| node.service == name && node.ports.is_empty());
+    let ended = containers.with_replicas().filter(is_node).filter(|found| !found.running && !is_job(&found.service));
     notes.extend(ended.map(|found| stopped(&found.service, &found.container)));
     // A container with the image of a server can be one that the files do not reveal.
     let servers = nodes.iter().filter(|node| ["postgres", "haproxy"].contains(&node.service.kind()));

@@ -262,6 +262,7 @@ fn deployment(
             page: cluster.page,
             folder: cluster.folder,
             reach: cluster.reach,
+            copy: None,
         })),
     }
 }

@@ -251,7 +251,7 @@ impl CliError {
             CliError::Grade(error) => match **error {
                 GradeError::NoStudent { .. } | GradeError::None(_) | GradeError::NoResults(_) => exit::NOT_FOUND,
                 GradeError::Sheet(_) | GradeError::Points { .. } | GradeError::UnknownPartition(_) => exit::USAGE,
-                GradeError::Check(CheckError::NoProject(_)) => exit::USAGE,
+                GradeError::Solution(_) | GradeError::Check(CheckError::NoProject(_)) => exit::USAGE,
                 GradeError::Check(CheckError::Locked(_)) => exit::LOCKED,
                 _ => exit::FAILURE,
             },

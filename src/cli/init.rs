@@ -11,7 +11,7 @@ use labrun_lab::{locale, localized};
 pub struct Args {
     /// The folder for the new lab; it must be empty or not exist yet.
     dir: PathBuf,
-    /// The lab to start from: `cluster`, `minimal` or `grading` (for students' projects), which have about 20 lines, or one that `labrun labs` lists.
+    /// The lab to start from: the short `cluster` or `minimal`; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
     #[arg(long, value_name = "LAB", default_value = labrun_lab::REFERENCE, conflicts_with_all = ["course", "ci"])]
     from: String,
     /// Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions.
@@ -43,7 +43,8 @@ impl Args {
             // A folder with the name of an included lab starts its services only as `./NAME`.
             let is_ambiguous = labrun_lab::library::builtin_labs().any(|lab| self.dir.as_os_str() == lab);
             let lab = format!("{}{}", if is_ambiguous { "./" } else { "" }, self.dir.display());
-            let command = if self.from == "grading" { "check PROJECT --lab" } else { "run" };
+            let command =
+                if labrun_lab::FOR_GRADING.contains(&self.from.as_str()) { "check PROJECT --lab" } else { "run" };
             output::message!("  labrun validate {lab}\n  labrun {command} {lab}");
         }
         Ok(exit::OK)

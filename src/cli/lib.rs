@@ -33,6 +33,7 @@ mod lint;
 mod live;
 mod logs;
 mod mutate;
+mod mutate_project;
 mod names;
 mod node;
 mod output;

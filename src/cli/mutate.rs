@@ -15,7 +15,7 @@ use labrun_lab::{locale, localized};
 use labrun_mutants::{Fate, Mutant, MutantError, Workshop};
 use labrun_verify::cancellation;
 
-/// Test a lab's checks with mutants: copies of the lab with one known mistake.
+/// Test a lab's checks with mutants: copies of the lab with one known mistake, or of a solution with one change.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: ha-postgres]
@@ -33,10 +33,19 @@ pub struct Args {
     /// Number of mutants to run in parallel [default: half the number of processors]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
     jobs: Option<u8>,
+    /// Instead, grade copies of this right solution with one change each. It shows the changes that keep all points, and
+    /// the conditions that were never false. An interrupted call can be repeated.
+    #[arg(long, value_name = "SOLUTION", conflicts_with_all = ["only", "list", "backend"])]
+    project: Option<PathBuf>,
+    #[command(flatten)]
+    of_project: super::mutate_project::Args,
 }
 
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
+        if let Some(solution) = &self.project {
+            return self.of_project.run(&self.lab, solution, self.jobs, globals).await;
+        }
         let loaded = labrun_lab::load(&self.lab)?;
         let chosen = self.chosen(labrun_mutants::of(&loaded.library)?)?;
         if self.list {

@@ -16,14 +16,14 @@ pub mod testing;
 pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
-pub use backends::containers::client;
 pub use backends::containers::portable;
+pub use backends::containers::{ContainerFacts, client};
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::shell::{Reply, Shell};
 pub use backends::{
     Backend, ExecOutput, LinkFault, NetworkRule, NodeAction, NodeStatus, ProcessGroup, ProcessSignal, Processes, local,
-    whole_node,
+    no_container, whole_node,
 };
 pub use deployment::reach::{Entry, Reach};
 pub use deployment::{

@@ -243,6 +243,21 @@ impl Container<'_> {
         put.await.map_err(self.failed(text!("скопировать файлы в", "copy files to")))
     }
 
+    /// A file as a tar archive, with its owner and mode.
+    pub(crate) async fn archive(&self, path: &str) -> Result<Vec<u8>, EngineError> {
+        const LARGEST: usize = 256 << 20;
+        let options = DownloadFromContainerOptionsBuilder::new().path(path).build();
+        let mut stream = Box::pin(self.engine.docker().download_from_container(self.name, Some(options)));
+        let (mut archive, failed) = (Vec::new(), || self.failed(text!("скопировать {path} из", "copy {path} from")));
+        while let Some(piece) = stream.next().await {
+            archive.extend_from_slice(&piece.map_err(failed())?);
+            if archive.len() > LARGEST {
+                return Err(failed()(std::io::Error::from(std::io::ErrorKind::FileTooLarge).into()));
+            }
+        }
+        Ok(archive)
+    }
+
     async fn download(&self, path: &str) -> Option<Vec<u8>> {
         let options = DownloadFromContainerOptionsBuilder::new().path(path).build();
         let mut stream = Box::pin(self.engine.docker().download_from_container(self.name, Some(options)));

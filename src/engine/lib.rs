@@ -9,6 +9,7 @@ pub mod error;
 mod images;
 mod pipes;
 pub mod project;
+mod recreate;
 mod ssh;
 pub mod visit;
 

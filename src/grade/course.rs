@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 use labrun_compose::project::facts;
 use labrun_lab::answers;
 use labrun_lab::library::{LAB_FILE, in_folder};
-use labrun_lab::model::{Question, Topology};
+use labrun_lab::model::{Question, StepAction, Topology};
 use labrun_lab::{LabError, Loaded, for_projects, load, with_checks_of};
 use labrun_record::{Run, Verdict};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
+use crate::intake::assemble::Supplied;
+use crate::intake::unpack::files;
 use crate::mark::Points;
 
 /// The file in an instructor's lab that contains the lab as students got it.
@@ -97,6 +99,13 @@ impl Course {
         &self.visible
     }
 
+    /// The lab's part of the project, if students hand in only some files.
+    pub fn supplied(&self) -> Option<Supplied> {
+        let submission = self.visible.lab.file.submission.as_ref()?;
+        let folder = self.visible.library.folder(&submission.project).ok()??;
+        Some(Supplied { folder, wanted: submission.files.clone() })
+    }
+
     /// The lab with all checks.
     pub fn graded(&self) -> &Loaded {
         &self.graded
@@ -125,6 +134,13 @@ impl Course {
         loaded.answers = answers::read(&in_folder(dir), &loaded.lab.file.questions, &mut Vec::new());
     }
 
+    /// The files of the submission that steps run.
+    pub fn sql_files(&self) -> impl Iterator<Item = &str> {
+        let checks = self.graded.lab.parts.iter().flat_map(|part| &part.checks);
+        let steps = checks.flat_map(|check| check.check.steps.iter().chain(&check.check.finally));
+        steps.filter_map(|step| if let StepAction::Sql(sql) = &step.action { sql.file.as_deref() } else { None })
+    }
+
     fn questions(&self) -> impl Iterator<Item = &Question> {
         self.graded.lab.file.questions.iter().filter(|question| question.is_for_students())
     }
@@ -142,7 +158,15 @@ impl Course {
                 part.checks.iter().map(|check| json!([check.id, *check.check, check.params])).collect::<Vec<_>>();
             json!([part.id, part.needs, checks])
         });
-        digest(json!(parts.collect::<Vec<_>>()).to_string().as_bytes())
+        let mut all = Vec::from_iter(parts);
+        if let Some(Supplied { folder, wanted }) = self.supplied() {
+            let of_file = |file: &PathBuf| {
+                let path = file.strip_prefix(&folder).unwrap_or(file).to_string_lossy();
+                json!([path, digest(&std::fs::read(file).unwrap_or_default())])
+            };
+            all.extend(files(&folder).iter().map(of_file).chain([json!(wanted)]));
+        }
+        digest(json!(all).to_string().as_bytes())
     }
 
     /// The digest of the points and accepted answers. They can be applied to a stored run.

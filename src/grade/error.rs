@@ -76,6 +76,10 @@ pub enum GradeError {
     #[error(transparent)]
     #[diagnostic(transparent)]
     Check(#[from] crate::check::CheckError),
+    /// A lab cannot be tested with this solution.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Solution(#[from] crate::mutate::WrongSolution),
     /// The lab is not valid.
     #[error(transparent)]
     #[diagnostic(transparent)]

@@ -32,6 +32,7 @@ pub mod intake;
 pub mod mark;
 pub mod merge;
 mod model_answers;
+pub mod mutate;
 pub mod pages;
 pub mod partition;
 mod publish;

@@ -37,6 +37,11 @@ impl Folder {
         self.0.join("files")
     }
 
+    /// The project that is made of the lab's files and the student's.
+    pub fn assembled(&self) -> PathBuf {
+        self.0.join(".project")
+    }
+
     /// The folder for runs.
     pub fn runs(&self) -> PathBuf {
         self.0.join(RUNS)
@@ -60,7 +65,7 @@ impl Folder {
     /// Writes the result, and removes the runs that do not belong to it.
     pub fn write(&self, outcome: &Outcome) -> Result<(), ReportError> {
         write(&self.0.join(RESULT), outcome)?;
-        let _ = fs::remove_file(self.0.join(NEXT));
+        let _ = (fs::remove_file(self.0.join(NEXT)), fs::remove_dir_all(self.assembled()));
         let link = self.0.join(RUN);
         let _ = fs::remove_file(&link);
         if let Some(run) = &outcome.run {
@@ -81,6 +86,7 @@ impl Folder {
 
     /// Removes the submission's files, to unpack them again.
     pub fn clear_files(&self) -> Result<(), FileError> {
+        let _ = fs::remove_dir_all(self.assembled());
         match fs::remove_dir_all(self.files()) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 Err(FileError { what: FileAct::Remove, path: self.files(), source: error })

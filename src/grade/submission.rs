@@ -1,12 +1,15 @@
 //! Unpacks one submission and checks its files.
 
-use labrun_lab::model::Text;
+use std::path::PathBuf;
+
+use labrun_lab::model::{Lang, Text};
 use labrun_lab::{localized, text};
 use labrun_lint::Expected;
 
 use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
 use crate::handed_lab;
+use crate::intake::assemble::Supplied;
 use crate::intake::project::Chosen;
 use crate::intake::{Delivery, project};
 use crate::mark::{Basis, Outcome, Points, Status};
@@ -38,6 +41,9 @@ pub fn prepare(
         Ok(folders) => folders,
         Err(why) => return done(outcome.open(why)),
     };
+    if let Some((course, supplied)) = course.and_then(|course| Some((course, course.supplied()?))) {
+        return with_files_of_lab(outcome, &folders, folder, (course, &supplied), expected);
+    }
     let lab = course.filter(|course| course.work == Work::Lab);
     let chosen = match lab {
         Some(course) => project::choose_lab(&folders, course.name()),
@@ -64,9 +70,55 @@ pub fn prepare(
     if let Some(course) = lab {
         return lab_of_student(outcome, chosen, course);
     }
+    examined(outcome, chosen, course, expected)
+}
+
+/// Completes the student's files with those of the lab.
+fn with_files_of_lab(
+    mut outcome: Outcome,
+    parts: &[(PathBuf, u64)],
+    folder: &Folder,
+    (course, supplied): (&Course, &Supplied),
+    expected: &Expected,
+) -> Prepared {
+    let (found, dir) = (supplied.find(parts), folder.assembled());
+    outcome.project = found.dir.strip_prefix(folder.files()).ok().map(|dir| dir.display().to_string());
+    outcome.notes.extend_from_slice(&found.notes);
+    if found.is_unclear {
+        let names = supplied.wanted.join(", ");
+        let why = text!(
+            "непонятно, какие из файлов работы — это {names}",
+            "it is not clear which files of the submission are {names}"
+        );
+        return Prepared::Done(Box::new(outcome.open(why)));
+    }
+    let missing = found.missing.iter().map(|path| text!("в работе нет {path}", "the submission lacks {path}"));
+    outcome.notes.extend(missing);
+    if found.files.is_empty() {
+        return Prepared::Done(Box::new(outcome.graded(course.nothing())));
+    }
+    if let Err(error) = supplied.assemble(&found, &dir) {
+        return Prepared::Done(Box::new(outcome.open(Text::of(error))));
+    }
+    let chosen = Chosen { root: dir.clone(), dir, older: Vec::new(), is_unclear: false };
+    let mut prepared = examined(outcome, chosen, Some(course), expected);
+    let (Prepared::Done(outcome) | Prepared::Ready(outcome, _)) = &mut prepared;
+    // Students cannot follow advice about the lab's files.
+    outcome.mistakes.retain(|it| !it.is_warning || it.file.as_ref().is_some_and(|file| supplied.is_handed_in(file)));
+    prepared
+}
+
+/// Checks the files of a project.
+fn examined(mut outcome: Outcome, chosen: Chosen, course: Option<&Course>, expected: &Expected) -> Prepared {
+    let done = |outcome: Outcome| Prepared::Done(Box::new(outcome));
     let Examined { mistakes, access, has_invalid_key, skipped } = match examine(&chosen.dir, &chosen.root, expected) {
         Ok(examined) => examined,
-        Err(mistake) => {
+        Err(mut mistake) => {
+            let own = chosen.dir.display().to_string();
+            mistake.message = Text::each(|lang| {
+                let name = if lang == Lang::Ru { "работе" } else { "the submission" };
+                mistake.message.get(lang).replace(&own, name)
+            });
             let why = mistake.message.clone();
             outcome.mistakes.push(*mistake);
             return done(outcome.open(why));

@@ -23,8 +23,9 @@ use crate::{Text, text};
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
 /// The small labs to start from, which are not in the catalogue.
-const SMALL: [&str; 3] = ["cluster", "minimal", GRADING];
-const GRADING: &str = "grading";
+const SMALL: [&str; 5] = ["cluster", "minimal", "grading", "app-db", "sql"];
+/// Those that only grade projects.
+pub const FOR_GRADING: [&str; 3] = ["grading", "app-db", "sql"];
 /// The first line of a file for editors, up to the schema's path.
 const MODELINE: &str = "# yaml-language-server: $schema=";
 
@@ -101,12 +102,16 @@ fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
     let lab = builtin(&path).ok_or_else(|| unknown(from))?;
     let lab = lab.replacen(&format!("\nname: {from}\n"), &format!("\nname: {name}\n"), 1);
     let mut files = vec![(LAB_FILE.to_owned(), with_schema(&lab, "schema/lab.schema.json"))];
-    if !is_small {
+    if is_small {
+        let folder = format!("templates/init/{from}/");
+        files.extend(builtin_files(&folder).map(|(path, text)| (path[folder.len()..].to_owned(), text.to_owned())));
+    } else {
         files.extend(other_files(from, &folder)?);
     }
     files.extend(schema::files().map(|(file, text)| (format!("schema/{file}"), text)));
-    let readme = builtin(if from == GRADING { "templates/init/grading.md" } else { "templates/init/README.md" })
-        .unwrap_or_default();
+    let readme =
+        builtin(if FOR_GRADING.contains(&from) { "templates/init/grading.md" } else { "templates/init/README.md" })
+            .unwrap_or_default();
     files.push(("README.md".to_owned(), readme.replace("LAB_NAME", name).replace("LAB_SOURCE", from)));
     Ok(files)
 }

@@ -148,6 +148,12 @@ impl Library {
         Ok(bytes.map(|bytes| Arc::new(File::new(self.shown(path), encoding::decode(&bytes)))))
     }
 
+    /// The real path of a folder in the lab's own one. An included lab has none.
+    pub fn folder(&self, path: &str) -> Result<Option<PathBuf>, Diagnostic> {
+        let Home::Folder(home) = &self.home else { return Ok(None) };
+        Ok(read_within(home, path, |real, _| Ok(real.to_owned()))?.filter(|real| real.is_dir()))
+    }
+
     /// Whether there is another lab with this name: an included one, or a folder with a `lab.yaml` beside this lab's folder.
     pub fn knows_lab(&self, name: &str) -> bool {
         let beside = || match &self.home {

@@ -63,6 +63,12 @@ impl Observer {
 
     /// Observes the current state of the cluster.
     pub async fn look(&self) -> ClusterView {
+        self.look_without(&[]).await
+    }
+
+    /// The same without asking the agents of nodes that are known to be `stopped`. Nothing refuses a connection to a stopped
+    /// container, so each request would take its whole time limit.
+    pub async fn look_without(&self, stopped: &[String]) -> ClusterView {
         let of_proxy = |error: ObserveError| text!("прокси: {error}", "the proxy: {error}");
         if let Some((nodes, credentials)) = &self.plain {
             let (mut view, proxy) = tokio::join!(plain::look(nodes, credentials), self.proxy());
@@ -72,7 +78,8 @@ impl Observer {
         let nodes = async {
             let mut asked = tokio::task::JoinSet::new();
             for (place, node) in self.nodes.iter().cloned().enumerate() {
-                asked.spawn(async move { (place, ask(node).await) });
+                let is_stopped = stopped.contains(&node.name);
+                asked.spawn(async move { (place, if is_stopped { not_running(node) } else { ask(node).await }) });
             }
             let mut answers = asked.join_all().await;
             answers.sort_by_key(|(place, _)| *place);
@@ -85,6 +92,11 @@ impl Observer {
         let view = ClusterView::assemble(dcs.map_err(Text::of), answers, proxy.map(|proxy| proxy.map_err(of_proxy)));
         ClusterView { access_trouble, ..view }
     }
+}
+
+fn not_running(PostgresNode { name: node, member, .. }: PostgresNode) -> NodeAnswer {
+    let trouble = Some(text!("{node}: контейнер остановлен", "{node}: the container is stopped"));
+    NodeAnswer { node, member, trouble, ..NodeAnswer::default() }
 }
 
 async fn ask(PostgresNode { name: node, member, rest }: PostgresNode) -> NodeAnswer {

@@ -258,6 +258,9 @@ pub struct StepResult {
     /// The earlier attempts of a stepping session, which do not count, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Earlier>,
+    /// Which of its conditions an answer has violated, counted from 0 through `expect`, `never` and those of the action.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violated: Vec<usize>,
 }
 
 /// An earlier attempt of a repeated step.

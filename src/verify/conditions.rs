@@ -47,6 +47,13 @@ fn for_students(expression: &str, stated: &Text, error: Option<&ExprError>, cont
     let (error, names) = (error?, expr::check_expression(expression).ok()?);
     let reads = |name: &String| ["json", "body", "headers"].iter().any(|it| name.split('.').next() == Some(it));
     let has_response = context["result"]["status"].is_number() && context["result"]["truncated"].is_null();
+    if context["result"]["written"].is_object() && !error.has_wrong_types {
+        let lines = written_lines(expression, context);
+        return Some(ForStudents::MissingField(text!(
+            "у сервиса нет настройки, которая нужна для {stated} ({lines})",
+            "the service lacks a setting for {stated} ({lines})"
+        )));
+    }
     Some(if has_response && names.iter().any(reads) && !error.has_wrong_types {
         ForStudents::MissingField(text!(
             "в ответе нет значения, которое нужно для {stated}",
@@ -121,6 +128,20 @@ fn counted(expression: &str, context: &Value) -> Option<Text> {
         }
         (None, None) => (list == "rows").then(|| text!("строк нет", "no rows")),
     }
+}
+
+/// The lines of the project that determine the fields of a `container` step which an expression reads.
+fn written_lines(expression: &str, context: &Value) -> String {
+    const MOST: usize = 4;
+    let fields = context["result"]["written"].as_object().into_iter().flatten();
+    let read = fields.filter(|(name, _)| crate::steps::evidence::has_word(expression, name));
+    let lines = read.flat_map(|(_, lines)| lines.as_array().into_iter().flatten().filter_map(Value::as_str));
+    Vec::from_iter(indexmap::IndexSet::<_>::from_iter(lines).into_iter().take(MOST)).join("; ")
+}
+
+/// Whether an expression has the value that makes its step fail.
+pub fn is_violated(assertion: &Assertion<'_>, context: &Value) -> bool {
+    assertion.truth(context).is_ok_and(|truth| truth.holds == (assertion.clause == Clause::Never))
 }
 
 /// An error for the author of the expression.
@@ -216,6 +237,10 @@ impl<'a> Assertion<'a> {
         };
         let evidence = Some(self.with_values(self.expression, truth)).filter(|full| *full != reason);
         let waiting = self.waiting(truth, context);
+        let reason = match written_lines(self.expression, context) {
+            lines if lines.is_empty() => reason,
+            lines => text!("{reason} ({lines})"),
+        };
         UnmetCondition { is_unknown: false, reason, waiting, evidence, for_students: None }
     }
 

@@ -49,6 +49,7 @@ faults:
   kill: SIGKILL
   start: start
   restart: restart
+  recreate: a new container
   crash: SIGKILL to the postmaster
   hang: SIGSTOP to PostgreSQL
   freeze: SIGSTOP to the agent

@@ -49,6 +49,7 @@ faults:
   kill: SIGKILL
   start: запуск
   restart: перезапуск
+  recreate: новый контейнер
   crash: SIGKILL postmaster
   hang: SIGSTOP PostgreSQL
   freeze: SIGSTOP агенту

@@ -8,6 +8,7 @@
 mod assignments;
 mod found;
 mod graded;
+mod homework;
 mod json;
 mod live;
 mod messages;
@@ -28,7 +29,20 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 36] = [
+const LIVE: [Test; 40] = [
+    (
+        "homework::two_designs_get_all_points_and_each_flaw_loses_its_part",
+        homework::two_designs_get_all_points_and_each_flaw_loses_its_part,
+    ),
+    ("homework::a_class_hands_in_only_a_query", homework::a_class_hands_in_only_a_query),
+    (
+        "homework::a_lab_brings_the_compose_file_for_a_dockerfile",
+        homework::a_lab_brings_the_compose_file_for_a_dockerfile,
+    ),
+    (
+        "homework::mutate_names_conditions_that_cannot_fail_and_continues",
+        homework::mutate_names_conditions_that_cannot_fail_and_continues,
+    ),
     ("json::of_projects_in_containers", json::of_projects_in_containers),
     (
         "own_assignment::the_commands_of_the_page_print_what_it_quotes",

@@ -24,7 +24,9 @@ pub fn quotes(page: &str) -> Vec<Quote<'_>> {
 
 impl Quote<'_> {
     pub fn must_fail(&self) -> bool {
-        self.lines.iter().any(|line| line.starts_with("verdict: fail") || line.starts_with("LR0"))
+        self.lines.iter().any(|line| {
+            line.starts_with("verdict: fail") || line.starts_with("LR0") || line.contains("changes lost points")
+        })
     }
 
     /// The quoted lines that the output lacks.

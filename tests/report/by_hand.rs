@@ -52,6 +52,7 @@ fn every_fault_is_injected_and_undone() {
             FaultKind::Kill => &["docker kill pg-master", "docker start pg-master"],
             FaultKind::Start => &["docker start pg-master"],
             FaultKind::Restart => &["docker restart pg-master"],
+            FaultKind::Recreate => &["compose rm --stop --force --volumes pg-master", "up -d --no-deps pg-master"],
             FaultKind::Crash => &["kill -KILL", "/var/lib/postgresql/data/postgresql0/postmaster.pid"],
             FaultKind::Hang => &["send_signal pg-master STOP postgres", "send_signal pg-master CONT postgres"],
             FaultKind::Freeze => &["send_signal pg-master STOP patroni", "send_signal pg-master CONT patroni"],

@@ -164,6 +164,7 @@ fn with_experiment(run: &mut Run, question: &str, experiment: Experiment) {
             deadline: None,
             facts: vec![id.clone()],
             earlier: Vec::new(),
+            violated: Vec::new(),
             span_ms: (33_000, 33_100),
         });
         run.facts.push(Fact {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use bollard::models::ContainerState;
 use futures_util::future::join_all;
 
 use super::labels::Labels;
@@ -129,14 +130,25 @@ async fn observe(engine: &Engine, found: &Found, service: &Service, wanted: &[Wa
         (_, _, Some(0)) => State::Finished,
         _ => State::Failed,
     };
+    let mut addresses = None;
+    if candidate.state == State::Running {
+        let tables = container.exec(&LISTENING_COMMAND.map(str::to_owned), &[], LIMIT).await;
+        addresses = tables.ok().and_then(|ran| listening_in(&ran.stdout));
+        // A container that keeps ending can do so during this look. That is no image without programs.
+        let has_ended = |(now, _): (ContainerState, u32)| {
+            now.running != Some(true) || now.restarting == Some(true) || now.started_at != state.started_at
+        };
+        if addresses.is_none() && container.state().await.is_ok_and(has_ended) {
+            candidate.state = State::Restarting;
+        }
+    }
     if candidate.state != State::Running {
         // An entry point usually runs its arguments.
         let own = (0..found.command.len().min(2)).map(|first| found.command[first..].join(" "));
         candidate.commands = own.chain(service.startup.commands.iter().map(|it| it.words.join(" "))).collect();
         return candidate;
     }
-    let tables = container.exec(&LISTENING_COMMAND.map(str::to_owned), &[], LIMIT).await;
-    match tables.ok().and_then(|ran| listening_in(&ran.stdout)) {
+    match addresses {
         Some(addresses) => candidate.listening = addresses,
         None => {
             let mut ports = BTreeSet::from_iter(wanted.iter().flat_map(|node| &node.ports).flat_map(ports::numbers));

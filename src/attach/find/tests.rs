@@ -175,3 +175,22 @@ fn such_a_service_is_absent_only_if_no_container_is_left() {
     assert_eq!(found(&lab, &all[..1]), "front[80]");
     assert!(found(&lab, &all).contains("`web` was not found") && found(&lab, &[]).contains("was not found"));
 }
+
+#[test]
+fn a_node_without_ports_can_be_a_job_that_has_ended() {
+    let lab = lab(json!({"app": {"kind": "service", "ports": {"http": 80}}, "init": {"kind": "service"}}));
+    let (app, job) =
+        (runs("app", "perl", &[80]), |name| Candidate { state: State::Finished, ..runs(name, "psql", &[]) });
+    assert_eq!(found(&lab, &[job("migrate"), app.clone()]), "app[80] migrate[]");
+    assert_eq!(found(&lab, &[job("keys"), job("init"), app.clone()]), "app[80] init[]");
+    assert!(found(&lab, &[job("keys"), job("migrate"), app]).contains("labrun.node"));
+}
+
+#[test]
+fn too_few_containers_are_certain_and_the_last_one_is_a_choice() {
+    let two = lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres", "standby_of": "a"}}));
+    let survey = conclude(&wanted::of_lab(&two), &[runs("one", "postgres", &[5432])], 0);
+    assert!(matches!(survey.found, Err(MappingProblem::TooFew { .. })) && !survey.can_change, "{survey:?}");
+    let lab = lab(json!({"web": service("nginx", json!({"http": 8080}))}));
+    assert_eq!(found(&lab, &[runs("other", "caddy", &[2015])]), "other[2015]?");
+}

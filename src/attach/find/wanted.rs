@@ -93,6 +93,8 @@ impl Wanted {
         let has_program = candidate.commands.iter().any(|command| self.is_its_command(command))
             || (is_any_program && candidate.service == self.name);
         let sign = match candidate.state {
+            State::Finished if is_any_program && self.ports.is_empty() && has_program => Sign::Serves,
+            State::Finished if is_any_program && self.ports.is_empty() => Sign::Program,
             State::Finished => return None,
             State::Running if has_program && (open > 0 || self.ports.is_empty()) => Sign::Serves,
             _ if has_program => Sign::Program,

@@ -12,6 +12,7 @@ mod profiles;
 mod service;
 mod sources;
 mod variables;
+mod written;
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -26,6 +27,7 @@ pub use patroni::Patroni;
 pub use service::{Label, Need, Port, PortDirective, Service, Volume};
 pub use sources::OVERRIDE_NAMES;
 pub use variables::{assignments, environment, expand, is_name, is_open, words};
+pub use written::as_written;
 
 use crate::kind;
 use crate::lab::diagnostic::File;

@@ -156,6 +156,14 @@ pub trait Backend: Send + Sync {
     async fn stop(&self, node: &str) -> Result<(), DeployError>;
     /// Kills all processes of a node with SIGKILL.
     async fn kill(&self, node: &str) -> Result<(), DeployError>;
+    /// Replaces a node's container, and starts the new one.
+    async fn recreate(&self, node: &str) -> Result<(), DeployError> {
+        Err(no_container(node))
+    }
+    /// What the engine says about a node's container.
+    async fn container_facts(&self, node: &str) -> Result<containers::ContainerFacts, DeployError> {
+        Err(no_container(node))
+    }
     /// Freezes all processes of a node.
     async fn freeze(&self, node: &str) -> Result<(), DeployError>;
     /// Resumes a frozen node.
@@ -240,6 +248,14 @@ pub(crate) fn no_file(node: &str, file: &str) -> DeployError {
     DeployError::process(
         text!("открыть {file} на {node}", "open {file} on {node}"),
         text!("файла нет, или он недоступен", "the file is missing or cannot be read"),
+    )
+}
+
+/// The error for a node that is not a container.
+pub fn no_container(node: &str) -> DeployError {
+    DeployError::process(
+        text!("найти контейнер узла {node}", "find the container of {node}"),
+        text!("у узла нет контейнера; используйте `--backend docker`", "it has none; use `--backend docker`"),
     )
 }
 

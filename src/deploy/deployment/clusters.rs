@@ -125,10 +125,29 @@ impl Deployment {
         self.nodes.iter().any(|node| node.service.is_plain())
     }
 
-    /// Why the fault is impossible, if it is aimed at agents that do not exist.
-    pub(crate) fn lacks_agent_for(&self, fault: FaultKind) -> Option<Text> {
-        (fault == FaultKind::Freeze && self.is_plain())
-            .then(|| text!("PostgreSQL работает без агента", "PostgreSQL has no agent"))
+    /// Why the fault is impossible: it is aimed at agents or containers that do not exist, or could delete a user's data.
+    pub(crate) fn rules_out(&self, fault: FaultKind) -> Option<Text> {
+        match (fault, &self.placement) {
+            (FaultKind::Freeze, _) if self.is_plain() => {
+                Some(text!("PostgreSQL работает без агента", "PostgreSQL has no agent"))
+            }
+            (FaultKind::Recreate, crate::Placement::Local(_)) => Some(text!(
+                "узлы — не контейнеры; используйте `--backend docker`",
+                "the nodes are not containers; use `--backend docker`"
+            )),
+            (FaultKind::Recreate, crate::Placement::Attached(placement)) if placement.copy.is_none() => Some(text!(
+                "этот сбой мог бы удалить настоящие данные; `labrun check` вносит его в копию проекта",
+                "this fault could delete real data; `labrun check` injects it into a copy of the project"
+            )),
+            _ => None,
+        }
+    }
+
+    /// In the copy of a graded project, the files of a node that stand for mounts.
+    pub(crate) fn copied_files(&self, node: &str) -> Option<Vec<&str>> {
+        let crate::Placement::Attached(placement) = &self.placement else { return None };
+        let service = self.planned(node).and_then(|plan| plan.compose_service.as_deref()).unwrap_or(node);
+        Some(placement.copy.as_ref()?.iter().filter(|(of, _)| of == service).map(|(_, path)| path.as_str()).collect())
     }
 
     /// The nodes of a cluster without agents, for observing them.

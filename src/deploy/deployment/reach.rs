@@ -149,9 +149,27 @@ mod tests {
                 control: crate::NodeControl::Commands(Default::default()),
                 page: Default::default(),
                 folder: None,
+                copy: None,
                 reach: Reach { servers, ..Reach::default() },
             }));
             assert_eq!(deployment.has_given_logins(), expected);
         }
+    }
+
+    #[test]
+    fn only_the_copy_of_a_project_can_be_recreated_and_only_by_the_process_that_made_it() {
+        let mut deployment = crate::testing::deployment();
+        let refuses = |it: &crate::Deployment| it.backend().lacks(labrun_lab::model::FaultKind::Recreate).is_some();
+        assert!(refuses(&deployment));
+        deployment.placement = Placement::Attached(Box::new(crate::AttachedPlacement {
+            source: String::new(),
+            control: crate::NodeControl::Engine(labrun_engine::Address::Unix("/x".into())),
+            page: Default::default(),
+            folder: None,
+            copy: Some(Vec::new()),
+            reach: Reach::default(),
+        }));
+        assert!(!refuses(&deployment));
+        assert!(refuses(&serde_json::from_value(serde_json::json!(deployment)).unwrap()));
     }
 }

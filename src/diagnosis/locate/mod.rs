@@ -91,6 +91,10 @@ impl<'a> Search<'a> {
         let mut files = sources.files.iter().filter(|file| has_word(error, file.path));
         if let (true, Some(only), None) = (positions.is_empty(), files.next(), files.next()) {
             positions.extend(LINE.captures_iter(error).filter_map(|at| Some((only.path, at[1].parse().ok()?))));
+            // A parser also names the start of the document that it was reading.
+            if positions.len() > 1 {
+                positions.retain(|(_, number)| *number > 1);
+            }
         }
         let numbered = positions.into_iter().filter_map(|(file, number)| {
             // A parser can stumble over a comment or the end of the file.

@@ -2,7 +2,7 @@
 //!
 //! The project is copied and handed in as a course with one submission. Only the runs are kept, in `OUTPUT/check/runs/`.
 
-mod copy;
+pub(crate) mod copy;
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -97,7 +97,9 @@ impl OwnProject {
         let own_folder = if output == own.dir { own.folder.path() } else { &output };
         let left_out = copy::copy(&own.dir, &copied, own_folder).map_err(CheckError::from)?;
         let expected = Expected::of(&course.visible().lab.file.topology);
-        project::choose(&[(copied.clone(), 0)], &expected).ok_or_else(no_project)?;
+        if course.supplied().is_none() {
+            project::choose(&[(copied.clone(), 0)], &expected).ok_or_else(no_project)?;
+        }
         let parts = vec![Part { path: copied, named: Naming::of("", &[]).read(NAME) }];
         let delivery =
             Delivery { student: NAME.to_owned(), identity: Identity::Name, late: false, submitted: None, parts };

@@ -1,5 +1,6 @@
 //! Finds the submissions in a folder that was downloaded from a learning management system, and unpacks them.
 
+pub mod assemble;
 pub mod identity;
 mod metadata;
 pub mod project;

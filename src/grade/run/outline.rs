@@ -50,7 +50,9 @@ fn has_only_wrong_answers(run: &Run) -> bool {
     let times = names_of_times(run);
     let is_prompt = |step: &StepResult| {
         let compares_times = |step: Step| step.conditions().any(|holds| reads_any(holds, &times));
-        step.deadline.is_none()
+        // For an action that runs once, `within` is only the time limit.
+        let is_once = |step: Step| matches!(&step.action, StepAction::Sql(sql) if sql.once);
+        (step.deadline.is_none() || definition(step).is_some_and(is_once))
             && step.action != "workload"
             && !definition(step).is_some_and(compares_times)
             && !step.facts.is_empty()

@@ -164,6 +164,7 @@ impl Meaning<'_> {
         }
         self.captures(shared, step, path, &result, captures);
         self.modes(step, path);
+        self.slips(step, path);
         let after = shared.scope(captures, Some(&result));
         for (list, conditions) in [("require", &step.require), ("expect", &step.expect), ("never", &step.never)] {
             for (index, condition) in conditions.iter().enumerate() {

@@ -15,7 +15,9 @@ mod questions;
 mod roles;
 mod scope;
 mod sessions;
+mod slips;
 mod storage;
+mod submission;
 mod targets;
 #[cfg(test)]
 mod tests;
@@ -83,6 +85,7 @@ pub fn lab(
     meaning.about(lab, library);
     if has_own_topology {
         meaning.topology(&site);
+        meaning.submission(lab, library, checks);
         meaning.storage(&lab.topology);
         meaning.roles(lab);
         meaning.certificates(&lab.topology);

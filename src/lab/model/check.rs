@@ -191,6 +191,12 @@ impl Step {
         own.chain(self.action.conditions().into_iter().map(|(_, holds)| holds))
     }
 
+    /// What it can find wrong, as expressions. A `require` only says whether the step can decide.
+    pub fn assertions(&self) -> Vec<String> {
+        let own = self.expect.iter().chain(&self.never).map(|condition| condition.as_str().to_owned());
+        own.chain(self.action.expectations()).collect()
+    }
+
     /// Whether it can fail because of what it observes. Otherwise a pass proves nothing.
     pub fn expects_something(&self) -> bool {
         !self.expect.is_empty() || !self.never.is_empty() || !self.action.expectations().is_empty()

@@ -40,6 +40,9 @@ pub struct LabFile {
     /// student's work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_projects: Option<String>,
+    /// The files that students hand in, if the lab brings the rest of the project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub submission: Option<Submission>,
     /// How the lab treats a cluster that labrun did not start.
     #[serde(default, skip_serializing_if = "Attach::is_default")]
     pub attach: Attach,
@@ -72,6 +75,16 @@ impl LabFile {
     pub fn language(&self, asked: Lang) -> Lang {
         self.lang.unwrap_or(asked)
     }
+}
+
+/// The files that students hand in, and the rest of the project.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Submission {
+    /// The files and folders of the students, by their paths in the project.
+    pub files: Vec<String>,
+    /// The lab's folder with the compose file and all other files of the project.
+    pub project: String,
 }
 
 /// The lines of a title page, as plain text. The title, the topic and the student's name stand between them.

@@ -31,7 +31,8 @@ pub use check::{CheckFile, CheckFiles, CheckLevel, Param, REPEATED, Step, named_
 pub use condition::{DescribedCondition, StepCondition};
 pub use duration::{Budget, Deadline, Span};
 pub use lab::{
-    About, Attach, CheckUse, Expects, Experiment, Figure, LabFile, Part, Question, ReplicationMode, TitlePage,
+    About, Attach, CheckUse, Expects, Experiment, Figure, LabFile, Part, Question, ReplicationMode, Submission,
+    TitlePage,
 };
 pub use labrun_locale::{Lang, Text};
 pub use roles::{RoleGroup, output_pattern};

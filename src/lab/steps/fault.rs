@@ -7,8 +7,10 @@ use crate::model::{Span, Topology};
 use crate::{Text, text};
 
 /// The kinds of faults.
-pub(super) const FAULTS: &[&str] =
-    &["stop", "kill", "start", "restart", "crash", "hang", "freeze", "pause", "isolate", "cut", "slow", "heal"];
+pub(super) const FAULTS: &[&str] = &[
+    "stop", "kill", "start", "restart", "recreate", "crash", "hang", "freeze", "pause", "isolate", "cut", "slow",
+    "heal",
+];
 /// The maximum delay in seconds. A longer delay has the same effect as a cut.
 const LONGEST_DELAY_S: u64 = 60;
 
@@ -24,6 +26,8 @@ pub enum FaultKind {
     Start,
     /// Stop, then start.
     Restart,
+    /// Replace the node's container, like `docker compose down` and `up`. Only named volumes and mounted files stay.
+    Recreate,
     /// Send SIGKILL to the postmaster. The agent keeps running.
     Crash,
     /// Send SIGSTOP to all processes of PostgreSQL. The agent keeps running.
@@ -44,11 +48,12 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All faults.
-    pub const ALL: [FaultKind; 12] = [
+    pub const ALL: [FaultKind; 13] = [
         FaultKind::Stop,
         FaultKind::Kill,
         FaultKind::Start,
         FaultKind::Restart,
+        FaultKind::Recreate,
         FaultKind::Crash,
         FaultKind::Hang,
         FaultKind::Freeze,
@@ -66,6 +71,7 @@ impl FaultKind {
             FaultKind::Kill => "kill",
             FaultKind::Start => "start",
             FaultKind::Restart => "restart",
+            FaultKind::Recreate => "recreate",
             FaultKind::Crash => "crash",
             FaultKind::Hang => "hang",
             FaultKind::Freeze => "freeze",
@@ -79,7 +85,7 @@ impl FaultKind {
 
     /// Whether the node should be running afterwards.
     pub fn is_start(self) -> bool {
-        matches!(self, FaultKind::Start | FaultKind::Restart)
+        matches!(self, FaultKind::Start | FaultKind::Restart | FaultKind::Recreate)
     }
 
     /// Whether it impairs the cluster.
@@ -104,7 +110,7 @@ impl FaultKind {
 
     /// Whether undoing it starts the affected processes.
     pub fn starts_what_it_hit(self) -> bool {
-        matches!(self, FaultKind::Stop | FaultKind::Kill | FaultKind::Restart | FaultKind::Crash)
+        matches!(self, FaultKind::Stop | FaultKind::Kill | FaultKind::Restart | FaultKind::Recreate | FaultKind::Crash)
     }
 }
 

@@ -7,6 +7,7 @@
 mod action;
 mod chaos;
 mod cluster;
+mod container;
 mod dcs;
 mod edit;
 mod exec;
@@ -24,8 +25,8 @@ use std::ops::{Deref, DerefMut};
 
 use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
 pub use self::{
-    action::*, chaos::*, cluster::*, dcs::*, edit::*, exec::*, fault::*, haproxy::*, http::*, logs::*, operate::*,
-    roles::*, sql::*, wait::*, workload::*,
+    action::*, chaos::*, cluster::*, container::*, dcs::*, edit::*, exec::*, fault::*, haproxy::*, http::*, logs::*,
+    operate::*, roles::*, sql::*, wait::*, workload::*,
 };
 
 /// What the file of a step uses.
@@ -121,6 +122,8 @@ register! {
     Edit(EditStep) = "edit",
     /// Read a node's log.
     Logs(LogsStep) = "logs",
+    /// Read a node's container: its compose service, its image and its state.
+    Container(ContainerStep) = "container",
     /// Inject a fault or undo faults.
     Fault(FaultStep) = "fault",
     /// Request an operation from an agent: a switchover, a restart or a new configuration.

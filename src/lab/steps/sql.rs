@@ -13,9 +13,12 @@ pub struct SqlStep {
     /// Where to run it: a role, a node, `proxy`, `proxy:NAME` for another entry point of HAProxy, or `pooler:admin` for the
     /// console of PgBouncer.
     pub on: String,
-    /// The statement or statements; a template. Only a step with `await` has none.
+    /// The statement or statements; a template. Only a step with `file` or `await` has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
+    /// Instead of `run`: one of the files in `submission`. It is no template, and an error names its line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     /// The database; a template [default: that of the `session`, or `postgres`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
@@ -132,7 +135,7 @@ impl Action for SqlStep {
         let names = [("session", json!(self.session)), ("database", json!(database)), ("user", json!(user))];
         let more = names.into_iter().chain([("blocks", json!(self.blocks)), ("await", json!(self.awaits))]);
         more.filter(|(_, value)| value.is_string() || *value == true).for_each(|(key, value)| data[key] = value);
-        Preview::new(summary, json!({ "sql": data }), statement)
+        Preview::new(summary, json!({ "sql": data }), statement.or_else(|| self.file.clone()))
     }
 
     fn expectations(&self) -> Vec<String> {
@@ -202,6 +205,10 @@ impl Action for SqlStep {
         } else if self.blocks && self.expect_error.is_some() {
             conflict("expect_error", "blocks", two_steps());
         }
+        if self.file.is_some() && (self.run.is_some() || self.awaits) {
+            let help = text!("разделите это на два шага", "use two steps");
+            conflict("file", if self.awaits { "await" } else { "run" }, help);
+        }
         if self.session.is_none() && (self.blocks || self.awaits) {
             let key = if self.blocks { "blocks" } else { "await" };
             let message = text!("с `{key}` нужен `session`", "`{key}` requires a `session`");
@@ -211,7 +218,7 @@ impl Action for SqlStep {
             );
             found.push(Mistake::new(Code::MissingKey, &[key], message, help).at_key());
         }
-        if self.run.is_none() && !self.awaits {
+        if self.run.is_none() && self.file.is_none() && !self.awaits {
             let help = text!("добавьте запрос или `await: true`", "add the statement, or `await: true`");
             found.push(Mistake::new(Code::MissingKey, &[], text!("не хватает `run`", "missing `run`"), help));
         }

@@ -82,7 +82,7 @@ fn service() -> Type {
         field("command", Type::list(Type::Text), "`command`, as words"),
         field("ports", Type::list(port), "the entries of `ports` and `expose`"),
         field("volumes", Type::list(volume), "the entries of `volumes`"),
-        field("environment", Type::map(Type::Text), "`environment`"),
+        field("environment", Type::map(Type::Text), "the variables of `environment` and of `env_file`"),
         field("depends_on", Type::list(need), "its dependencies"),
         field("networks", Type::list(Type::Text), "its networks"),
     ])

@@ -271,6 +271,11 @@ impl Sql {
     }
 
     fn failed(&self, error: &tokio_postgres::Error) -> SqlError {
+        if let Some(tokio_postgres::error::ErrorPosition::Original(at)) =
+            error.as_db_error().and_then(|it| it.position())
+        {
+            self.remarks.lock().position = Some(*at);
+        }
         match self.refused.get() {
             Some(&bytes) => SqlError::TooLarge { address: self.address, bytes },
             None => explain(self.address, error),

@@ -14,6 +14,8 @@ pub struct Remarks {
     pub left_out: u64,
     /// The command tag of the last statement. For a `COMMIT` after an error, it is `ROLLBACK`.
     pub tag: Option<String>,
+    /// The character of the statements at which the server has found an error, counted from 1.
+    pub position: Option<u32>,
     bytes: usize,
 }
 

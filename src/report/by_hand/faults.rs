@@ -83,6 +83,13 @@ impl Writer<'_> {
                 nodes.iter().for_each(|node| self.start(kind.word(), node));
                 return Some(());
             }
+            FaultKind::Recreate => {
+                for node in &nodes {
+                    self.script.run(format!("docker compose rm --stop --force --volumes {}", word(node)));
+                    self.script.run(format!("docker compose up -d --no-deps {}", word(node)));
+                }
+                return Some(());
+            }
             FaultKind::Heal => {
                 self.heal(&nodes);
                 return Some(());
@@ -156,7 +163,7 @@ impl Writer<'_> {
             // A stopped container has lost its routes, and Patroni starts PostgreSQL after a crash.
             FaultKind::Isolate | FaultKind::Cut | FaultKind::Crash => {}
             // These never become active.
-            FaultKind::Slow | FaultKind::Start | FaultKind::Restart | FaultKind::Heal => {}
+            FaultKind::Slow | FaultKind::Start | FaultKind::Restart | FaultKind::Recreate | FaultKind::Heal => {}
         }
     }
 

@@ -90,7 +90,7 @@ async fn hit(one: &Planned, env: &StepEnv<'_>) -> Attempt {
 async fn hold(one: &Planned, seen: &ActionResult, results: &mut Results, env: &StepEnv<'_>) -> Result<(), Trouble> {
     let hit = seen.observation.value.clone();
     sleep(Duration::from_millis(one.hold_ms)).await;
-    if one.kind != FaultKind::Restart {
+    if !one.kind.is_start() {
         let on = hit["node"].as_str().unwrap_or_default().to_owned();
         let heal = FaultStep { kind: FaultKind::Heal, on, to: None, one_way: false, delay: None, loss: None };
         env.faults.inject(&heal, env).await?;

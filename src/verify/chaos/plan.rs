@@ -67,7 +67,7 @@ fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) ->
     let on = if random.below(3) < 2 { "leader" } else { "replica" };
     let other = if on == "leader" { "replica" } else { "leader" };
     let to = kind.is_of_edge().then(|| if random.below(2) == 0 { "dcs" } else { other });
-    let momentary = matches!(kind, FaultKind::Crash | FaultKind::Restart);
+    let momentary = matches!(kind, FaultKind::Crash | FaultKind::Restart | FaultKind::Recreate);
     let is_slow = kind == FaultKind::Slow;
     Planned {
         at_ms,

@@ -196,6 +196,7 @@ impl Experiments<'_> {
             deadline: None,
             facts,
             earlier: Vec::new(),
+            violated: Vec::new(),
             span_ms: (began_ms, self.recorder.now_ms()),
         });
     }

@@ -22,7 +22,7 @@ pub async fn inject(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Re
         inject_one(spec.kind, node, world).await?;
     }
     match spec.kind {
-        FaultKind::Start | FaultKind::Restart => keep_shape(others, world).await,
+        kind if kind.is_start() => keep_shape(others, world).await,
         _ => Ok(()),
     }
 }
@@ -74,6 +74,7 @@ async fn inject_one(kind: FaultKind, node: &str, world: &dyn World) -> Result<()
             world.stop(node).await?;
             world.start(node).await?;
         }
+        FaultKind::Recreate => world.recreate(node).await?,
         FaultKind::Crash => return crash(node, world).await,
         FaultKind::Hang => return hold(node, ProcessGroup::Postgres, world).await,
         FaultKind::Freeze => return hold(node, ProcessGroup::Agent, world).await,

@@ -54,6 +54,7 @@ impl ActiveRun<'_> {
             facts: state.map(|fact| fact.id.clone()).into_iter().collect(),
             span_ms,
             earlier: Vec::new(),
+            violated: Vec::new(),
         };
         let scope = format!("{name}/{START}");
         self.recorder.publish(Event::StepFinished { scope, verdict, reason: reason.clone() });

@@ -69,6 +69,29 @@ pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> 
     Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures, for_students }
 }
 
+/// The places in [`Step::assertions`] of all that an answer has violated. A node that does not answer violates none.
+pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> Vec<usize> {
+    let Ok(seen) = attempt else { return Vec::new() };
+    let result = &seen.observation.value;
+    if seen.caveat.is_some() || (result["error"].is_string() && result["sqlstate"].is_null()) {
+        return Vec::new();
+    }
+    let mut captures = IndexMap::new();
+    capture(step, result, scope, workload, &mut captures);
+    let context = own_context(step, scope, &captures, workload, result);
+    let own = step.expect.len() + step.never.len();
+    let is_violated = |(place, expression): &(usize, String)| {
+        if expression.starts_with("expect_body: ") {
+            return seen.unmet.is_some() && result["status"].as_u64().is_some_and(|status| status < 400);
+        }
+        let clause = if (step.expect.len()..own).contains(place) { Clause::Never } else { Clause::Expect };
+        // After an error, the fields that the step's own conditions read are empty.
+        (seen.unmet.is_none() || *place >= own)
+            && conditions::is_violated(&Assertion::of(clause, &expression.as_str().into(), ""), &context)
+    };
+    step.assertions().into_iter().enumerate().filter(is_violated).map(|(place, _)| place).collect()
+}
+
 /// Why an attempt does not pass.
 struct Objection {
     verdict: Verdict,
@@ -369,6 +392,15 @@ mod tests {
         assert_eq!(ruled(&step(json!({"capture": {"all": "rows"}})), &part).0, Verdict::Inconclusive);
         assert_eq!(ruled(&step(json!({"expect": ["rows | length == 9", "count == 9"]})), &part).0, Verdict::Pass);
         assert_eq!(ruled(&step(json!({"expect": ["rows | length == 2"]})), &part).0, Verdict::Fail);
+    }
+
+    #[test]
+    fn only_an_answer_violates_conditions_and_it_can_violate_several() {
+        let step = step(json!({"expect": ["count == 1", "count > 1", "count == 3"], "never": ["count == 2"]}));
+        let places = |value, unmet| violated(&step, &seen(value, unmet), &Scope::default(), &json!({}));
+        assert_eq!(places(json!({"count": 2}), None), [0, 2, 3]);
+        assert_eq!(places(json!({"count": 0, "error": "refused"}), None), [0; 0]);
+        assert_eq!(places(json!({"count": 0}), Some("exit code 1")), [0; 0]);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::check::CheckRun;
 use super::collect;
-use super::judge::{Ruling, judged_workload, rule};
+use super::judge::{Ruling, judged_workload, rule, violated};
 use super::repeat::{self, Repetitions};
 use super::review::Flaw;
 use super::time::{Observations, Stability};
@@ -90,6 +90,7 @@ impl CheckRun<'_> {
             facts: Vec::new(),
             span_ms: (began_ms, began_ms),
             earlier: Vec::new(),
+            violated: Vec::new(),
         };
         if left_out.is_none() {
             self.carry_out(step, &name, allowed.as_ref(), cancel, &mut result).await;
@@ -170,6 +171,9 @@ impl CheckRun<'_> {
             let during = result.deadline.get_or_insert_default();
             during.1 = observations.describe(&during.1);
             (ruling.verdict, ruling.reason) = observations.rule(ruling.verdict, ruling.reason, started.elapsed());
+        }
+        if ruling.verdict == Verdict::Fail {
+            result.violated = violated(step, &attempt, &self.scope, &self.run.workloads.counts());
         }
         if let Ok(mut seen) = attempt {
             if unanswered > 0 {

@@ -5,10 +5,11 @@
 
 use serde_json::{Value, json};
 
-use crate::steps::evidence::{conditions, mentions};
+use crate::steps::evidence::{conditions, has_word, mentions};
 use crate::steps::{ActionResult, Caveat};
 use labrun_lab::model::{HttpMethod, Step, StepAction, Text, WorkloadStep};
 use labrun_lab::text;
+use labrun_record::Source;
 
 /// The SQLSTATE of a server that is starting or shutting down.
 const NOT_READY: &str = "57P03";
@@ -32,6 +33,10 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 "the statement was not sent: the server accepts no sessions at the moment (SQLSTATE {NOT_READY})"
             ))
         }
+        StepAction::Sql(_) if counts_a_count(seen) && !tests(&["first", "rows"]) && needs(&["/count"]) => Some(text!(
+            "`count` — это число строк результата, а у `count(*)` строка всегда одна; используйте `first`",
+            "`count` is the number of rows, and `count(*)` always has one; use `first`"
+        )),
         StepAction::Sql(_) => {
             let error = result["error"].as_str().filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
             Some(text!(
@@ -45,6 +50,18 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
         }),
         StepAction::Http(http) if http.method == HttpMethod::Head && needs(&["/body", "/json"]) => {
             Some(text!("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
+        }
+        StepAction::Http(http)
+            if result["status"].as_u64().is_some_and(|status| (300..400).contains(&status))
+                && http.expect_status.is_none()
+                && !tests(&["status", "headers"])
+                && needs(&["/body"])
+                && passes(with(result, "body", json!(""))) =>
+        {
+            Some(text!(
+                "ответ — перенаправление, а не сама страница; запросите её адрес или добавьте условие на `status`",
+                "the response is a redirect, and not the page; request its address, or add a condition about `status`"
+            ))
         }
         StepAction::Http(_) | StepAction::Operate(_) if !result["body"].is_object() && !result["body"].is_array() => {
             let reads_field = |name: &&str| reads_field_of(step, name) && needs(&[&format!("/{name}")]);
@@ -61,6 +78,17 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                     "there is no such key; if that is allowed, add a condition about `exists`"
                 )
             })
+        }
+        StepAction::Exec(_) if is_decided_by_line_break(step, result, &passes) => Some(text!(
+            "сравнение выполняется только из-за перевода строки в конце вывода; напишите `stdout | trim`",
+            "the comparison holds only because of the line break that ends the output; write `stdout | trim`"
+        )),
+        StepAction::Exec(_) if !tests(&["stderr"]) && missing_in_pipe(seen).is_some() => {
+            let program = missing_in_pipe(seen)?;
+            Some(text!(
+                "программы `{program}` нет, поэтому конвейер ничего не получил",
+                "the program `{program}` is missing, so the pipe had no input"
+            ))
         }
         // Only a step that searches the output passes with any further text, but not with that of the error output.
         StepAction::Exec(_) if !tests(&["stderr"]) => {
@@ -154,6 +182,37 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
     }
 }
 
+fn counts_a_count(seen: &ActionResult) -> bool {
+    let Source::Sql { statement, .. } = &seen.observation.source else { return false };
+    let statement = statement.to_lowercase();
+    seen.observation.value["columns"] == json!(["count"])
+        && statement.contains("count(")
+        && !["group", "having", "over"].iter().any(|word| has_word(&statement, word))
+}
+
+fn is_decided_by_line_break(step: &Step, result: &Value, passes: impl Fn(Value) -> bool) -> bool {
+    let compares = |text: &str| {
+        let text = text.replace(' ', "");
+        !text.contains("\\n") && ["stdout!=", "stdout==", "stdoutnotin", "stdoutin"].iter().any(|it| text.contains(it))
+    };
+    let line = result["stdout"].as_str().and_then(|text| text.strip_suffix('\n'));
+    conditions(step).any(compares) && line.is_some_and(|line| !passes(with(result, "stdout", json!(line))))
+}
+
+/// A pipe has the exit code of its last program, so only the shell's message shows that another one is missing.
+fn missing_in_pipe(seen: &ActionResult) -> Option<&str> {
+    let Source::Exec { argv } = &seen.observation.source else { return None };
+    let script = argv.iter().skip_while(|word| *word != "-c").nth(1)?.replace("||", ";");
+    let messages = seen.observation.value["stderr"].as_str()?.lines();
+    let missing =
+        messages.filter_map(|line| line.strip_suffix(": not found").or(line.strip_suffix(": command not found")));
+    let is_piped = |program: &&str| {
+        let mut pipes = script.split([';', '&', '\n']).filter_map(|command| command.rsplit_once('|'));
+        pipes.any(|(before, _)| before.contains(program))
+    };
+    missing.filter_map(|start| start.rsplit(' ').next()).find(is_piped)
+}
+
 /// Why a limit for a gap proves nothing: the gap had not ended, and the step would not pass with a longer one.
 fn ongoing_gap(result: &Value, passes: impl Fn(Value) -> bool) -> Option<Text> {
     let mut ongoing = result["paths"].as_object()?.iter().filter(|(_, path)| path["gap_ongoing"] == true);
@@ -209,11 +268,15 @@ mod tests {
     use super::*;
     use crate::Observation;
     use crate::scope::Scope;
-    use labrun_record::Source;
 
     /// All conditions are true for the result, but only the `sound` ones prove something.
     fn assert_proves(action: Value, (value, caveat): (Value, Option<Caveat>), empty: &[&str], sound: &[&str]) {
-        let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
+        let source = match (action["sql"]["run"].as_str(), serde_json::from_value(action["exec"]["argv"].clone())) {
+            (Some(run), _) => Source::Sql { statement: run.to_owned(), via: String::new(), client: Default::default() },
+            (_, Ok(argv)) => Source::Exec { argv },
+            _ => Source::Cluster,
+        };
+        let observation = Observation { node: None, role: None, source, output: String::new(), value };
         let seen = ActionResult { answer: None, observation, unmet: None, caveat };
         for condition in empty.iter().chain(sound) {
             for (key, text) in [("expect", (*condition).to_owned()), ("never", format!("not ({condition})"))] {
@@ -263,6 +326,21 @@ mod tests {
         let empty = ["'ERROR' not in stdout", "stdout is not matching('^ERR')"];
         let sound = ["'FATAL' not in stdout", "stdout | trim == 7", "'ERROR' not in stdout and stderr != ''"];
         assert_proves(json!({"exec": {"on": "a", "argv": []}}), (ran, None), &empty, &sound);
+    }
+
+    #[test]
+    fn a_count_a_redirect_a_line_break_and_an_empty_pipe_do_not_pass_for_the_wrong_reason() {
+        let counted = json!({"columns": ["count"], "rows": [[0]], "first": 0, "count": 1});
+        let sql = json!({"sql": {"on": "a", "run": "SELECT count(*) FROM t"}});
+        assert_proves(sql, (counted, None), &["count > 0"], &["first == 0"]);
+        let (get, moved) = (json!({"http": {"on": "a", "path": "/"}}), json!({"status": 301, "body": ""}));
+        assert_proves(get, (moved, None), &["'Fatal' not in body"], &["status == 301 and 'Fatal' not in body"]);
+        let exec = |script: &str| json!({"exec": {"on": "a", "argv": ["sh", "-c", script]}});
+        let down = json!({"code": 0, "stdout": "down\n", "stderr": ""});
+        assert_proves(exec("x"), (down, None), &["stdout != 'down'"], &["stdout != 'up'", "stdout == 'down\\n'"]);
+        let missing = json!({"code": 0, "stdout": "0\n", "stderr": "sh: 1: ss: not found\n"});
+        assert_proves(exec("ss | wc -l"), (missing.clone(), None), &["stdout | trim == 0"], &[]);
+        assert_proves(exec("ss || netstat | wc -l"), (missing, None), &[], &["stdout | trim == 0"]);
     }
 
     #[test]

@@ -223,6 +223,7 @@ mod tests {
             facts: Vec::new(),
             span_ms: (0, 1),
             earlier: Vec::new(),
+            violated: Vec::new(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! The actions of steps, one file each. This module tries an action once; the runner repeats it if the step may wait.
 
 mod cluster;
+mod container;
 mod dcs;
 mod edit;
 pub(crate) mod evidence;
@@ -157,6 +158,7 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         StepAction::Roles(_) => limit.unless_stopped(roles::run(step, env)).await?,
         StepAction::Edit(edit) => limit.unless_stopped(edit::run(edit, env)).await?,
         StepAction::Logs(logs) => limit.unless_stopped(logs::run(logs, env)).await?,
+        StepAction::Container(own) => limit.unless_stopped(container::run(own, step, env)).await?,
         StepAction::Fault(fault) => limit.unless_stopped(env.faults.inject(fault, env)).await?,
         StepAction::Operate(operate) => limit.unless_stopped(operate::run(operate, &asked, env, limit.time)).await?,
         StepAction::Chaos(step) => limit.unless_stopped(Box::pin(chaos::run(step, env))).await?,

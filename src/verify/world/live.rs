@@ -1,8 +1,8 @@
 //! The real environment: the servers of a deployment, and the backend that runs them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,8 +13,8 @@ use super::{Dial, Session, World, entries};
 use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
-    Awaited, Backend, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeStatus,
-    ProcessGroup, ProcessSignal, Processes, ProgramEnd, Watch, disk,
+    Awaited, Backend, Concern, DeployError, Deployment, GiveUp, LogPart, LogSink, NetworkRule, NodeLocation,
+    NodeStatus, ProcessGroup, ProcessSignal, Processes, ProgramEnd, Watch, disk,
 };
 use labrun_diagnosis::{Diagnosis, Listening};
 use labrun_lab::model::{FaultKind, Operation, Text};
@@ -38,6 +38,8 @@ pub struct Live<'a> {
     disk: Option<&'a disk::Watch<'a>>,
     nodes: tokio::sync::Mutex<Watch<'a>>,
     roles: ServiceRoles,
+    /// The nodes that this run has stopped or killed at some time.
+    ended: Mutex<BTreeSet<String>>,
 }
 
 impl<'a> Live<'a> {
@@ -47,7 +49,16 @@ impl<'a> Live<'a> {
         let dial = Arc::new(Sessions::new(deployment));
         let observers = deployment.clusters().into_iter().zip(deployment.observers()).collect();
         let roles = ServiceRoles::new(deployment, None);
-        Live { deployment, backend, observers, roles, dial, disk: None, nodes: Watch::new(backend).into() }
+        Live {
+            deployment,
+            backend,
+            observers,
+            roles,
+            dial,
+            disk: None,
+            nodes: Watch::new(backend).into(),
+            ended: Mutex::default(),
+        }
     }
 
     /// The same, with its disks monitored.
@@ -64,6 +75,22 @@ impl<'a> Live<'a> {
     fn observer(&self, scope: &str) -> Option<&Observer> {
         let own = self.observers.iter().find(|(known, _)| *known == scope).or(self.observers.first());
         own.map(|(_, observer)| observer)
+    }
+
+    /// The containers that this run has stopped, and that the engine still reports as stopped.
+    async fn stopped_containers(&self) -> Vec<String> {
+        let (mut stopped, ended) = (Vec::new(), self.ended.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        for node in ended.iter().filter_map(|name| self.deployment.node(name)) {
+            let is_container = matches!(node.location, NodeLocation::Container(_));
+            if is_container && matches!(self.backend.status(&node.name).await, Ok(NodeStatus::Stopped)) {
+                stopped.push(node.name.clone());
+            }
+        }
+        stopped
+    }
+
+    fn note_end(&self, node: &str) {
+        self.ended.lock().unwrap_or_else(PoisonError::into_inner).insert(node.to_owned());
     }
 
     fn side(&self, node: &str) -> Result<SocketAddr, ObserveError> {
@@ -91,7 +118,7 @@ impl World for Live<'_> {
 
     async fn cluster_of(&self, scope: &str) -> ClusterView {
         match self.observer(scope) {
-            Some(observer) => observer.look().await,
+            Some(observer) => observer.look_without(&self.stopped_containers().await).await,
             None => ClusterView::default(),
         }
     }
@@ -157,15 +184,25 @@ impl World for Live<'_> {
     }
 
     async fn stop(&self, node: &str) -> Result<(), DeployError> {
+        self.note_end(node);
         self.backend.stop(node).await
     }
 
     async fn kill(&self, node: &str) -> Result<(), DeployError> {
+        self.note_end(node);
         self.backend.kill(node).await
     }
 
     async fn start(&self, node: &str) -> Result<(), DeployError> {
         self.backend.start(node).await
+    }
+
+    async fn recreate(&self, node: &str) -> Result<(), DeployError> {
+        self.backend.recreate(node).await
+    }
+
+    async fn container_facts(&self, node: &str) -> Result<labrun_deploy::ContainerFacts, DeployError> {
+        self.backend.container_facts(node).await
     }
 
     fn lacks(&self, kind: FaultKind) -> Option<Text> {

@@ -121,6 +121,14 @@ pub trait World: Send + Sync {
     async fn kill(&self, node: &str) -> Result<(), DeployError>;
     /// Starts a node.
     async fn start(&self, node: &str) -> Result<(), DeployError>;
+    /// Replaces a node's container.
+    async fn recreate(&self, node: &str) -> Result<(), DeployError> {
+        Err(labrun_deploy::no_container(node))
+    }
+    /// What the engine says about a node's container.
+    async fn container_facts(&self, node: &str) -> Result<labrun_deploy::ContainerFacts, DeployError> {
+        Err(labrun_deploy::no_container(node))
+    }
     /// Why this kind of fault is not supported here, if so.
     fn lacks(&self, kind: FaultKind) -> Option<Text>;
     /// The processes of one group on a node.

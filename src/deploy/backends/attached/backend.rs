@@ -55,6 +55,9 @@ impl Backend for CommandBackend {
     }
 
     fn lacks(&self, kind: FaultKind) -> Option<Text> {
+        if kind == FaultKind::Recreate {
+            return self.deployment.rules_out(kind);
+        }
         let only_nodes = kind.is_of_network() || kind.is_of_postgres();
         only_nodes.then(|| {
             text!(

@@ -42,7 +42,7 @@ pub struct Client {
     pub neighbours: BTreeSet<String>,
 }
 
-struct Quiet;
+pub(super) struct Quiet;
 
 impl Progress for Quiet {
     fn stage(&self, _: &str) {}

@@ -6,6 +6,7 @@ pub mod client;
 mod context;
 mod create;
 mod error;
+mod facts;
 pub mod files;
 mod image;
 mod lifecycle;
@@ -33,6 +34,7 @@ use crate::{
 };
 pub use addresses::{check, choose, nodes, other_machine};
 pub use error::DockerError;
+pub use facts::ContainerFacts;
 pub use image::id as image_id;
 use labrun_engine::container::Container;
 use labrun_engine::{Address, Engine, EngineError};
@@ -130,6 +132,29 @@ impl Backend for Containers {
         Ok(self.container(node).await?.kill("SIGKILL").await?)
     }
 
+    async fn recreate(&self, node: &str) -> Result<(), DeployError> {
+        if let Some(why) = self.lacks(FaultKind::Recreate) {
+            return Err(DeployError::process(
+                text!("заменить контейнер {node}", "replace the container of {node}"),
+                why,
+            ));
+        }
+        self.stop(node).await?;
+        let (engine, name) = (self.engine().await?, name(self.deployment.known(node)?)?);
+        match self.deployment.copied_files(node) {
+            Some(kept) => engine.recreate(name, &kept).await?,
+            None => {
+                create::remove(engine, name).await?;
+                lifecycle::create_all(self, &client::Quiet).await?;
+            }
+        }
+        self.start(node).await
+    }
+
+    async fn container_facts(&self, node: &str) -> Result<ContainerFacts, DeployError> {
+        Ok(facts::read(self.engine().await?, name(self.deployment.known(node)?)?).await?)
+    }
+
     async fn freeze(&self, node: &str) -> Result<(), DeployError> {
         Ok(self.container(node).await?.pause().await?)
     }
@@ -139,7 +164,7 @@ impl Backend for Containers {
     }
 
     fn lacks(&self, kind: FaultKind) -> Option<Text> {
-        if let Some(why) = self.deployment.lacks_agent_for(kind) {
+        if let Some(why) = self.deployment.rules_out(kind) {
             return Some(why);
         }
         (kind == FaultKind::Slow).then(|| {

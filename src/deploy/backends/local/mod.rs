@@ -113,7 +113,7 @@ impl Backend for Local {
     }
 
     fn lacks(&self, kind: FaultKind) -> Option<Text> {
-        if let Some(why) = self.deployment.lacks_agent_for(kind) {
+        if let Some(why) = self.deployment.rules_out(kind) {
             return Some(why);
         }
         let lacks = kind.is_of_network() && !place_of(&self.deployment).is_ok_and(|placement| placement.own_network);

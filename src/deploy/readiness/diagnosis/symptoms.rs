@@ -25,6 +25,10 @@ pub async fn symptom(backend: &dyn Backend, node: &Node, views: &[ClusterView], 
     let name = &node.name;
     let is_expected_to_work = node.process != Process::Stopped && !concern.faulted.contains(name);
     let deployed = backend.deployment().node(name).filter(|_| is_expected_to_work)?;
+    // A service without ports may have done its work.
+    if node.process == Process::Exited(0) && node.layer == Layer::Service && deployed.service.named_ports().is_empty() {
+        return None;
+    }
     let (is_asked, is_project) =
         (concern.node.as_ref() == Some(name), backend.deployment().kind() == BackendKind::Attached);
     match node.layer {

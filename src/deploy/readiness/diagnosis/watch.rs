@@ -138,7 +138,8 @@ impl<'a> Watch<'a> {
                         || (*is_new && !has_other_services(self.deployment) && self.nodes.is_hopeless())
                 }
                 Awaited::Roles => {
-                    unchanged >= QUIET && self.nodes.nodes.iter().any(|it| self.nodes.seen().has_ended_for_good(it))
+                    let has_ended = self.nodes.nodes.iter().any(|it| self.nodes.seen().has_ended_for_good(it));
+                    (unchanged >= QUIET && has_ended) || (unchanged >= QUIET / 2 && self.is_refused_at_each_start())
                 }
                 Awaited::Failover(_) => self.cannot_fail_over(&concern),
             };
@@ -156,6 +157,21 @@ impl<'a> Watch<'a> {
             true => logged.or_else(|| self.views.iter().find_map(without_agents)),
             false => self.reported(concern).or(logged),
         }
+    }
+
+    /// Whether a node keeps ending with the same answer of another one, and no further service can change that answer.
+    fn is_refused_at_each_start(&self) -> bool {
+        let is_refused = |node: &Node| {
+            let found = self.nodes.seen().of_node(node).filter(|found| found.origin == Origin::Cluster);
+            matches!(node.process, Process::Restarted(4..))
+                && found.is_some_and(|it| it.error().is_some_and(|error| error.times >= 4))
+        };
+        let is_node = |name: &String| {
+            let mut nodes = self.deployment.plan.nodes.iter();
+            nodes.any(|node| node.compose_service.as_ref().unwrap_or(&node.name) == name)
+        };
+        let has_only_nodes = |file: Value| file["services"].as_object().is_none_or(|all| all.keys().all(is_node));
+        self.nodes.nodes.iter().any(is_refused) && yaml_files(self.deployment).all(has_only_nodes)
     }
 
     /// Whether the store works and the old lease is gone, but each remaining member keeps repeating a new error.

@@ -21,6 +21,8 @@ const UNTESTED: [&str; 4] = ["blkio_config", "cpu_quota", "cpuset", "cpu_count"]
 /// How the copy was made.
 #[derive(Debug, Default)]
 pub struct Differences {
+    /// The service and the path of each file that stands for a mount.
+    pub copied: Vec<(String, String)>,
     /// The services as the project has them.
     pub services: Map<String, Value>,
     /// The files that were copied instead of mounted. One that labrun has changed has no source.

@@ -134,6 +134,21 @@ pub fn isolate(resolved: &str, name: &str, inactive: &[&str]) -> Result<Isolated
     Ok(isolated)
 }
 
+/// The service and the path of each single file that is copied into a container. A folder is in a volume.
+pub fn copied_files(compose: &Value, files: &[Copied]) -> Vec<(String, String)> {
+    let single = files.iter().filter(|file| file.source.is_file());
+    let mut all = Vec::from_iter(single.map(|file| (file.service.clone(), file.target.clone())));
+    for (service, settings) in compose["services"].as_object().into_iter().flatten() {
+        for (kind, folder) in [("configs", "/"), ("secrets", "/run/secrets")] {
+            for given in settings[kind].as_array().into_iter().flatten() {
+                let target = Path::new(folder).join(given["target"].as_str().unwrap_or(source_name(given)));
+                all.push((service.clone(), target.display().to_string()));
+            }
+        }
+    }
+    all
+}
+
 /// Why the isolated project, which has one container for each service, would be another cluster.
 pub fn scaling_problem(project: &Project) -> Option<Text> {
     let mut nodes = project.services.iter().filter(|service| service.kind == Kind::Patroni && service.replicas > 0);

@@ -33,6 +33,7 @@ use std::time::Duration;
 
 use labrun_attach::{Attachment, check_labels, with_remedy};
 use labrun_compose::project::Project;
+use labrun_deploy::Placement;
 use labrun_deploy::disk::root_of;
 use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
@@ -43,6 +44,7 @@ use labrun_verify::{Cancel, Options};
 
 use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
 use crate::course::{Course, digest};
+use crate::intake::assemble::text_file;
 use build::Build;
 use differences::Differences;
 use failure::Failure;
@@ -136,6 +138,16 @@ impl Containers {
         self.data.as_deref()
     }
 
+    /// Where each service gets its image from, if Compose accepts the project.
+    pub async fn image_sources(&self, project: &Path) -> Option<Vec<String>> {
+        inputs::check(project).ok()?;
+        let profiles = labrun_compose::read(project).ok()?.project.profiles;
+        let resolved = self.program.resolved(project, &profiles).await.ok()?;
+        let services = isolate::isolate(&resolved, "project", &[]).ok()?.original;
+        let source = |service: &serde_json::Value| format!("{} {}", service["image"], service["build"]);
+        Some(services.values().map(source).collect())
+    }
+
     /// Runs the cluster.
     pub async fn run(&self, subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
         let ran = Box::pin(self.start_and_check(subject, course, cancel)).await;
@@ -162,10 +174,17 @@ impl Containers {
                 return Ran::Interrupted;
             }
         };
-        let attached = match started {
+        let mut attached = match started {
             Ok(attached) => attached,
             Err(failure) => return not_started(failure, subject, course, &services, &differences, caveats),
         };
+        if let Placement::Attached(placement) = &mut attached.deployment.placement {
+            placement.copy = Some(std::mem::take(&mut differences.copied));
+        }
+        for path in course.sql_files() {
+            attached.deployment.plan.project.retain(|file| file.path != path);
+            attached.deployment.plan.project.extend(text_file(subject.project, path));
+        }
         caveats.has_all_started = !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
         let found = attached.counterparts.clone();
         let (run, dir, notes) = match self.run_checks(subject, course, attached, &mut services, cancel).await {

@@ -40,7 +40,9 @@ impl<'a> Services<'a> {
     pub fn set_nodes(&mut self, found: &Counterparts) {
         let is_in_doubt = found.doubts.iter().any(|doubt| matches!(doubt, Doubt::Choice(_)));
         if self.watch.of_layer(Layer::Member).count() == 0 && !is_in_doubt {
-            let nodes = self.watch.nodes.iter_mut().filter(|node| found.nodes.iter().any(|it| it.service == node.name));
+            // A node without ports may end when its work is done.
+            let serves = |name: &str| found.nodes.iter().any(|it| it.service == name && !it.ports.is_empty());
+            let nodes = self.watch.nodes.iter_mut().filter(|node| serves(&node.name));
             nodes.for_each(|node| node.layer = Layer::Member);
         }
     }
@@ -80,7 +82,7 @@ impl<'a> Services<'a> {
 
     /// The failure of any service that has ended with an error, or repeats one.
     pub fn any_failure(&self) -> Option<Diagnosis> {
-        failures(&self.watch).map(|(_, found)| found).min_by_key(|found| found.origin)
+        failures(&self.watch).map(|(_, found)| found).min_by_key(|found| (found.ending.is_none(), found.origin))
     }
 
     /// Why the members or the store have ended, or these services fail.

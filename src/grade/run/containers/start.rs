@@ -44,6 +44,7 @@ impl Containers {
         }
         let Isolated { mut compose, builds, files, original } = isolated;
         (differences.services, differences.files) = (original, files.clone());
+        differences.copied = isolate::copied_files(&compose, &files);
         upload::allow_scripts(subject.root);
         let show = |line: &str| self.progress.output(line);
         let step = Step { limit: subject.limit, show: &show };

@@ -190,7 +190,7 @@ impl ServiceNode {
             && self.files.is_empty()
             && self.environment.is_empty()
             && self.volumes.is_empty());
-        !self.ports.is_empty() && !self.client && !is_described && !has_settings
+        !self.client && !is_described && !has_settings
     }
 
     /// The names that its program can have in a project: those of its command, its package and its image.

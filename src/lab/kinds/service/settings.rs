@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A node that runs any program. Commands, variables and files are templates that can use the addresses of all nodes.
-/// With only `ports`, it stands for a service of a student's project.
+/// With only `ports`, or without any setting, it stands for a service of a student's project.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceNode {

@@ -44,11 +44,21 @@ pub(super) async fn run(
         (SqlStage::Whole, (request, reply))
     };
     let caveat = reply.answer.as_ref().err().and_then(|failure| failure.caveat(step, &request.statement));
-    let unmet = unmet(step, asked, &reply.answer).map(Unmet::from);
+    let unmet = unmet(step, asked, &reply.answer).map(|words| match &step.file {
+        Some(file) => text!("{}: {words}", place(file, &request.statement, reply.remarks.position)).into(),
+        None => Unmet::from(words),
+    });
     if unmet.is_some() {
         reply.admitted(&request, env)?;
     }
     Ok(ActionResult { answer: None, caveat, observation: reply.observation(&request, stage, shows_notices), unmet })
+}
+
+/// The file, and the line of a character in it.
+fn place(file: &str, text: &str, position: Option<u32>) -> String {
+    let Some(position) = position else { return file.to_owned() };
+    let before = text.trim_end().chars().take((position as usize).saturating_sub(1));
+    format!("{file}:{}", before.filter(|c| *c == '\n').count() + 1)
 }
 
 /// The end of a statement, with the server's remarks.

@@ -26,13 +26,32 @@ pub(crate) struct Request {
     pub login: Login,
 }
 
+fn handed_in(path: &str, env: &StepEnv<'_>) -> Result<String, Trouble> {
+    match env.world.deployment().plan.project.iter().find(|file| file.path == path) {
+        Some(file) if file.content.trim().is_empty() => {
+            Err(Trouble::NotThere(text!("файл {path} пуст", "the file {path} is empty")))
+        }
+        Some(file) => Ok(file.content.clone()),
+        None => Err(Trouble::NotThere(text!(
+            "в работе нет текстового файла {path}",
+            "the submission has no text file {path}"
+        ))),
+    }
+}
+
 impl Request {
     /// From now on, the run hides the step's password.
     pub(super) async fn of(step: &SqlStep, env: &StepEnv<'_>) -> Result<Request, Trouble> {
         let context = env.context();
         let fill = |text: &Option<String>| text.as_ref().map(|text| expr::render(text, &context)).transpose();
         env.recorder.hide(step.secrets(&|text| expr::render(text, &context).unwrap_or_default()));
-        let statement = fill(&step.run)?.unwrap_or_default();
+        let statement = match &step.file {
+            Some(path) => handed_in(path, env)?,
+            None => fill(&step.run)?.unwrap_or_default(),
+        };
+        if step.run.is_some() && statement.trim().is_empty() {
+            return Err(Trouble::NoValue(text!("запрос пуст", "the statement is empty")));
+        }
         let mut login =
             Login { database: fill(&step.database)?, user: fill(&step.user)?, password: fill(&step.password)? };
         let (target, at) = target::resolve_session(&expr::render(&step.on, &context)?, env.world).await?;

@@ -122,6 +122,7 @@ pub(super) async fn send(
         let own = session.remarks();
         own.notices.into_iter().for_each(|(severity, message)| remarks.add(&severity, message));
         remarks.left_out += own.left_out;
+        remarks.position = own.position;
         // With several sessions, the count in the tag is that of all.
         remarks.tag = own.tag.filter(|_| step.sessions.is_none());
         let one = match Failure::of(answer, waited) {

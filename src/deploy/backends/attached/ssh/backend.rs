@@ -175,6 +175,7 @@ impl Backend for SshBackend {
     fn lacks(&self, kind: FaultKind) -> Option<Text> {
         match kind {
             FaultKind::Cut | FaultKind::Slow => Some(only_isolation()),
+            FaultKind::Recreate => self.deployment().rules_out(kind),
             FaultKind::Freeze => Some(text!("по ssh нельзя заморозить агент", "the agent cannot be frozen with ssh")),
             FaultKind::Isolate => {
                 self.shared_host().or_else(|| network::runs_on_a_node(self.deployment(), own_address_towards))

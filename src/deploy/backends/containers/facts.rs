@@ -1,0 +1,45 @@
+//! What the engine says about a node's container and its image.
+
+use bollard::models::{ContainerStateStatusEnum, HealthStatusEnum};
+use labrun_engine::{Engine, EngineError};
+use labrun_lab::text;
+
+/// The state of a container, and its image.
+#[derive(Debug, Clone, Default)]
+pub struct ContainerFacts {
+    /// The engine's word, such as `running`.
+    pub state: String,
+    /// The result of its health check, if it has one.
+    pub health: Option<String>,
+    /// Its exit code, if it has ended.
+    pub exit_code: Option<i64>,
+    /// How often the engine has restarted it.
+    pub restarts: i64,
+    /// The user with which it starts, as it is set.
+    pub user: String,
+    /// The user that its image sets.
+    pub image_user: String,
+    /// The size of its image.
+    pub image_bytes: i64,
+}
+
+pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineError> {
+    let found = engine.container(name).inspect().await?;
+    let image = engine.docker().inspect_image(found.image.as_deref().unwrap_or_default()).await;
+    let image = image.map_err(engine.failed(text!("проверить образ {name}", "inspect the image of {name}")))?;
+    let state = found.state.unwrap_or_default();
+    let health = state.health.and_then(|health| health.status);
+    let has_ended =
+        matches!(state.status, Some(ContainerStateStatusEnum::EXITED | ContainerStateStatusEnum::RESTARTING));
+    Ok(ContainerFacts {
+        state: state.status.map(|status| status.to_string()).unwrap_or_default(),
+        health: health
+            .filter(|it| !matches!(it, HealthStatusEnum::EMPTY | HealthStatusEnum::NONE))
+            .map(|it| it.to_string()),
+        exit_code: state.exit_code.filter(|_| has_ended),
+        restarts: found.restart_count.unwrap_or_default(),
+        user: found.config.and_then(|config| config.user).unwrap_or_default(),
+        image_user: image.config.and_then(|config| config.user).unwrap_or_default(),
+        image_bytes: image.size.unwrap_or_default(),
+    })
+}

@@ -1,0 +1,66 @@
+//! Reads a node's container: its service in the project's files, and what the engine says about it.
+
+use serde_json::{Value, json};
+
+use super::evidence::mentions;
+use super::{ActionResult, Attempt, StepEnv, Trouble, target};
+use crate::Observation;
+use labrun_compose::project::as_written;
+use labrun_lab::model::{ContainerStep, Step};
+use labrun_lab::{Text, expr, text};
+use labrun_record::Source;
+
+pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -> Attempt {
+    let target = target::resolve(&expr::render(&step.on, &env.context())?, env.world).await?;
+    let (node, plan) = (&target.node, &env.world.deployment().plan);
+    let facts = env.world.container_facts(node).await.map_err(|error| Trouble::Infra(Text::of(&error)))?;
+    let service = plan.nodes.iter().find(|it| it.name == *node).and_then(|it| it.compose_service.as_ref());
+    let node_of = |service: &str| {
+        let node = plan.nodes.iter().find(|it| it.compose_service.as_deref() == Some(service));
+        node.map_or(service, |node| &node.name).to_owned()
+    };
+    let Some(mut value) = as_written(&plan.project, service.unwrap_or(node), node_of) else {
+        return Err(Trouble::NoValue(text!(
+            "в файлах проекта нет сервиса для узла {node}",
+            "the project's files have no service for the node {node}"
+        )));
+    };
+    value["image"]["user"] = json!(user(&facts.image_user));
+    value["image"]["size_mb"] = json!((facts.image_bytes + 500_000) / 1_000_000);
+    for (name, observed) in [
+        ("node", json!(node)),
+        ("user", json!(user(&facts.user))),
+        ("state", json!(facts.state)),
+        ("health", json!(facts.health)),
+        ("exit_code", json!(facts.exit_code)),
+        ("restarts", json!(facts.restarts)),
+    ] {
+        value[name] = observed;
+    }
+    let source = Source::Step { action: "container".to_owned(), command: None };
+    let observation =
+        Observation { output: output(&value, whole), value, node: Some(target.node), role: target.role, source };
+    Ok(ActionResult { answer: None, caveat: None, unmet: None, observation })
+}
+
+fn user(setting: &str) -> &str {
+    match setting.split(':').next().unwrap_or_default() {
+        name if name.chars().all(|c| c == '0') => "root",
+        name => name,
+    }
+}
+
+/// The fields that the step reads.
+fn output(value: &Value, step: &Step) -> String {
+    let read = value.as_object().into_iter().flatten().filter(|(name, _)| *name == "service" || mentions(step, name));
+    Vec::from_iter(read.map(|(name, value)| format!("{name}: {value}"))).join("\n")
+}
+
+#[cfg(test)]
+#[test]
+fn root_has_one_name() {
+    assert_eq!(
+        ["", "0", "0:0", "root:staff", "1000:0", "app"].map(user),
+        ["root", "root", "root", "root", "1000", "app"]
+    );
+}

@@ -1,0 +1,170 @@
+//! The labs of the page "An application, or an SQL homework", and `labrun mutate --project`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::attached::project::{Project, with_base_images};
+use crate::attached::services::write;
+
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/projects/homework");
+const QUERY: &str = "SELECT city, sum(amount)\nFROM orders\nWHERE is_paid\nGROUP BY city\nORDER BY 2 DESC;\n";
+
+/// A folder with the lab `lab`.
+fn with_lab(from: &str) -> (Project, PathBuf) {
+    with_base_images();
+    let project = Project::new(None);
+    project.labrun(&["init", "lab", "--from", from]).ends(0);
+    let root = project.output().with_file_name("");
+    (project, root)
+}
+
+fn replace(file: &Path, old: &str, new: &str) {
+    let text = fs::read_to_string(file).unwrap();
+    assert!(text.contains(old), "{old}");
+    fs::write(file, text.replace(old, new)).unwrap();
+}
+
+fn copy_design(design: &str, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    let sources = [format!("{FOLDER}/{design}/."), format!("{FOLDER}/shell/notes.pl")];
+    assert!(sources.iter().all(|from| Command::new("cp").arg("-r").arg(from).arg(to).status().unwrap().success()));
+    fs::rename(to.join("dotenv"), to.join(".env")).unwrap();
+}
+
+/// Grades the folder `all`, and returns a function that gives the failed checks and the feedback of a final mark.
+fn graded(project: &Project, root: &Path) -> impl Fn(&str) -> (Value, Vec<String>, String) {
+    let output = project.labrun(&["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"]).all();
+    let marks = root.join("marks");
+    move |name| {
+        let read = |file: &str| fs::read_to_string(marks.join(name).join(file)).expect(&output);
+        let result: Value = serde_json::from_str(&read("result.json")).unwrap();
+        assert_eq!((&result["status"], &result["attention"]), (&json!("graded"), &json!([])), "{result:#}");
+        let failed = result["checks"].as_array().unwrap().iter().filter(|check| check["verdict"] != "pass");
+        let feedback = read("feedback.html");
+        assert!(!feedback.contains(marks.to_str().unwrap()) && !feedback.contains("Plum-4711"), "{feedback}");
+        (
+            result["points"]["reached"].clone(),
+            failed.map(|it| it["id"].as_str().unwrap().to_owned()).collect(),
+            feedback,
+        )
+    }
+}
+
+pub fn two_designs_get_all_points_and_each_flaw_loses_its_part() {
+    let (project, root) = with_lab("app-db");
+    let flaws = [
+        ("image", "Dockerfile", "USER nobody", "USER 0", "Dockerfile:3"),
+        ("schema", "compose.yaml", "service_completed_successfully", "service_started", "compose.yaml:24"),
+        (
+            "database",
+            "compose.yaml",
+            "    volumes:\n      - notes",
+            "    ports: ['5432:5432']\n    volumes:\n      - notes",
+            "compose.yaml:6",
+        ),
+        (
+            "password",
+            "compose.yaml",
+            "postgres\n      PGPASSWORD: ${DB_PASSWORD}",
+            "postgres\n      PGPASSWORD: Plum-4711-tree",
+            "compose.yaml:21",
+        ),
+        ("volume", "compose.yaml", "notes:/var/lib/postgresql/data", "notes:/data", "named volume"),
+    ];
+    for (part, file, old, new, _) in flaws {
+        copy_design("shell", &root.join("all").join(part));
+        replace(&root.join("all").join(part).join(file), old, new);
+    }
+    ["shell", "other"].into_iter().for_each(|design| copy_design(design, &root.join("all").join(design)));
+    let result = graded(&project, &root);
+    assert_eq!([result("shell").0, result("other").0], [6, 6]);
+    for (part, .., place) in flaws {
+        let (_, failed, feedback) = result(part);
+        assert!(failed == [part] && feedback.contains(place), "{part}: {failed:?} {feedback}");
+    }
+}
+
+pub fn a_class_hands_in_only_a_query() {
+    let (project, root) = with_lab("sql");
+    let cases = [
+        ("right", QUERY.to_owned(), 2, "right rows"),
+        ("wrong", QUERY.replace("WHERE is_paid", ""), 0, "140"),
+        ("syntax", QUERY.replace("GROUP BY", "GROUP"), 0, "solution.sql:4: "),
+        ("endless", "SELECT pg_sleep(999)".to_owned(), 0, "5 s"),
+        ("constant", "VALUES ('Omsk', 70), ('Perm', 50)".to_owned(), 1, "must compute"),
+    ];
+    cases.iter().for_each(|(name, query, ..)| write(&root.join("all").join(name), &[("solution.sql", query)]));
+    write(&root.join("all/right"), &[("schema.sql", "broken"), ("compose.yaml", "services: {db: {privileged: true}}")]);
+    write(&root.join("all/nothing"), &[("notes.txt", "later")]);
+    // «Да» in Windows-1251.
+    let (start, end) = QUERY.split_once("is_paid").unwrap();
+    let bytes =
+        [start.as_bytes(), b"is_paid AND ascii('\xc4\xe0') = 1044\r", end.replace('\n', "\r\n").as_bytes()].concat();
+    fs::create_dir(root.join("all/windows")).unwrap();
+    fs::write(root.join("all/windows/Solution.SQL"), bytes).unwrap();
+    let result = graded(&project, &root);
+    let others = [("nothing", 0, "lacks solution.sql"), ("windows", 2, "right rows")];
+    for (name, points, sentence) in
+        cases.map(|(name, _, points, sentence)| (name, points, sentence)).into_iter().chain(others)
+    {
+        let (reached, _, feedback) = result(name);
+        assert!(reached == points && feedback.contains(sentence), "{name}: {reached} {feedback}");
+    }
+}
+
+pub fn a_lab_brings_the_compose_file_for_a_dockerfile() {
+    let (project, root) = with_lab("app-db");
+    copy_design("shell", &root.join("lab/rest"));
+    replace(
+        &root.join("lab/lab.yaml"),
+        "topology:",
+        "submission: {files: [Dockerfile, notes.pl], project: rest}\ntopology:",
+    );
+    let refused = project.labrun(&["validate", "lab", "--lang", "en"]).all();
+    assert!(refused.contains("already has the file"), "{refused}");
+    for file in ["Dockerfile", "notes.pl"] {
+        let text = fs::read_to_string(root.join("lab/rest").join(file)).unwrap();
+        fs::remove_file(root.join("lab/rest").join(file)).unwrap();
+        write(&root.join("all/whole"), &[(file, &text)]);
+        write(&root.join("all").join(format!("only-{}", file.to_lowercase().replace('.', "-"))), &[(file, &text)]);
+    }
+    let result = graded(&project, &root);
+    assert_eq!(result("whole").0, 6);
+    for (name, missing) in [("only-dockerfile", "lacks notes.pl"), ("only-notes-pl", "lacks Dockerfile")] {
+        let (reached, _, feedback) = result(name);
+        assert!(reached == 0 && feedback.contains(missing), "{feedback}");
+    }
+}
+
+pub fn mutate_names_conditions_that_cannot_fail_and_continues() {
+    let (project, root) = with_lab("sql");
+    let planted = ["count >= 0", "'Omsk' not in columns", "rows | length == count"];
+    let last = "['Perm', 50]]\"";
+    replace(&root.join("lab/lab.yaml"), last, &format!("{last}, \"{}\"", planted.join("\", \"")));
+    write(&root.join("solution"), &[("solution.sql", &QUERY.replace("is_paid", "is_paid\nAND id > 0"))]);
+    let before = fs::read(root.join("solution/solution.sql")).unwrap();
+    let mutate = |more: &[&str]| {
+        project
+            .labrun(&[&["mutate", "lab", "--project", "solution", "--runs", "6", "--lang", "en"], more].concat())
+            .all()
+    };
+    let first = mutate(&[]);
+    let (kept, never_false) = first.split_once("These conditions were never false").expect(&first);
+    assert!(kept.contains("solution.sql:4: "), "{first}");
+    assert!(planted.iter().all(|it| never_false.contains(it)) && !never_false.contains("[['Omsk', 70]"), "{first}");
+    let runs = || {
+        fs::read_dir(project.output().join("mutate-lab/marks"))
+            .unwrap()
+            .flatten()
+            .filter_map(|it| fs::read_link(it.path().join("run")).ok())
+    };
+    let stored = std::collections::BTreeSet::from_iter(runs());
+    let second: Value = serde_json::from_str(&mutate(&["--json"])).unwrap();
+    assert_eq!((second["changes"].as_array().unwrap().len(), &second["conditions"]), (6, &json!(5)));
+    assert_eq!((stored, before), (runs().collect(), fs::read(root.join("solution/solution.sql")).unwrap()));
+    write(&root.join("solution"), &[("solution.sql", "SELECT 1")]);
+    assert!(mutate(&[]).contains("LR0914"));
+}
