@@ -15,8 +15,8 @@ const AROUND: usize = 2;
 /// The longest line that is shown, in characters.
 const LONGEST_LINE: usize = 160;
 
-/// The rule for what Compose itself rejects.
-const INVALID_KEY: &str = "compose-syntax";
+/// The rules for keys that Compose itself rejects.
+const INVALID_KEY: [&str; 2] = ["compose-syntax", "indentation-lost"];
 
 /// What the files show.
 #[derive(Debug, Default)]
@@ -44,7 +44,8 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
     let above = dir.strip_prefix(root).map_or(0, |below| below.components().count());
     let all = host::judge(&submission, above);
     let place = |found: &Diagnostic| Some((found.file.as_ref()?.name.clone(), found.labels.first()?.0.clone()));
-    let invalid = found.findings.iter().filter(|finding| finding.is_error() && finding.rule.name == INVALID_KEY);
+    let invalid =
+        found.findings.iter().filter(|finding| finding.is_error() && INVALID_KEY.contains(&finding.rule.name));
     let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic())));
     let is_access = |found: &&Diagnostic| place(found).is_none_or(|place| !invalid.contains(&place));
     let access = Vec::from_iter(all.iter().filter(is_access).map(mistake));
@@ -112,6 +113,14 @@ mod tests {
     fn a_key_that_compose_rejects_is_a_mistake_and_hides_no_access() {
         let cases = ["pors: [80]", "pors: [80], privileged: true", "runtime: other"];
         assert_eq!(cases.map(is_refused), [(false, true), (true, true), (true, false)]);
+    }
+
+    #[test]
+    fn a_service_without_its_indentation_is_a_mistake_too() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("compose.yaml"), "services:\nweb:\n    image: x\n").unwrap();
+        let found = examine(dir.path(), dir.path(), &Expected::default()).unwrap();
+        assert!(found.access.is_empty() && found.has_invalid_key, "{found:?}");
     }
 
     #[test]

@@ -199,7 +199,8 @@ mod tests {
             let loaded = load(&target.display().to_string()).expect(from);
             assert!(loaded.lab.file.name == "mine" && loaded.warnings.is_empty(), "{from}: {:?}", loaded.warnings);
             assert_eq!(target.join("broken").is_dir(), !SMALL.contains(&from));
-            assert!(from == "minimal" || !SMALL.contains(&from) || loaded.source_text.lines().count() <= 20);
+            let most = if ["cluster", "grading"].contains(&from) { 20 } else { 50 };
+            assert!(!SMALL.contains(&from) || loaded.source_text.lines().count() <= most, "{from}");
         }
         let error = init(&dir.path().join("other"), "minimall").expect_err("unknown");
         assert_eq!(error.help.as_ref().map(crate::Text::en), Some("did you mean `minimal`?"));

@@ -168,3 +168,10 @@ pub fn mutate_names_conditions_that_cannot_fail_and_continues() {
     write(&root.join("solution"), &[("solution.sql", "SELECT 1")]);
     assert!(mutate(&[]).contains("LR0914"));
 }
+
+pub fn mutate_changes_a_project_that_builds_its_image() {
+    let (project, root) = with_lab("app-db");
+    copy_design("shell", &root.join("solution"));
+    let output = project.labrun(&["mutate", "lab", "--project", "solution", "--runs", "2", "--lang", "en"]).all();
+    assert!(output.contains("of 2 changes lost points") && !output.contains("Plum"), "{output}");
+}

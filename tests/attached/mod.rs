@@ -29,7 +29,11 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 40] = [
+const LIVE: [Test; 41] = [
+    (
+        "homework::mutate_changes_a_project_that_builds_its_image",
+        homework::mutate_changes_a_project_that_builds_its_image,
+    ),
     (
         "homework::two_designs_get_all_points_and_each_flaw_loses_its_part",
         homework::two_designs_get_all_points_and_each_flaw_loses_its_part,

@@ -52,7 +52,12 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
     };
     for port in node.ports.iter().filter(|port| !candidate.labels.ports.contains_key(&port.name)) {
         let as_in_lab = candidate.published.iter().find(|(host, _)| Some(*host) == port.publish);
-        let number = match (as_in_lab, &free(usual(port, candidate), &chosen)[..]) {
+        // A client of the project would not reach the server either.
+        let leads_nowhere = |(host, own): &&(u16, u16)| numbers(port).any(|it| it == *host) && !open.contains(own);
+        let usual = free(usual(port, candidate), &chosen);
+        let is_unpublished = !usual.is_empty() && !usual.iter().any(is_published);
+        let as_in_lab = as_in_lab.or_else(|| candidate.published.iter().find(leads_nowhere).filter(|_| is_unpublished));
+        let number = match (as_in_lab, &usual[..]) {
             (Some((_, own)), others) => {
                 let mut rest = node.ports.iter().filter(|other| other.name != port.name).flat_map(numbers);
                 if others.iter().any(|other| other != own) || rest.any(|number| number == *own) {

@@ -53,6 +53,8 @@ fn ports_are_found_by_their_numbers_by_publishing_or_as_the_last_one() {
         (&[80, 443, 8080], &[], "a[8080, 443]?"),
         (&[80, 4430], &[], "a[80, 4430]"),
         (&[443], &[(80, 80)], "a[80, 443]…"),
+        (&[80, 443], &[(80, 81), (443, 443)], "a[81, 443]?…"),
+        (&[80, 443], &[(80, 80), (8080, 81)], "a[80, 443]"),
         (&[], &[], "a[8080, 8443]?…"),
     ] {
         assert_eq!(found(&site(), &[Candidate { published: published.to_vec(), ..runs("a", NGINX, open) }]), expected);

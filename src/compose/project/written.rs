@@ -209,7 +209,7 @@ mod tests {
     volumes: ['data:/data', '/cache']
   web:
     build: .
-    environment: [URL=postgres://postgres:SECOND@base/postgres]
+    environment: ['URL=postgres://postgres:SECOND@base/postgres']
     depends_on: {base: {condition: service_healthy}}
 ";
 

@@ -29,8 +29,8 @@ impl Outline {
         let at = |place: usize| tokens[place].1.start_offset as usize..tokens[place].1.end_offset as usize;
         let token = |place: usize| tokens.get(place).map(|(token, _)| token);
         let (mut outline, mut open) = (Outline::default(), Vec::new());
-        for place in 0..tokens.len() {
-            match (&tokens[place].0, token(place + 1), token(place + 2)) {
+        for (place, (first, _)) in tokens.iter().enumerate() {
+            match (first, token(place + 1), token(place + 2)) {
                 (Token::BlockStart, Some(Token::Ident("block")), Some(Token::Ident(name))) => {
                     outline.blocks.extend(open.is_empty().then(|| ((*name).to_owned(), at(place + 2))));
                     outline.all_blocks.push((*name).to_owned());

@@ -144,7 +144,9 @@ impl Containers {
         let profiles = labrun_compose::read(project).ok()?.project.profiles;
         let resolved = self.program.resolved(project, &profiles).await.ok()?;
         let services = isolate::isolate(&resolved, "project", &[]).ok()?.original;
-        let source = |service: &serde_json::Value| format!("{} {}", service["image"], service["build"]);
+        // Compose makes the path of a build absolute.
+        let folder = project.to_string_lossy();
+        let source = |it: &serde_json::Value| format!("{} {}", it["image"], it["build"]).replace(&*folder, ".");
         Some(services.values().map(source).collect())
     }
 

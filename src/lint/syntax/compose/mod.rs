@@ -1,6 +1,7 @@
 //! Checks the form of a compose file: its keys, the types of their values, and variables (Compose specification).
 //! Compose starts nothing if one of them is broken.
 
+mod indented;
 mod merged;
 pub(crate) mod values;
 
@@ -171,9 +172,23 @@ impl Rules<'_> {
         }
         self.keys(tree, TOP);
         let all = |section: &str| tree.get(section).map(Node::entries).unwrap_or_default();
-        for service in all("services") {
+        for (place, service) in all("services").iter().enumerate() {
+            let before = self.problems.len();
             if self.has_type(service, Type::Map) {
                 self.service(&service.value);
+            }
+            let moved = indented::key_as_service(service, all("services")[..place].last());
+            if let Some((reason, help)) = moved.filter(|_| self.problems.len() > before) {
+                self.problems.truncate(before);
+                self.report(&service.key_span, reason, help);
+            }
+            if let Some(dash) = indented::joined_item(&service.value, &self.file.text) {
+                let reason = text!("у этого элемента слишком большой отступ", "this item is indented too far");
+                let help = text!(
+                    "начните его в том же столбце, что и элемент выше",
+                    "start it in the same column as the item above"
+                );
+                self.report(&dash, reason, help);
             }
         }
         for (section, keys) in [("volumes", VOLUME), ("networks", NETWORK), ("secrets", SECRET), ("configs", SECRET)] {
