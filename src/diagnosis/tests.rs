@@ -54,6 +54,15 @@ fn the_log_of_a_healthy_start_has_no_cause() {
 }
 
 #[test]
+fn the_line_before_the_end_of_a_program_is_never_routine() {
+    let log =
+        "pg_basebackup: error: could not send replication command: ERROR:  replication slot \"b\" does not exist\n";
+    assert_eq!(of(&[node("a", Running, log)]).error(), None);
+    let ended = of(&[node("a", Exited(1), log)]);
+    assert!(ended.error().is_some() && ended.brief().get(Lang::En).contains("slot \"b\""), "{ended:#?}");
+}
+
+#[test]
 fn the_end_of_a_node_comes_before_the_errors_of_those_that_need_it() {
     let client = node("a", Restarted(3), "ERROR: Connection refused\n");
     assert_eq!(of(&[client.clone(), node("store", Exited(1), "")]).node.unwrap(), "store");

@@ -43,7 +43,7 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
         found.findings.iter().zip(components(&found.findings, &submission, expected)).map(of_finding).collect();
     let above = dir.strip_prefix(root).map_or(0, |below| below.components().count());
     let all = host::judge(&submission, above);
-    let place = |found: &Diagnostic| Some((found.file.as_ref()?.name.clone(), found.labels.first()?.0.clone()));
+    let place = |found: &Diagnostic| Some((found.file.as_ref()?.name.clone(), found.labels.first()?.0.start));
     let invalid =
         found.findings.iter().filter(|finding| finding.is_error() && INVALID_KEY.contains(&finding.rule.name));
     let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic())));

@@ -297,6 +297,10 @@ impl Exchange<'_> {
     fn explain(&self, error: Error, host: &str) -> ObserveError {
         let garbage = |why| ObserveError::Garbage { what: self.what.as_str().into(), why };
         match error {
+            // A forwarder without its server can close the connection before the request is sent.
+            Error::NotSent(_) if certificate::tls_error(cause(&error)).is_none() => {
+                self.unreachable(text!("сервер закрыл соединение", "the server closed the connection"))
+            }
             Error::Tls(_) | Error::NotSent(_) | Error::NoResponse(_) => {
                 self.unreachable(certificate::describe(cause(&error), host))
             }

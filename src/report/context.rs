@@ -1,6 +1,6 @@
 //! The values for templates: the run, arranged for a page. Values are plain (numbers, texts); filters format them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
@@ -8,11 +8,12 @@ use sha2::{Digest, Sha256};
 use super::by_hand::Commands;
 use super::commands;
 use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
+use super::names::{agents, programs, source_word};
 use super::siblings::{self, Sibling};
 use super::words::{Words, sign};
 use super::{key_figures, project_commands, roles, settings, shown};
-use labrun_lab::kinds::{KINDS, Layer};
-use labrun_lab::model::{AgentKind, Lang, Text};
+use labrun_lab::kinds::Layer;
+use labrun_lab::model::{Lang, Text};
 use labrun_lab::types::{Type, described, report};
 use labrun_record::run::QUESTIONS;
 use labrun_record::{CheckResult, Fact, Run, Source, StepResult, Verdict};
@@ -426,27 +427,6 @@ impl Layout<'_> {
     }
 }
 
-/// The agents that labrun has started. It does not know those of an attached cluster: both answer in the same way.
-pub(super) fn agents(run: &Run) -> BTreeSet<&'static str> {
-    let started = run.nodes.iter().filter(|_| run.backend != "attached");
-    let agents = started.filter_map(|node| match node.service {
-        Service::Postgres { agent: AgentKind::Labrun, .. } => Some("labrun-agent"),
-        Service::Postgres { agent: AgentKind::Patroni, .. } => Some("Patroni"),
-        _ => None,
-    });
-    agents.collect()
-}
-
-/// The programs with their versions, by the names that people know.
-fn programs(run: &Run) -> Vec<String> {
-    let name = |key: &str| match key {
-        "patroni protocol" if agents(run) == BTreeSet::from(["Patroni"]) => Some("Patroni"),
-        "patroni protocol" => Some("Patroni API"),
-        kind => KINDS.iter().find(|known| known.name == kind).map(|kind| kind.title),
-    };
-    run.versions.iter().map(|(key, version)| format!("{} {version}", name(key).unwrap_or(key))).collect()
-}
-
 /// The type of `w`.
 fn labels() -> Type {
     Type::map(Type::Text)
@@ -464,27 +444,6 @@ fn points((reached, of): (u32, u32)) -> Value {
 fn sum_points(checks: &[CheckResult]) -> (u32, u32) {
     let counted = checks.iter().filter(|check| check.verdict != Verdict::InfraError);
     counted.fold((0, 0), |(reached, of), check| (reached + check.points.0, of + check.points.1))
-}
-
-fn source_word<'s>(source: &'s Source, run: &Run) -> &'s str {
-    match source {
-        Source::Sql { .. } => "SQL",
-        Source::Http { .. } => "HTTP",
-        // Without access to the store, its keys are derived from the REST API.
-        Source::Dcs { .. } if run.nodes.iter().all(|node| node.service.dcs().is_none()) => "REST",
-        Source::Dcs { .. } | Source::Deletion { .. } => run.dcs_name(),
-        Source::Edit { .. } => "edit",
-        Source::Haproxy { .. } => "HAProxy",
-        Source::Cluster if run.has_postgres() => "cluster",
-        Source::Cluster => "status",
-        Source::Exec { .. } => "exec",
-        Source::Logs { .. } => "log",
-        Source::Fault { .. } => "fault",
-        Source::Operation { .. } => "REST",
-        Source::Tried { .. } => "experiment",
-        Source::Step { action, .. } => action,
-        Source::Workload { .. } => "workload",
-    }
 }
 
 fn language(path: &str) -> &'static str {

@@ -33,6 +33,7 @@ mod html;
 mod key_figures;
 pub mod live;
 mod markdown;
+mod names;
 pub mod outputs;
 pub mod pages;
 mod picture;

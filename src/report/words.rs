@@ -180,7 +180,7 @@ pub fn fill(text: &str, values: &[&str]) -> String {
 /// The agent of all nodes, if labrun has started it, or if the files of the project install it.
 fn agent_name(run: &Run) -> Option<&'static str> {
     let mentions = |word: &str| run.project.iter().any(|file| file.content.to_lowercase().contains(word));
-    match Vec::from_iter(super::context::agents(run))[..] {
+    match Vec::from_iter(super::names::agents(run))[..] {
         [only] => Some(only),
         [] if !run.is_plain() && mentions("patroni") && !mentions("labrun-agent") => Some("Patroni"),
         _ => None,

@@ -37,6 +37,10 @@ pub fn roles() {
     assert_eq!(passed("redis-sentinel").points, (10, 10));
 }
 
+pub fn recreate() {
+    passed(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verify/labs/recreate"));
+}
+
 pub fn upgrade() {
     let run = passed("major-upgrade");
     let majors: Vec<_> = run.versions["postgres"].split(", ").map(|version| &version[..2]).collect();

@@ -14,7 +14,8 @@ pub mod support;
 
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 14] = [
+const TESTS: [(&str, fn()); 15] = [
+    ("labs::a_recreated_container_keeps_only_its_volume", labs::recreate),
     ("labs::services_run_in_images_with_their_packages", labs::services),
     ("labs::certificates_and_edited_files_reach_the_containers", labs::tls),
     ("labs::both_kinds_of_major_upgrade_are_measured", labs::upgrade),

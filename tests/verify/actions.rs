@@ -163,4 +163,7 @@ fn a_request_gets_its_time_and_shows_the_headers_that_were_read() {
         "fail",
         "did not answer",
     );
+    let no_answer = "http: {on: web, path: /}, expect: [error is not none]";
+    lab.gives(&[no_answer], "fail", "error is not none");
+    lab.gives(&["fault: {do: kill, on: web}", no_answer], "pass", "");
 }

@@ -66,9 +66,17 @@ impl Meaning<'_> {
                 "шаг `sql` выполняет файл `{file}`, которого студенты не сдают",
                 "an `sql` step runs the file `{file}`, which students do not hand in"
             );
-            let key = if lab.submission.is_some() { "submission" } else { "parts" };
-            self.error(Code::UnknownName, message, self.key(&[key]))
-                .with_help(text!("добавьте его в `submission.files`", "add it to `submission.files`"));
+            let (key, help) = match lab.submission {
+                Some(_) => ("submission", text!("добавьте его в `submission.files`", "add it to `submission.files`")),
+                None => (
+                    "parts",
+                    text!(
+                        "для `file` нужен ключ `submission`; пример создаёт `labrun init --from sql`",
+                        "`file` needs the key `submission`; `labrun init --from sql` creates an example"
+                    ),
+                ),
+            };
+            self.error(Code::UnknownName, message, self.key(&[key])).with_help(help);
         }
     }
 }
