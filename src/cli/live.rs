@@ -8,8 +8,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use miette::Diagnostic;
 use serde_json::json;
 use tokio::net::TcpListener;
@@ -45,14 +45,18 @@ pub async fn run(globals: &Globals, address: SocketAddr) -> Result<u8, CliError>
     let token = Token::random().map_err(failed(localized!("создать токен", "create a token")))?;
     let settings = settings(&deployment, token.clone()).await?;
     let (sender, mut asked) = mpsc::channel(16);
+    let stop = stop::requested();
+    tokio::pin!(stop);
+    // The first poll installs the signal handlers. Without them, a signal would leave the link's file behind.
+    if (&mut stop).now_or_never().is_some() {
+        return Ok(exit::OK);
+    }
     let link = Link::new(&deployment.dir, &own_url(address, &token));
     tell(globals, address, &token)?;
     link.open();
     let (writing, wanted) = Writing::new();
     let mut serving = tokio::spawn(labrun_live::run(listener, deployment, settings, sender, wanted));
     let (writes, mut acting) = (&writing, FuturesUnordered::new());
-    let stop = stop::requested();
-    tokio::pin!(stop);
     loop {
         tokio::select! {
             () = &mut stop => break,

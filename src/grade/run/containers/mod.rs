@@ -145,7 +145,7 @@ impl Containers {
         let resolved = self.program.resolved(project, &profiles).await.ok()?;
         let services = isolate::isolate(&resolved, "project", &[]).ok()?.original;
         // Compose makes the path of a build absolute.
-        let folder = project.to_string_lossy();
+        let folder = project.components().as_path().to_string_lossy();
         let source = |it: &serde_json::Value| format!("{} {}", it["image"], it["build"]).replace(&*folder, ".");
         Some(services.values().map(source).collect())
     }
