@@ -84,9 +84,11 @@ impl Declared {
             let first = leaders.first().filter(|_| is_synchronous);
             member.never_leads.or_else(|| why_never_synchronous(member, first?, &members))
         };
+        // A synchronous leader that is alone, beside a node of another cluster, usually has a mistake in `scope`.
+        let lacks_standby = is_synchronous && members.len() == 1 && has_independent_node(lab);
         let declared = Declared {
             mode,
-            sync_standbys: least.max(usize::from(counts.iter().any(|count| *count > 0))),
+            sync_standbys: least.max(usize::from(lacks_standby || counts.iter().any(|count| *count > 0))),
             sync_standbys_after_failover: least,
             possible_sync_standbys: standbys().filter(|member| !member.nosync).count(),
             candidates: standbys().filter(|member| obstacle(member).is_none()).count(),
@@ -151,6 +153,18 @@ fn members(lab: &LabFile) -> Vec<Member> {
         }
     });
     members.collect()
+}
+
+/// Whether a node belongs to another cluster that is not a standby cluster.
+fn has_independent_node(lab: &LabFile) -> bool {
+    let topology = &lab.topology;
+    let first = clusters::clusters(topology).into_iter().next();
+    topology.postgres_nodes().any(|(_, node)| {
+        let (cluster, fragment) = (clusters::of_node(topology, node), settings::patroni(&topology.defaults, node));
+        !node.is_plain(topology)
+            && cluster != first
+            && at(&fragment, &["bootstrap", "dcs", "standby_cluster"]).is_none()
+    })
 }
 
 /// The tag of a node's settings that forbids it to lead. If both are set, `nofailover` decides.

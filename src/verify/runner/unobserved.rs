@@ -193,7 +193,9 @@ fn counts_a_count(seen: &ActionResult) -> bool {
 fn is_decided_by_line_break(step: &Step, result: &Value, passes: impl Fn(Value) -> bool) -> bool {
     let compares = |text: &str| {
         let text = text.replace(' ', "");
-        !text.contains("\\n") && ["stdout!=", "stdout==", "stdoutnotin", "stdoutin"].iter().any(|it| text.contains(it))
+        // An output that equals a captured one needs its line break, and rightly so.
+        let comparisons = ["stdout!=", "stdoutnotin", "stdout=='", "stdout==\"", "stdoutin["];
+        !text.contains("\\n") && comparisons.iter().any(|it| text.contains(it))
     };
     let line = result["stdout"].as_str().and_then(|text| text.strip_suffix('\n'));
     conditions(step).any(compares) && line.is_some_and(|line| !passes(with(result, "stdout", json!(line))))
@@ -338,6 +340,8 @@ mod tests {
         let exec = |script: &str| json!({"exec": {"on": "a", "argv": ["sh", "-c", script]}});
         let down = json!({"code": 0, "stdout": "down\n", "stderr": ""});
         assert_proves(exec("x"), (down, None), &["stdout != 'down'"], &["stdout != 'up'", "stdout == 'down\\n'"]);
+        let same = json!({"code": 0, "stdout": "down\n", "stderr": "down\n"});
+        assert_proves(exec("x"), (same, None), &[], &["stdout == stderr"]);
         let missing = json!({"code": 0, "stdout": "0\n", "stderr": "sh: 1: ss: not found\n"});
         assert_proves(exec("ss | wc -l"), (missing.clone(), None), &["stdout | trim == 0"], &[]);
         assert_proves(exec("ss || netstat | wc -l"), (missing, None), &[], &["stdout | trim == 0"]);

@@ -9,9 +9,10 @@ steps:
   - workload: {start: {name: visitors, http: {on: web, path: "/?token={{ vars.password }}", expect_body: 'release \d+'}, clients: 2}}
   - {http: {on: web, path: /}, within: 60s, require: [workload.visitors.http.acked >= 5]}
   - fault: {do: kill, on: web}
-  - {logs: {on: web}, within: 60s, require: [workload.visitors.http.rejected >= 10]}
+  - {logs: {on: web}, within: 60s, require: [workload.visitors.http.rejected >= 10], capture: {before: workload.visitors.http.acked}}
   - fault: {do: start, on: web}
-  - {http: {on: web, path: /}, within: 60s, expect: [workload.visitors.http.clients_back == 2]}
+  # `clients_back` alone also counts requests that were answered just before the signal arrived.
+  - {http: {on: web, path: /}, within: 60s, expect: [workload.visitors.http.clients_back == 2, workload.visitors.http.acked >= before + 10]}
   - id: stop
     workload: {stop: visitors}
     expect:
