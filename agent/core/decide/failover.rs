@@ -301,7 +301,9 @@ mod tests {
         view.wall = 1798761600 + 120;
         (view.pg.process, view.pg.server) = (Process::Down, None);
         assert_eq!(first(&view), Job::Start(StartAs::Primary).into(), "it has crashed");
-        view.learn_job_succeeded(&Job::Stop { mode: StopMode::Fast { checkpoint: true } }, NOW);
+        let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
+        view.learn_job_begins(&stop, NOW);
+        view.learn_job_succeeded(&stop, NOW);
         assert_eq!(first(&view), Write::ReleaseLeader.into());
     }
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{Action, ControlState, Decision, Server, Upstream, View, failover, health, shutdown};
+use super::{Action, ControlState, Decision, Server, StopMode, Upstream, View, failover, health, shutdown};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member};
 
@@ -111,6 +111,13 @@ pub(super) fn call_off(why: &str) -> Decision {
 
 pub const HOW_TO_FORCE: &str = "`labrun-agent ctl failover --candidate NAME` changes the leader regardless";
 
+/// Calls a switchover off if the stop is not its own: PostgreSQL has crashed, or was stopped for another reason or by an
+/// earlier run of the agent. Nobody has then seen what the consumers have confirmed.
+pub(super) fn foreign_stop(view: &View) -> Option<Decision> {
+    let is_foreign = matches!(view.facts.stop_mode, None | Some(StopMode::Fast { checkpoint: false }));
+    is_foreign.then(|| call_off("PostgreSQL has stopped without this agent's checks for a switchover"))
+}
+
 /// PostgreSQL has ended during a request. `None` if the lease may be released. A clean shutdown proves nothing, because
 /// PostgreSQL does not wait for a standby that has lost its connection, or that was silent for `wal_sender_timeout`.
 pub(super) fn after_stop(view: &View, cluster: &Cluster, now: Moment) -> Option<Decision> {
@@ -119,6 +126,9 @@ pub(super) fn after_stop(view: &View, cluster: &Cluster, now: Moment) -> Option<
         Preparation::Refused(_) => return refusal(view, cluster),
         Preparation::RunningSince(_) => return Some(call_off("PostgreSQL has ended before the checks had")),
         Preparation::NotBegun | Preparation::Done(_) => {}
+    }
+    if let Some(call_off) = foreign_stop(view) {
+        return Some(call_off);
     }
     let control = view.pg.control.as_ref().filter(|control| control.state == ControlState::ShutDown)?;
     let candidates: Vec<_> = failover::candidates(view, cluster, request.candidate.as_deref(), true).collect();

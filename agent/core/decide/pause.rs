@@ -50,7 +50,7 @@ fn foreign_data(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>) -> Opt
 /// Nothing is started, unless we have stopped it ourselves for a switchover or for a new copy.
 fn down(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>, now: Moment) -> Decision {
     if mine.is_some() {
-        if let Some(decision) = handover::after_stop(view, cluster, now).filter(|_| view.facts.handed_over) {
+        if let Some(decision) = handover::after_stop(view, cluster, now) {
             return decision;
         }
         let is_called_off = view.facts.handed_over && matches!(view.facts.preparation, Preparation::Refused(_));

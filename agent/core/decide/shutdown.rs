@@ -208,8 +208,9 @@ fn hand_over(view: &View, cluster: &Cluster, shutdown: &Shutdown, now: Moment) -
     let candidates: Vec<_> = failover::candidates(view, cluster, named, switchover).collect();
     let has = |position| candidates.iter().any(|member| has_received(view, member, position, shutdown.since));
     let must_lose_nothing = switchover && !view.stopping;
-    if let Some(refusal) = handover::refusal(view, cluster).filter(|_| must_lose_nothing) {
-        return Some(refusal);
+    let refusal = handover::refusal(view, cluster).or_else(|| handover::foreign_stop(view));
+    if must_lose_nothing && refusal.is_some() {
+        return refusal;
     }
     // A store that grants a shorter session than ttl is no reason to give commits up earlier.
     let longest_stall = patience(view).max(view.settings.ttl * 3 / 4) * PATIENCE_WITH_CANDIDATES;

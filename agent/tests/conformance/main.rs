@@ -296,6 +296,7 @@ scenarios! {
     preparation::sender_of_a_subscriber_times_out (labrun);
     preparation::subscriber_stalls_after_the_checks (labrun);
     preparation::commit_during_the_last_wait (labrun);
+    preparation::agent_is_killed_during_the_stop (labrun);
     preparation::slow_subscriber_on_a_socket (labrun);
     preparation::leader_ends_after_its_subscriber (labrun);
     preparation::only_one_candidate_shows_its_slot (labrun);

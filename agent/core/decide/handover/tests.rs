@@ -102,6 +102,21 @@ fn after_a_clean_shutdown_the_candidate_must_have_the_checkpoint() {
 }
 
 #[test]
+fn a_switchover_goes_on_only_after_its_own_stop() {
+    for (pause, state) in
+        [(false, ControlState::ShutDown), (false, ControlState::Unclean), (true, ControlState::ShutDown)]
+    {
+        let mut view = stopped(1);
+        answer(&mut view, POSITION + 120);
+        (view.settings.pause, view.pg.control.as_mut().unwrap().state) = (pause, state);
+        (view.facts.stop_mode, view.facts.handed_over) = (None, false);
+        assert!(matches!(first(&view), Action::CallOff(why) if why.contains("without this agent's checks")));
+        view.dcs.cluster.as_mut().unwrap().failover.as_mut().unwrap().value.leader = None;
+        assert!(wanted(&view).contains(&Write::ReleaseLeader.into()), "a manual failover is forced");
+    }
+}
+
+#[test]
 fn the_leader_does_not_stop_for_a_candidate_that_does_not_stream() {
     let mut view = requested(Some("pg1"), Some("pg3"));
     assert!(matches!(first(&view), Action::CallOff(why) if why.starts_with("no candidate streams")));

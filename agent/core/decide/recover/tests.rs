@@ -280,6 +280,7 @@ fn after_a_switchover_the_old_leader_waits_briefly_for_the_new_one() {
 #[test]
 fn a_leader_stopped_for_a_switchover_publishes_its_last_position_and_releases_the_lease() {
     let mut view = down(primary(), ControlState::ShutDown);
+    view.facts.stop_mode = Some(StopMode::Fast { checkpoint: true });
     let failover = Failover { leader: Some("pg1".into()), ..Default::default() };
     view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: failover, version: 0 });
     let peer = Peer { position: Some(Lsn(620)), may_lead: true, ..Peer::default() };

@@ -146,6 +146,15 @@ fn a_promotion_or_a_start_does_not_wait_for_a_shutdown_that_others_have_begun() 
 }
 
 #[test]
+fn a_switchover_is_called_off_if_the_agent_only_completes_the_stop() {
+    let mut view = switchover(ControlState::ShutDown, 1);
+    answer(&mut view, "pg2", CHECKPOINT + 120);
+    assert!(releases(&view));
+    view.facts.stop_mode = Some(StopMode::Fast { checkpoint: false });
+    assert!(matches!(first(&view), Action::CallOff(_)));
+}
+
+#[test]
 fn a_switchover_is_called_off_if_the_candidate_does_not_get_the_wal() {
     for (state, seconds) in [(ControlState::ShutDown, 26), (ControlState::Unclean, 26), (ControlState::ShutDown, 900)] {
         let mut view = switchover(state, seconds);

@@ -100,6 +100,28 @@ pub async fn commit_during_the_last_wait(stage: &Stage) {
     cluster.leads(0).await;
 }
 
+/// The next agent finds a clean shutdown and a candidate with all WAL, but not what the subscriber has confirmed.
+pub async fn agent_is_killed_during_the_stop(stage: &Stage) {
+    let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
+    let cluster = with_a_slot_at_risk(stage, json!({"wal_sender_timeout": "4s"}), hook).await;
+    let (leader, subscriber) = (&cluster[0], Subscriber::start(stage, &cluster, 0).await);
+    std::fs::write(leader.dir.join("hold"), "").unwrap();
+    request(&cluster, 0, 1).await;
+    leader.logs("the stop waits for the script before_stop", 1).await;
+    let lock = subscriber.block().await;
+    subscriber::publish(leader, 1, 100).await;
+    std::fs::remove_file(leader.dir.join("hold")).unwrap();
+    until("the shutdown begins", async || ensure(leader.value("select 1").await.is_err(), String::new)).await;
+    leader.kill_agent();
+    until("PostgreSQL has ended", async || ensure(leader.postmaster().is_none(), String::new)).await;
+    leader.start();
+    cluster.leads(0).await;
+    drop(lock);
+    subscriber.catches_up(leader).await;
+    until("the cluster is healthy", async || Mode::Asynchronous.is_healthy(&cluster).await).await;
+    switch_over(&cluster, 0, 1).await;
+}
+
 /// It needs longer for one transaction than a shutdown may stall, and clients write meanwhile.
 pub async fn slow_subscriber_on_a_socket(stage: &Stage) {
     let cluster = with_a_slot_at_risk(stage, json!({}), json!({})).await;
