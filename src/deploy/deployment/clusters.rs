@@ -143,7 +143,7 @@ impl Deployment {
         }
     }
 
-    /// In the copy of a graded project, the files of a node that stand for mounts.
+    /// In the copy of a graded project, the files that were copied into a node instead of being mounted.
     pub(crate) fn copied_files(&self, node: &str) -> Option<Vec<&str>> {
         let crate::Placement::Attached(placement) = &self.placement else { return None };
         let service = self.planned(node).and_then(|plan| plan.compose_service.as_deref()).unwrap_or(node);

@@ -165,8 +165,8 @@ pub struct AttachedPlacement {
     /// The logins and certificates of its servers, and the entry points of its clients.
     #[serde(default)]
     pub reach: reach::Reach,
-    /// If this is the copy of a graded project: the service and the path of each file that stands for a mount. It is not
-    /// stored, so no other command can take a cluster for a copy.
+    /// If this is the copy of a graded project: the service and the path of each file that is copied instead of mounted.
+    /// It is not stored, so no other command can take a cluster for a copy.
     #[serde(skip)]
     pub copy: Option<Vec<(String, String)>>,
 }

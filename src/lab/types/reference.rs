@@ -75,7 +75,7 @@ impl Page {
              the value of the last earlier check that captures `NAME`, and `given` has the parameters under `with`. `topology` is \
              what the lab describes, with the changes of earlier `configure` steps:\n",
         );
-        self.table("topology", &crate::declared::type_of());
+        self.table("topology.", &crate::declared::type_of());
         self.say("\n`workload.NAME.PATH` has these fields:\n");
         if let Type::Map(paths) = workload::counts(&[])
             && let Type::Map(counts) = &*paths

@@ -15,7 +15,7 @@ pub struct ContainerFacts {
     pub exit_code: Option<i64>,
     /// How often the engine has restarted it.
     pub restarts: i64,
-    /// The user with which it starts, as it is set.
+    /// The user with which it starts: a name or a number, possibly with a group.
     pub user: String,
     /// The user that its image sets.
     pub image_user: String,

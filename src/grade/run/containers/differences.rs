@@ -21,7 +21,7 @@ const UNTESTED: [&str; 4] = ["blkio_config", "cpu_quota", "cpuset", "cpu_count"]
 /// How the copy was made.
 #[derive(Debug, Default)]
 pub struct Differences {
-    /// The service and the path of each file that stands for a mount.
+    /// The service and the path of each file that is copied instead of mounted.
     pub copied: Vec<(String, String)>,
     /// The services as the project has them.
     pub services: Map<String, Value>,

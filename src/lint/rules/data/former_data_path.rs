@@ -20,12 +20,12 @@ pub(crate) const RULE: Rule = Rule {
     },
     example: Example {
         file: "compose.yaml",
-        wrong: "volumes: [/var/lib/postgresql/data]}",
-        right: "volumes: [/var/lib/postgresql]}",
+        wrong: "volumes: [/var/lib/postgresql/data]",
+        right: "volumes: [/var/lib/postgresql]",
         setup: &[(
             "compose.yaml",
             "  proxy:\n",
-            "  plain: {image: 'postgres:18', volumes: [/var/lib/postgresql]}\n  proxy:\n",
+            "  plain:\n    image: postgres:18\n    volumes: [/var/lib/postgresql]\n  proxy:\n",
         )],
     },
     check: |context| context.each_service(check),
