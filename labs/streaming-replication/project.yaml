@@ -9,10 +9,12 @@ topic: {ru: "Основной сервер и реплика в Docker Compose",
 goal:
   ru: >-
     Написать проект compose, который сам запускает основной сервер PostgreSQL и его реплику. Реплика должна быть готова заменить
-    основной сервер, а тот — сохранять данные после отказа и иметь настройки, нужные для pg_rewind.
+    основной сервер, а после этого сохранять свои данные при перезапуске. Основной сервер должен сохранять данные после отказа
+    и после замены своего контейнера, а также иметь настройки, нужные для pg_rewind.
   en: >-
     Write a compose project that starts a PostgreSQL primary and its standby by itself. The standby must be able to replace the
-    primary. The primary must keep its data after a failure, and have the settings that pg_rewind needs.
+    primary, and must then keep its data when it restarts. The primary must keep its data after a failure and when its container
+    is replaced, and have the settings that pg_rewind needs.
 
 topology:
   defaults:
@@ -109,7 +111,7 @@ parts:
   - id: promotion
     title: {ru: Переключение вручную, en: Failover by hand}
     needs: [standby]
-    points: 3
+    points: 2
     proves:
       ru: После отказа основного сервера повышенная реплика имеет его строку и принимает запись на новой линии времени.
       en: After the primary has failed, the promoted standby has its row, and accepts writes on a new timeline.
@@ -159,6 +161,60 @@ parts:
         within: 60s
         expect:
           - {holds: "rows == [[1, 'Anna']]", ru: в таблице есть строка 1 Anna, en: the table has the row 1 Anna}
+        credit: 50
         hint:
           ru: контейнер должен создавать данные только при первом запуске
           en: a container must create its data only at its first start
+      # Even a container without a volume keeps its files when it is killed.
+      - id: replace
+        title: {ru: Его контейнер заменён, en: Its container is replaced}
+        when: nodes[checks.standby.old].can_recreate
+        fault: {do: recreate, on: "{{ checks.standby.old }}"}
+      - id: ready
+        title: {ru: Новый контейнер отвечает, en: The new container answers}
+        when: nodes[checks.standby.old].can_recreate
+        sql: {on: "{{ checks.standby.old }}", run: SELECT 1}
+        within: 60s
+      - id: volume
+        title: {ru: Данные по-прежнему на месте, en: The data is still there}
+        when: nodes[checks.standby.old].can_recreate
+        sql: {on: "{{ checks.standby.old }}", run: "SELECT seat, guest FROM labrun_seats WHERE seat = 1"}
+        expect:
+          - {holds: "rows == [[1, 'Anna']]", ru: в таблице есть строка 1 Anna, en: the table has the row 1 Anna}
+        proves:
+          ru: Эта строка сохраняется и после замены контейнера.
+          en: That row is also there after the container has been replaced.
+        hint:
+          ru: >-
+            данные пропали при замене контейнера, значит, им нужен именованный том. В образе `postgres` его путь — именно
+            `/var/lib/postgresql/data`, а начиная с версии 18 — `/var/lib/postgresql`
+          en: >-
+            the data was lost when the container was replaced, so it needs a named volume. In the image `postgres`, its path is
+            exactly `/var/lib/postgresql/data`, or `/var/lib/postgresql` from version 18
+
+  # This comes last, because a standby's script may wait for the primary at every start.
+  - id: restart
+    title: {ru: Бывшая реплика перезапускается, en: The former standby restarts}
+    needs: [promotion]
+    points: 1
+    proves:
+      ru: Повышенная реплика снова запускается, и строка, которая есть только у неё, сохранилась.
+      en: The promoted standby starts again, and still has the row that only it has accepted.
+    steps:
+      - id: restart
+        title: {ru: Бывшая реплика перезапущена, en: The former standby is restarted}
+        fault: {do: restart, on: "{{ checks.standby.new }}"}
+        hint: &copy-once
+          ru: "запускайте pg_basebackup, только если в папке данных ещё нет файла `PG_VERSION`"
+          en: "run pg_basebackup only if the data directory has no file `PG_VERSION` yet"
+      - id: ready
+        title: {ru: Она отвечает, en: It answers}
+        sql: {on: "{{ checks.standby.new }}", run: SELECT 1}
+        within: 60s
+        hint: *copy-once
+      - id: rows
+        title: {ru: Её данные сохранились, en: It has kept its data}
+        sql: {on: "{{ checks.standby.new }}", run: "SELECT seat, guest FROM labrun_seats ORDER BY seat"}
+        expect:
+          - {holds: "rows == [[1, 'Anna'], [2, 'Emma']]", ru: в таблице строки 1 Anna и 2 Emma, en: the table has the rows 1 Anna and 2 Emma}
+        hint: *copy-once

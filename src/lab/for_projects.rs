@@ -27,6 +27,8 @@ mod tests {
         assert_eq!(for_projects("ha-postgres").unwrap(), "ha-postgres");
         let finished = crate::load(&for_projects("streaming-replication").unwrap()).unwrap();
         assert!(finished.warnings.is_empty() && !finished.checks.contains_key("create-standby"));
+        // `verify --attach` refuses a lab that needs `recreate`.
+        assert!(finished.lab.faults().all(|kind| kind != crate::model::FaultKind::Recreate));
         assert_eq!(for_projects(&finished.source).unwrap(), finished.source);
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("lab.yaml"), "lab: labrun/v1\nfor_projects: other.yaml\n").unwrap();

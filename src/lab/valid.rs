@@ -92,11 +92,11 @@ pub struct Check {
 }
 
 impl Lab {
-    /// The kinds of faults that its checks can inject.
+    /// The kinds of faults that a deployment must support for its checks.
     pub fn faults(&self) -> impl Iterator<Item = FaultKind> {
         let checks = self.parts.iter().flat_map(|part| &part.checks);
         let steps = checks.flat_map(|check| check.check.steps.iter().chain(&check.check.finally));
-        steps.flat_map(|step| match &step.action {
+        steps.filter(|step| !step.is_optional_fault()).flat_map(|step| match &step.action {
             StepAction::Fault(fault) => vec![fault.kind],
             StepAction::Chaos(chaos) => chaos.faults().into_iter().flatten().map(|(kind, _)| kind).collect(),
             _ => Vec::new(),

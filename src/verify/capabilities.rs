@@ -37,7 +37,7 @@ fn actions(loaded: &Loaded, deployment: &Deployment, view: &ClusterView) -> Vec<
     let checks = loaded.lab.parts.iter().flat_map(|part| &part.checks);
     let steps = checks.flat_map(|check| {
         let steps = check.check.steps.iter().chain(&check.check.finally);
-        steps.map(move |step| (check, &step.action))
+        steps.filter(|step| !step.is_optional_fault()).map(move |step| (check, &step.action))
     });
     let mut actions = Vec::new();
     for (check, action) in steps {

@@ -87,6 +87,21 @@ pub fn two_designs_get_all_points_and_each_flaw_loses_its_part() {
     }
 }
 
+/// This project would lose its data in a new container.
+pub fn an_attached_project_keeps_its_containers() {
+    let mut project = Project::new(None);
+    let source = Path::new(FOLDER).join("../assignments/streaming-replication/parent-folder");
+    for (from, to) in [("compose.yaml", "docker-compose.yml"), ("pg_hba.conf", "pg_hba.conf")] {
+        fs::copy(source.join(from), project.folder().join(to)).unwrap();
+    }
+    project.up().ends(0);
+    let containers = project.compose(&["ps", "-q"]).out;
+    let verified = project.labrun(&["verify", "streaming-replication", "--attach", &project.source(), "--lang", "en"]);
+    let verified = verified.ends(0).all();
+    assert!(verified.contains("The former standby restarts") && !verified.contains("replaced"), "{verified}");
+    assert_eq!(project.compose(&["ps", "-q"]).out, containers);
+}
+
 pub fn a_class_hands_in_only_a_query() {
     let (project, root) = with_lab("sql");
     let cases = [

@@ -29,7 +29,7 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 41] = [
+const LIVE: [Test; 42] = [
     (
         "homework::mutate_changes_a_project_that_builds_its_image",
         homework::mutate_changes_a_project_that_builds_its_image,
@@ -38,6 +38,7 @@ const LIVE: [Test; 41] = [
         "homework::two_designs_get_all_points_and_each_flaw_loses_its_part",
         homework::two_designs_get_all_points_and_each_flaw_loses_its_part,
     ),
+    ("homework::an_attached_project_keeps_its_containers", homework::an_attached_project_keeps_its_containers),
     ("homework::a_class_hands_in_only_a_query", homework::a_class_hands_in_only_a_query),
     (
         "homework::a_lab_brings_the_compose_file_for_a_dockerfile",

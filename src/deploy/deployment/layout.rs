@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::start::certificates;
 use crate::{Deployment, NodeLocation};
+use labrun_lab::model::FaultKind;
 use labrun_topology::NodePlan;
 
 impl Deployment {
@@ -37,6 +38,7 @@ impl Deployment {
             "bin_dir": config["postgresql"]["bin_dir"],
             "new_bin_dir": self.plan.new_bin_dir,
             "certificates": certificates::are_for(&self.plan, node).then_some(certificates),
+            "can_recreate": self.rules_out(FaultKind::Recreate).is_none(),
         })
     }
 }

@@ -158,8 +158,12 @@ mod tests {
 
     #[test]
     fn only_the_copy_of_a_project_can_be_recreated_and_only_by_the_process_that_made_it() {
-        let mut deployment = crate::testing::deployment();
-        let refuses = |it: &crate::Deployment| it.backend().lacks(labrun_lab::model::FaultKind::Recreate).is_some();
+        let mut deployment = crate::testing::with_second_cluster();
+        let refuses = |it: &crate::Deployment| {
+            let refuses = it.backend().lacks(labrun_lab::model::FaultKind::Recreate).is_some();
+            assert_eq!(it.layout()[&it.plan.nodes[0].name]["can_recreate"], !refuses);
+            refuses
+        };
         assert!(refuses(&deployment));
         deployment.placement = Placement::Attached(Box::new(crate::AttachedPlacement {
             source: String::new(),

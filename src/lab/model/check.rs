@@ -164,6 +164,12 @@ impl Step {
         whole
     }
 
+    /// Whether it is a `recreate` that asks first if that is allowed. Its lab can then also run where it is not.
+    pub fn is_optional_fault(&self) -> bool {
+        let is_recreate = matches!(&self.action, StepAction::Fault(fault) if fault.kind == super::FaultKind::Recreate);
+        is_recreate && self.when.as_ref().is_some_and(|when| when.contains("can_recreate"))
+    }
+
     /// The `when` of each of its conditions that has one, with its path from the step.
     pub fn condition_whens(&self) -> impl Iterator<Item = (Vec<String>, &str)> {
         let mut whens = Vec::new();

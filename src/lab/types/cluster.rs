@@ -64,6 +64,7 @@ pub fn nodes() -> Type {
         or_none("bin_dir", Type::Text, "the folder of the PostgreSQL programs with which it was deployed"),
         or_none("new_bin_dir", Type::Text, "the same for the new version, in a lab with `upgrade`"),
         or_none("certificates", Type::Text, "the folder of its certificates, in a lab with `certificates`"),
+        field("can_recreate", Type::Bool, "whether the fault `recreate` is possible and allowed"),
     ]))
 }
 

@@ -195,6 +195,7 @@ impl<'r> Nodes<'r> {
                 "bin_dir": settings["bin_dir"],
                 "new_bin_dir": upgrade.map(|upgrade| format!("/usr/lib/postgresql/{}/bin", upgrade.to)),
                 "certificates": self.certificates_parent(&node.name).map(|parent| format!("{parent}/certificates")),
+                "can_recreate": true,
             });
             (node.name.clone(), layout)
         });
