@@ -67,7 +67,8 @@ pub fn a_button_stops_the_leader(program: &Path) -> Result<(), String> {
     // On a busy machine, either node can be the first leader.
     let old = browser.value(LEADER).as_str().unwrap_or_default().to_owned();
     let new = if old == "pg-master" { "pg-slave" } else { "pg-master" };
-    assert_eq!(browser.value("location.hash"), "", "a projector would show the token");
+    // A projector would show the token. The leader can be on the page before the script that removes it has run.
+    browser.until("location.hash === ''");
     browser.click("Stop the leader");
     browser.until(&format!("{LEADER} === '{new}'"));
     browser.until(&format!("document.getElementById('result').textContent === 'Injected: stop {old}'"));
