@@ -33,7 +33,7 @@ pub enum Effect {
     /// Observe PostgreSQL by SQL, for at most `limit`. `Event::Observed`, with `asked`.
     Observe { asked: Moment, limit: Duration },
     /// Read the state of the data directory. `Event::Inspected`.
-    Inspect,
+    Inspect { finds_last_commit: bool },
     /// Send this order to the guard process, unless it already has it.
     Guard { permit: Permit, postmaster: Option<i32> },
     /// End the guards of former agents as soon as our own guard has confirmed its last order.

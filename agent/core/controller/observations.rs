@@ -41,7 +41,7 @@ impl<R: Rules> Controller<R> {
         }
         if self.need.inspection && !self.busy.inspecting {
             (self.need.inspection, self.busy.inspecting) = (false, true);
-            self.effects.push(Effect::Inspect);
+            self.effects.push(Effect::Inspect { finds_last_commit: decide::needs_last_commit(&self.view) });
         }
     }
 

@@ -304,7 +304,10 @@ mod tests {
         let stop = Job::Stop { mode: StopMode::Fast { checkpoint: true } };
         view.learn_job_begins(&stop, NOW);
         view.learn_job_succeeded(&stop, NOW);
-        assert_eq!(first(&view), Write::ReleaseLeader.into());
+        let checkpoint = Lsn(POSITION);
+        view.pg.control = Some(Control { state: ControlState::ShutDown, checkpoint, ..Control::default() });
+        answer(&mut view, Peer { position: Some(Lsn(POSITION + 120)), ..Peer::default() });
+        assert!(wanted(&view).contains(&Write::ReleaseLeader.into()));
     }
 
     #[test]

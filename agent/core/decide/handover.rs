@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{Action, ControlState, Decision, Server, StopMode, Upstream, View, failover, health, shutdown};
+use super::{Action, ControlState, Decision, Process, Server, StopMode, Upstream, View, failover, health, shutdown};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member};
 
@@ -13,6 +13,7 @@ use crate::cluster::{Cluster, Lsn, Member};
 const PREPARATION: u32 = 3;
 /// How often a leader that has stopped asks the candidates. The cluster has no writes meanwhile.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
+const PLANNED: StopMode = StopMode::Fast { checkpoint: true };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Occasion {
@@ -111,11 +112,18 @@ pub(super) fn call_off(why: &str) -> Decision {
 
 pub const HOW_TO_FORCE: &str = "`labrun-agent ctl failover --candidate NAME` changes the leader regardless";
 
-/// Calls a switchover off if the stop is not its own: PostgreSQL has crashed, or was stopped for another reason or by an
-/// earlier run of the agent. Nobody has then seen what the consumers have confirmed.
+/// Calls a switchover off if the stop is not its own: PostgreSQL has crashed or hung, or was stopped for another reason or
+/// by an earlier run of the agent. Nobody has then seen what the consumers have confirmed.
 pub(super) fn foreign_stop(view: &View) -> Option<Decision> {
-    let is_foreign = matches!(view.facts.stop_mode, None | Some(StopMode::Fast { checkpoint: false }));
+    let is_foreign = view.facts.stop_mode != Some(PLANNED);
     is_foreign.then(|| call_off("PostgreSQL has stopped without this agent's checks for a switchover"))
+}
+
+/// Whether [`after_stop`] needs the last commit, should the shutdown not have been clean. Reading the WAL takes time, so a
+/// failover does without it.
+pub fn needs_last_commit(view: &View) -> bool {
+    let is_switchover = view.dcs.cluster.as_ref().and_then(Cluster::failover).is_some_and(|it| it.leader.is_some());
+    is_switchover && view.pg.process == Process::Down && view.facts.stop_mode == Some(PLANNED) && !view.stopping
 }
 
 /// PostgreSQL has ended during a request. `None` if the lease may be released. A clean shutdown proves nothing, because
@@ -130,9 +138,16 @@ pub(super) fn after_stop(view: &View, cluster: &Cluster, now: Moment) -> Option<
     if let Some(call_off) = foreign_stop(view) {
         return Some(call_off);
     }
-    let control = view.pg.control.as_ref().filter(|control| control.state == ControlState::ShutDown)?;
+    let end = match view.pg.control.as_ref().map(|control| (control.state, control)) {
+        Some((ControlState::ShutDown, control)) => Some(Lsn(control.checkpoint.0 + 1)),
+        Some((ControlState::Unclean, control)) => control.last_commit,
+        // The leader of a standby cluster has no commits of its own.
+        Some((ControlState::ShutDownInRecovery | ControlState::InArchiveRecovery, _)) => return None,
+        Some((ControlState::Unknown, _)) | None => None,
+    };
+    let Some(end) = end else { return Some(call_off("PostgreSQL has stopped, and its last commit cannot be read")) };
     let candidates: Vec<_> = failover::candidates(view, cluster, request.candidate.as_deref(), true).collect();
-    let (end, requested) = (Lsn(control.checkpoint.0 + 1), view.facts.failover_changed);
+    let requested = view.facts.failover_changed;
     if candidates.iter().any(|member| shutdown::has_received(view, member, end, requested)) {
         return None;
     }

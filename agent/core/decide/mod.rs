@@ -36,7 +36,7 @@ use std::time::Duration;
 
 pub use action::{ANY_VERSION, Action, Chore, Decision, Job, LogicalSlot, StartAs, StopMode, Write};
 pub use bootstrap::others_may_bootstrap;
-pub use handover::{HOW_TO_FORCE, Handover, Occasion, Preparation, Successor};
+pub use handover::{HOW_TO_FORCE, Handover, Occasion, Preparation, Successor, needs_last_commit};
 pub use identity::{Identity, Responder};
 pub use lease::{Permit, Standing, Term, margin_of as margin};
 pub use loss::{KnownConfig, Loss};

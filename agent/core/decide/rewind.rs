@@ -93,6 +93,7 @@ mod tests {
             checkpoint: position,
             min_recovery: position,
             min_recovery_timeline: timeline,
+            last_commit: None,
             backup_label: false,
         }
     }

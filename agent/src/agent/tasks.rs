@@ -8,7 +8,7 @@ use crate::api::peers;
 use crate::clock::Moment;
 use crate::controller::{Event, Inspection};
 use crate::dcs::Written;
-use crate::decide::{Action, Chore, Upstream, Write};
+use crate::decide::{Action, Chore, ControlState, Upstream, Write};
 use crate::postgres::presence::{self, Presence};
 use crate::postgres::{self, activity, conf, datadir, observe, pending, timeline};
 
@@ -97,9 +97,21 @@ impl Agent {
         });
     }
 
-    pub(super) fn inspect(&self) {
+    pub(super) fn inspect(&self, finds_last_commit: bool) {
         let config = self.controller.config().clone();
-        self.report(async move { Event::Inspected(inspection(&config).await) });
+        self.report(async move {
+            let mut inspection = inspection(&config).await;
+            if let Some((control, _)) = &mut inspection.control
+                && finds_last_commit
+                && control.state == ControlState::Unclean
+            {
+                match crate::postgres::last_commit::find(&config.data_dir, control.checkpoint).await {
+                    Ok(end) => control.last_commit = Some(end),
+                    Err(error) => tracing::warn!("{error}"),
+                }
+            }
+            Event::Inspected(inspection)
+        });
     }
 
     pub(super) fn chore(&self, chore: Chore, postmaster: i32) {

@@ -14,11 +14,11 @@ use super::{Error, off_the_loop};
 use crate::cluster::{History, Lsn};
 
 /// `XLOG_BLCKSZ`, and the sizes of the page headers: of a normal page and of the first page in a segment.
-const PAGE: u64 = 8192;
-const HEADER: u64 = 24;
-const LONG_HEADER: u64 = 40;
+pub(super) const PAGE: u64 = 8192;
+pub(super) const HEADER: u64 = 24;
+pub(super) const LONG_HEADER: u64 = 40;
 /// `SizeOfXLogRecord`, the minimum length of a record.
-const RECORD: u32 = 24;
+pub(super) const RECORD: u32 = 24;
 
 /// A part of a timeline's WAL on this node.
 #[derive(Debug, PartialEq, Eq)]
@@ -115,7 +115,7 @@ fn is_page_of(page: &[u8], timeline: u32, begins: u64) -> bool {
 }
 
 /// The size of the segments, which is the same for all. Their file names have 24 hexadecimal digits.
-fn segment_size(wal: &Path) -> Option<u64> {
+pub(super) fn segment_size(wal: &Path) -> Option<u64> {
     let is_segment = |path: &PathBuf| {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         name.len() == 24 && name.chars().all(|c| c.is_ascii_hexdigit())

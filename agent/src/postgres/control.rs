@@ -66,6 +66,7 @@ fn parse(text: &str) -> Option<Read> {
             min_recovery: lsn("Minimum recovery ending location"),
             min_recovery_timeline: number("Min recovery ending loc's timeline").unwrap_or(0) as u32,
             backup_label: false,
+            last_commit: None,
         },
         is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),

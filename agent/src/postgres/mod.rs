@@ -29,6 +29,7 @@ pub mod free_timeline;
 pub mod initdb;
 pub mod inquiry;
 mod kept;
+pub mod last_commit;
 pub mod login;
 mod marks;
 mod missed_switch;

@@ -297,6 +297,7 @@ scenarios! {
     preparation::subscriber_stalls_after_the_checks (labrun);
     preparation::commit_during_the_last_wait (labrun);
     preparation::agent_is_killed_during_the_stop (labrun);
+    preparation::crash_during_the_shutdown (labrun);
     preparation::slow_subscriber_on_a_socket (labrun);
     preparation::leader_ends_after_its_subscriber (labrun);
     preparation::only_one_candidate_shows_its_slot (labrun);

@@ -102,6 +102,41 @@ fn after_a_clean_shutdown_the_candidate_must_have_the_checkpoint() {
 }
 
 #[test]
+fn after_an_unclean_shutdown_the_candidate_must_have_the_last_commit() {
+    let crashed = |seconds_ago, last_commit: Option<u64>| {
+        let mut view = stopped(seconds_ago);
+        let control = view.pg.control.as_mut().unwrap();
+        (control.state, control.last_commit) = (ControlState::Unclean, last_commit.map(Lsn));
+        view
+    };
+    assert!(wanted(&crashed(1, Some(POSITION))).contains(&Write::ReleaseLeader.into()));
+    assert_eq!(wanted(&crashed(1, Some(POSITION + 1))), []);
+    assert!(matches!(first(&crashed(3, Some(POSITION + 1))), Action::CallOff(why) if why.contains("the last WAL")));
+    let mut unknown = crashed(1, None);
+    assert!(matches!(first(&unknown), Action::CallOff(why) if why.contains("cannot be read")));
+    unknown.pg.control = None;
+    assert!(matches!(first(&unknown), Action::CallOff(why) if why.contains("cannot be read")));
+}
+
+#[test]
+fn only_a_switchover_waits_until_the_wal_is_read() {
+    let mut view = stopped(1);
+    assert!(needs_last_commit(&view) && !needs_last_commit(&requested(Some("pg1"), None)));
+    view.dcs.cluster.as_mut().unwrap().failover.as_mut().unwrap().value.leader = None;
+    assert!(!needs_last_commit(&view));
+}
+
+#[test]
+fn a_leader_that_hangs_during_a_switchover_calls_it_off_and_then_fails_over() {
+    let mut view = stopped(1);
+    answer(&mut view, POSITION + 120);
+    (view.facts.stop_mode, view.pg.crashed) = (Some(StopMode::Kill), true);
+    assert!(matches!(first(&view), Action::CallOff(_)));
+    view.dcs.cluster.as_mut().unwrap().failover = None;
+    assert!(wanted(&view).contains(&Write::ReleaseLeader.into()));
+}
+
+#[test]
 fn a_switchover_goes_on_only_after_its_own_stop() {
     for (pause, state) in
         [(false, ControlState::ShutDown), (false, ControlState::Unclean), (true, ControlState::ShutDown)]

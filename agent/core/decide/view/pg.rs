@@ -263,6 +263,8 @@ pub struct Control {
     pub min_recovery_timeline: u32,
     /// There is a backup_label: a copy, or the result of pg_rewind, that has not been started yet.
     pub backup_label: bool,
+    /// Where the last commit of a primary ends that was not stopped cleanly. It is only read for a handover.
+    pub last_commit: Option<Lsn>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

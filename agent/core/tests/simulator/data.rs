@@ -117,6 +117,7 @@ impl Data {
             min_recovery: wal.end(point),
             min_recovery_timeline: wal.timeline(point),
             backup_label: self.backup_label,
+            last_commit: None,
         })
     }
 

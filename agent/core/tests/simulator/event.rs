@@ -112,7 +112,9 @@ pub enum Event {
     },
     /// The observation has no answer yet, but PostgreSQL writes WAL.
     SignOfLife,
-    Inspected,
+    Inspected {
+        finds_last_commit: bool,
+    },
     JobStep {
         number: u64,
     },

@@ -36,8 +36,14 @@ impl World {
                 self.end_observation(node, asked, silence);
             }
             Event::SignOfLife => self.inform(node, controller::Event::SignOfLife),
-            Event::Inspected => {
+            Event::Inspected { finds_last_commit } => {
                 let mut inspection = self.inspect(node);
+                if let Some((control, _)) = inspection.control.as_mut().filter(|_| finds_last_commit) {
+                    control.last_commit = match self.plan.mutation {
+                        Some(Mutation::HandsOverAfterACrash) => Some(control.checkpoint),
+                        _ => Some(self.wal.end(self.nodes[node].data.tip)),
+                    };
+                }
                 if self.plan.mutation == Some(Mutation::NeverNoticesARepair)
                     && let Some(view) = self.nodes[node].agent.as_ref().map(|agent| agent.view())
                     && matches!(view.pg.data, DataDir::Damaged { .. })

@@ -4,6 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use super::modes::Mode;
@@ -186,6 +187,43 @@ pub async fn sender_of_the_candidate_times_out(stage: &Stage) {
     assert!(tokio::join!(is_refused(&cluster), stall).0.contains("no candidate has received the last WAL"));
     cluster.leads(0).await;
     assert_eq!(cluster[0].value("select n from last").await.unwrap(), "1");
+}
+
+/// There is no shutdown checkpoint. The leader returns if the candidate lacks a commit, and otherwise hands over.
+pub async fn crash_during_the_shutdown(stage: &Stage) {
+    let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
+    let cluster = stage.cluster(2).with(hook).started().await;
+    let leader = &cluster[0];
+    for (round, is_sent) in [(1, false), (2, true)] {
+        until("the cluster is healthy", async || Mode::Asynchronous.is_healthy(&cluster).await).await;
+        std::fs::write(leader.dir.join("hold"), "").unwrap();
+        let crash = async {
+            leader.logs("the stop waits for the script before_stop", round).await;
+            // The last commit is in another file than the last checkpoint, after records that span pages.
+            leader.execute("select pg_logical_emit_message(true, '', repeat('x', 100000)), pg_switch_wal()").await;
+            leader.execute(&format!("create table last_{round} as select generate_series(1, 1000)")).await;
+            cluster.caught_up(1, 0).await;
+            // A sender that does not react also keeps the shutdown from writing its checkpoint.
+            let sender = leader.value("select pid from pg_stat_replication").await.unwrap();
+            kill(Pid::from_raw(sender.parse().unwrap()), Signal::SIGSTOP).unwrap();
+            if !is_sent {
+                leader.execute(&format!("insert into last_{round} values (0)")).await;
+            }
+            std::fs::remove_file(leader.dir.join("hold")).unwrap();
+            leader.logs("received fast shutdown request", round).await;
+            leader.signal_postgres(Signal::SIGKILL);
+        };
+        let request = json!({"leader": "pg1", "candidate": "pg2"});
+        let answer = tokio::join!(leader.call("POST", "/switchover", &request), crash).0;
+        let (next, rows) = if is_sent { (1, "1000") } else { (0, "1001") };
+        let now_leading = until("a node leads", async || cluster.leader().await).await;
+        cluster.leads(now_leading).await;
+        let found = cluster[now_leading].value(&format!("select count(*) from last_{round}")).await.unwrap();
+        assert_eq!((now_leading, &*found), (next, rows), "{}", answer.body);
+        let expected = if is_sent { "Successfully switched over" } else { "no candidate has received the last WAL" };
+        assert!(answer.body.contains(expected), "{}", answer.body);
+    }
+    cluster.streams(0).await;
 }
 
 /// Each call takes longer than `retry_timeout`, and another server has archived timeline 2.

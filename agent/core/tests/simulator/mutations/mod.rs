@@ -251,6 +251,8 @@ pub enum Mutation {
     OverlooksAChosenNode,
     /// Starts PostgreSQL again if a scheduled request has expired during the shutdown.
     AbandonsASlowSwitchover,
+    /// After a crash during a switchover's shutdown, does not wait until the candidate has the last commit.
+    HandsOverAfterACrash,
     /// The candidate of a scheduled switchover takes a free lease in pause mode.
     FollowsAScheduleInAPause,
     /// In pause mode, a primary does not take a free lease while a switchover is scheduled.

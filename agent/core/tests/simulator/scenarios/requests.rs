@@ -18,6 +18,7 @@ pub const ALL: &[Scenario] = &[
     SWITCHOVER_AFTER_FAILSAFE,
     SWITCHOVER_UNDER_LOAD,
     OUTDATED_CANDIDATE,
+    CRASH_DURING_A_SWITCHOVER,
 ];
 
 /// A manual failover to a standby that is not the synchronous one.
@@ -137,6 +138,30 @@ pub const OUTDATED_CANDIDATE: Scenario = Scenario {
         script.inject(Fault::Switchover(Some(other)));
         let stops = move |world: &World| !world.nodes[standby].is_writable();
         script.forbid(15_000, stops, "the leader stops for a candidate that may not lead");
+    },
+};
+
+/// The shutdown does not reach its checkpoint, and the last commits have not arrived at the candidate.
+pub const CRASH_DURING_A_SWITCHOVER: Scenario = Scenario {
+    name: "CrashDuringASwitchover",
+    settings: |plan| {
+        plan.make_asynchronous();
+        // With 0, a failover would follow the switchover that was called off.
+        plan.set("primary_start_timeout", json!(300));
+    },
+    steps: |script, Cast { leader, standby, .. }| {
+        script.act(move |world| {
+            let arrival = world.now + 60_000;
+            world.with_server(leader, |server| server.senders.iter_mut().for_each(|it| it.busy_until = arrival));
+            world.obstruct_for(leader, Obstacle::StuckSession, 60_000);
+            world.insert(leader, 64);
+        });
+        script.wait(50, 500).inject(Fault::Switchover(Some(standby)));
+        let stops = move |world: &World| !world.nodes[leader].is_writable();
+        script.expect(10_000, stops, "the switchover does not begin").wait(0, 2000);
+        script.inject(Fault::KillPostmaster(leader));
+        script.forbid(20_000, move |world| world.has_lease(standby), "a switchover loses a commit");
+        script.expect(60_000, move |world| world.nodes[leader].is_writable(), "the leader does not return");
     },
 };
 

@@ -1,0 +1,244 @@
+//! Finds the last commit in the WAL of a primary that has ended without a shutdown checkpoint.
+//!
+//! The end of the WAL would be too much to ask of a standby: the files can have records that were never flushed, and so
+//! never sent. Checksums are not verified, because a torn record only makes the result later than necessary.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use super::branch::{HEADER, LONG_HEADER, PAGE, RECORD, segment_size};
+use super::{Error, off_the_loop};
+use crate::cluster::Lsn;
+
+/// Resource managers, and the kinds of their records.
+const XLOG: u8 = 0;
+const CHECKPOINTS: [u8; 2] = [0x00, 0x10];
+const SWITCH: u8 = 0x40;
+const TRANSACTION: u8 = 1;
+/// COMMIT, PREPARE, COMMIT PREPARED and ROLLBACK PREPARED.
+const COMMITS: [u8; 4] = [0x00, 0x10, 0x30, 0x40];
+
+/// The end of the last commit record, or of the record at `checkpoint` if none follows it.
+pub async fn find(data_dir: &Path, checkpoint: Lsn) -> Result<Lsn, Error> {
+    let wal = data_dir.join("pg_wal");
+    let unreadable = move |error| Error::Other(format!("cannot read the WAL after {checkpoint}: {error}"));
+    off_the_loop(move || scan(&wal, checkpoint).map_err(unreadable)).await
+}
+
+fn scan(wal: &Path, checkpoint: Lsn) -> io::Result<Lsn> {
+    let mut reader = Reader::open(wal, checkpoint)?;
+    let first = reader.record()?.filter(|first| first.manager == XLOG && CHECKPOINTS.contains(&first.kind));
+    let mut record = first.ok_or_else(|| io::Error::other("there is no checkpoint record"))?;
+    let mut last = record.end;
+    // A recycled file has old records, which name other predecessors.
+    while let Some(next) = reader.record()?.filter(|next| next.previous == record.start) {
+        if next.manager == TRANSACTION && COMMITS.contains(&(next.kind & 0x70)) {
+            last = next.end;
+        }
+        record = next;
+    }
+    Ok(Lsn(last))
+}
+
+/// The fields of `XLogRecord` that matter here.
+struct Record {
+    start: u64,
+    end: u64,
+    previous: u64,
+    manager: u8,
+    kind: u8,
+}
+
+struct Reader {
+    /// The files by their number. Of two timelines the newer one counts, which also has the records before it began.
+    segments: BTreeMap<u64, PathBuf>,
+    segment_size: u64,
+    position: u64,
+    /// The open file, and the position of its next byte.
+    file: Option<(BufReader<File>, u64)>,
+}
+
+impl Reader {
+    fn open(wal: &Path, start: Lsn) -> io::Result<Reader> {
+        let segment_size = segment_size(wal).ok_or_else(|| io::Error::other("there is no WAL file"))?;
+        let mut names = std::fs::read_dir(wal)?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<Vec<_>>>()?;
+        names.sort();
+        let number = |name: &str| {
+            let digits = u64::from_str_radix(name.get(8..).filter(|digits| digits.len() == 16)?, 16).ok()?;
+            Some((digits >> 32) * ((1 << 32) / segment_size) + (digits & 0xFFFF_FFFF))
+        };
+        let mut segments = BTreeMap::new();
+        for name in names {
+            if let Some(number) = name.to_str().and_then(number) {
+                segments.insert(number, wal.join(name));
+            }
+        }
+        Ok(Reader { segments, segment_size, position: start.0, file: None })
+    }
+
+    /// The next record; `None` at the end of the WAL.
+    fn record(&mut self) -> io::Result<Option<Record>> {
+        self.position = self.position.next_multiple_of(8);
+        self.skip_page_header();
+        let start = self.position;
+        let (mut length, mut previous, mut kind) = ([0; 8], [0; 8], [0; 8]);
+        // The header can continue on the next page, but only after a multiple of 8 bytes.
+        for part in [&mut length, &mut previous, &mut kind] {
+            if !self.read(part)? {
+                return Ok(None);
+            }
+        }
+        let length = u32::from_ne_bytes([length[0], length[1], length[2], length[3]]);
+        let Some(mut left) = length.checked_sub(RECORD).map(u64::from) else { return Ok(None) };
+        while left > 0 {
+            self.skip_page_header();
+            let on_this_page = left.min(PAGE - self.position % PAGE);
+            (self.position, left) = (self.position + on_this_page, left - on_this_page);
+        }
+        let (manager, kind, previous) = (kind[1], kind[0] & 0xF0, u64::from_ne_bytes(previous));
+        let record = Record { start, end: self.position, previous, manager, kind };
+        if (manager, kind) == (XLOG, SWITCH) {
+            self.position = self.position.next_multiple_of(self.segment_size);
+        }
+        Ok(Some(record))
+    }
+
+    fn skip_page_header(&mut self) {
+        if self.position.is_multiple_of(self.segment_size) {
+            self.position += LONG_HEADER;
+        } else if self.position.is_multiple_of(PAGE) {
+            self.position += HEADER;
+        }
+    }
+
+    /// False if there is no file for this position.
+    fn read(&mut self, bytes: &mut [u8; 8]) -> io::Result<bool> {
+        self.skip_page_header();
+        let number = self.position / self.segment_size;
+        let (mut file, next) = match self.file.take().filter(|(_, next)| (next - 1) / self.segment_size == number) {
+            Some(open) => open,
+            None => {
+                let Some(path) = self.segments.get(&number) else { return Ok(false) };
+                (BufReader::new(File::open(path)?), number * self.segment_size)
+            }
+        };
+        file.seek_relative((self.position - next) as i64)?;
+        file.read_exact(bytes)?;
+        self.position += 8;
+        self.file = Some((file, self.position));
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SIZE: u64 = 1 << 20;
+    const CHECKPOINT: (u8, u8) = (XLOG, 0x10);
+    /// With the flag for more information.
+    const COMMIT: (u8, u8) = (TRANSACTION, 0x80);
+    const ABORT: (u8, u8) = (TRANSACTION, 0x20);
+    const INSERT: (u8, u8) = (10, 0x00);
+
+    /// WAL that begins at position 0.
+    struct Wal {
+        bytes: Vec<u8>,
+        previous: u64,
+    }
+
+    impl Wal {
+        fn after_a_checkpoint(at: u64) -> Wal {
+            let mut wal = Wal { bytes: vec![0; at as usize], previous: 0 };
+            wal.add(CHECKPOINT, 114);
+            wal
+        }
+
+        /// Returns the end of the record.
+        fn add(&mut self, (manager, kind): (u8, u8), length: u32) -> Lsn {
+            let mut record =
+                [&length.to_ne_bytes()[..], &[7; 4], &self.previous.to_ne_bytes(), &[kind, manager]].concat();
+            record.resize(length as usize, 7);
+            self.bytes.resize(self.bytes.len().next_multiple_of(8), 0);
+            for (index, byte) in record.into_iter().enumerate() {
+                match self.bytes.len() as u64 {
+                    at if at % SIZE == 0 => self.bytes.extend([9; LONG_HEADER as usize]),
+                    at if at % PAGE == 0 => self.bytes.extend([9; HEADER as usize]),
+                    _ => {}
+                }
+                if index == 0 {
+                    self.previous = self.bytes.len() as u64;
+                }
+                self.bytes.push(byte);
+            }
+            Lsn(self.bytes.len() as u64)
+        }
+
+        fn write(&self, dir: &Path, timeline: u32) {
+            for (number, bytes) in self.bytes.chunks(SIZE as usize).enumerate() {
+                let bytes = [bytes, &vec![0; SIZE as usize - bytes.len()]].concat();
+                std::fs::write(dir.join(format!("{timeline:08X}{number:016X}")), bytes).unwrap();
+            }
+        }
+
+        fn last_commit(&self, checkpoint: u64) -> io::Result<Lsn> {
+            let dir = tempfile::tempdir().unwrap();
+            self.write(dir.path(), 1);
+            scan(dir.path(), Lsn(checkpoint))
+        }
+    }
+
+    #[test]
+    fn only_commits_count_after_the_checkpoint() {
+        let mut wal = Wal::after_a_checkpoint(96);
+        wal.add(INSERT, 59);
+        assert_eq!(wal.last_commit(96).unwrap(), Lsn(96 + 114));
+        let commit = wal.add(COMMIT, 34);
+        wal.add(INSERT, 20_000);
+        wal.add(ABORT, 34);
+        assert_eq!(wal.last_commit(96).unwrap(), commit);
+    }
+
+    #[test]
+    fn a_record_can_cross_a_page_or_a_file_at_any_byte() {
+        for (boundary, before) in [PAGE, SIZE].into_iter().flat_map(|it| (0..=56).step_by(8).map(move |n| (it, n))) {
+            let checkpoint = boundary - before - 120;
+            let mut wal = Wal::after_a_checkpoint(checkpoint);
+            for length in [48, 30_001, 34] {
+                let commit = wal.add(COMMIT, length);
+                assert_eq!(wal.last_commit(checkpoint).unwrap(), commit, "{before} before {boundary}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_wal_continues_after_a_switch_and_on_a_new_timeline() {
+        let (dir, mut wal) = (tempfile::tempdir().unwrap(), Wal::after_a_checkpoint(96));
+        wal.write(dir.path(), 1);
+        wal.add((XLOG, SWITCH), RECORD);
+        wal.bytes.resize(SIZE as usize, 0);
+        let commit = wal.add(COMMIT, 34);
+        wal.write(dir.path(), 2);
+        assert_eq!(scan(dir.path(), Lsn(96)).unwrap(), commit);
+    }
+
+    #[test]
+    fn old_records_of_a_recycled_file_do_not_count() {
+        let mut wal = Wal::after_a_checkpoint(96);
+        let commit = wal.add(COMMIT, 34);
+        wal.previous = 64;
+        wal.add(COMMIT, 34);
+        assert_eq!(wal.last_commit(96).unwrap(), commit);
+    }
+
+    #[test]
+    fn without_the_checkpoint_record_nothing_is_known() {
+        let mut wal = Wal::after_a_checkpoint(96);
+        wal.add(COMMIT, 34);
+        for wrong in [216, 4096, SIZE + 96] {
+            assert!(wal.last_commit(wrong).is_err());
+        }
+    }
+}
