@@ -119,6 +119,11 @@ pub(super) fn foreign_stop(view: &View) -> Option<Decision> {
     is_foreign.then(|| call_off("PostgreSQL has stopped without this agent's checks for a switchover"))
 }
 
+/// Whether PostgreSQL is down only because this agent has stopped it for a switchover that will not happen.
+pub(super) fn is_called_off(view: &View) -> bool {
+    view.facts.handed_over && matches!(view.facts.preparation, Preparation::Refused(_))
+}
+
 /// Whether [`after_stop`] needs the last commit, should the shutdown not have been clean. Reading the WAL takes time, so a
 /// failover does without it.
 pub fn needs_last_commit(view: &View) -> bool {

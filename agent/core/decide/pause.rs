@@ -1,7 +1,7 @@
 //! Pause mode (maintenance): nothing is started, stopped or promoted automatically. A running primary keeps or acquires
 //! the lease, a standby keeps following, and explicit requests are executed.
 
-use super::{Action, Job, JobKind, Preparation, StartAs, handover, race, standby};
+use super::{Action, Job, JobKind, StartAs, handover, race, standby};
 use super::{
     DataDir, Decision, Process, Server, View, Write, bootstrap, failover, final_status, follow, lead, recover,
 };
@@ -53,8 +53,8 @@ fn down(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>, now: Moment) -
         if let Some(decision) = handover::after_stop(view, cluster, now) {
             return decision;
         }
-        let is_called_off = view.facts.handed_over && matches!(view.facts.preparation, Preparation::Refused(_));
-        if is_called_off && !view.pg.standby_signal && !view.failed(JobKind::StartPrimary) && !view.watchdog.failed {
+        let can_start = !view.pg.standby_signal && !view.failed(JobKind::StartPrimary) && !view.watchdog.failed;
+        if handover::is_called_off(view) && can_start {
             return Decision::act(
                 "paused: starting again after the switchover was called off",
                 Job::Start(StartAs::Primary),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::rewind::{Need, may_replace, needed};
 use super::{
     Action, ControlState, DataDir, Decision, Job, JobKind, JobView, LeaderTimeline, Process, Role, StartAs, StopMode,
-    Upstream, View, Write, failover, final_status, follow, health, standby, takeover,
+    Upstream, View, Write, failover, final_status, follow, handover, health, standby, takeover,
 };
 use crate::clock::Moment;
 use crate::cluster::Cluster;
@@ -46,7 +46,9 @@ pub(super) fn without_dcs(view: &View, now: Moment) -> Option<Decision> {
 /// mode no other node would, so it continues.
 pub(super) fn while_busy(view: &View, cluster: &Cluster, job: &JobView, now: Moment) -> Decision {
     let asked = view.requests.restart.as_ref().and_then(|restart| restart.timeout);
-    let limit = asked.unwrap_or(view.settings.primary_start_timeout);
+    // 0 means that a crashed leader is not started. A start that has begun regardless needs some time.
+    let configured = Some(view.settings.primary_start_timeout).filter(|limit| !limit.is_zero());
+    let limit = asked.or(configured).unwrap_or(view.settings.ttl);
     let mine = cluster.leader.as_ref().is_some_and(|leader| view.is_mine(leader));
     let has_stopped = view.pg.server.is_none() && view.pg.shutdown.is_none();
     let starts =
@@ -99,7 +101,7 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         decision.then(Write::ReleaseLeader)
     };
     if failover::hands_over(view, cluster) {
-        return super::handover::after_stop(view, cluster, now)
+        return handover::after_stop(view, cluster, now)
             .unwrap_or_else(|| release("stopped for a switchover: releasing the lease"));
     }
     if view.failed(JobKind::StartPrimary) || view.failed(JobKind::StartStandby) {
@@ -114,13 +116,11 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     if health::was_killed(view) && others_can_lead(view, cluster) {
         return release("PostgreSQL hung and was killed: releasing the lease");
     }
-    // A standby leader stops for pg_rewind. The others have diverged too, and would pass the lease on in the same way.
-    let was_stopped =
-        view.settings.standby_cluster.is_some() && matches!(view.facts.stop_mode, Some(StopMode::Fast { .. }));
-    if view.settings.primary_start_timeout.is_zero() && !was_stopped && others_can_lead(view, cluster) {
+    let may_fail_over = !was_stopped_on_purpose(view) && others_can_lead(view, cluster);
+    if view.settings.primary_start_timeout.is_zero() && may_fail_over {
         return release("PostgreSQL crashed and primary_start_timeout is 0: releasing the lease");
     }
-    if view.facts.crashes.count >= CRASHES_OF_A_LEADER && others_can_lead(view, cluster) {
+    if view.facts.crashes.count >= CRASHES_OF_A_LEADER && may_fail_over {
         return release("PostgreSQL crashes repeatedly: releasing the lease");
     }
     if view.settings.standby_cluster.is_some() {
@@ -136,6 +136,13 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         return start(view, StartAs::Standby(None), "starting as a standby, to be promoted", now);
     }
     start(view, StartAs::Primary, "PostgreSQL is not running and we hold the lease: starting as a primary", now)
+}
+
+/// After such a stop, a failover would lose what a switchover that did not happen was meant to keep.
+fn was_stopped_on_purpose(view: &View) -> bool {
+    let Some(StopMode::Fast { checkpoint: is_planned }) = view.facts.stop_mode else { return false };
+    // A standby leader stops for pg_rewind. The others have diverged too, and would pass the lease on in the same way.
+    is_planned || handover::is_called_off(view) || view.settings.standby_cluster.is_some()
 }
 
 /// How long a node waits for the new leader after a switchover.

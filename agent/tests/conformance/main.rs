@@ -318,6 +318,7 @@ scenarios! {
     shutdown::shutdown_waits_for_a_frozen_standby (labrun);
     shutdown::shutdown_stalls (labrun);
     shutdown::stop_timeout (labrun);
+    shutdown::restart_with_a_start_timeout_of_zero (labrun);
     shutdown::silent_client_during_a_shutdown (labrun);
     shutdown::recovery_of_a_backend_takes_too_long (labrun);
     connections::all_connections_are_taken (labrun);

@@ -119,6 +119,24 @@ fn after_an_unclean_shutdown_the_candidate_must_have_the_last_commit() {
 }
 
 #[test]
+fn a_leader_returns_from_a_switchover_even_if_a_crash_would_make_it_fail_over() {
+    let mut view = stopped(1);
+    view.settings.primary_start_timeout = Duration::ZERO;
+    view.facts.crashes.count = 3;
+    view.dcs.cluster.as_mut().unwrap().failover = None;
+    let start = Job::Start(StartAs::Primary);
+    assert_eq!(first(&view), start.clone().into(), "the request was withdrawn");
+    view.facts.stop_mode = Some(StopMode::Fast { checkpoint: false });
+    assert!(wanted(&view).contains(&Write::ReleaseLeader.into()), "somebody else has begun the stop");
+    view.facts.preparation = Preparation::Refused("no".into());
+    assert_eq!(first(&view), start.clone().into(), "it was called off for that reason");
+    view.learn_job_begins(&start, Moment(NOW.0 - 1000));
+    assert_eq!(wanted(&view), []);
+    view.job.as_mut().unwrap().since = Moment(NOW.0 - 31_000);
+    assert_eq!(first(&view), Job::Stop { mode: StopMode::Immediate }.into());
+}
+
+#[test]
 fn only_a_switchover_waits_until_the_wal_is_read() {
     let mut view = stopped(1);
     assert!(needs_last_commit(&view) && !needs_last_commit(&requested(Some("pg1"), None)));

@@ -172,9 +172,10 @@ pub async fn only_one_candidate_shows_its_slot(stage: &Stage) {
     assert_eq!(answer.body, "Successfully switched over to \"pg2\"");
 }
 
-/// The shutdown is clean although the candidate lacks commits.
+/// The shutdown is clean although the candidate lacks commits. It is no crash, so the leader returns even if it would
+/// not be started after one.
 pub async fn sender_of_the_candidate_times_out(stage: &Stage) {
-    let dcs = json!({"postgresql": {"parameters": {"wal_sender_timeout": "4s"}}});
+    let dcs = json!({"primary_start_timeout": 0, "postgresql": {"parameters": {"wal_sender_timeout": "4s"}}});
     let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
     let cluster = stage.cluster(2).dcs(dcs).with(hook).started().await;
     std::fs::write(cluster[0].dir.join("hold"), "").unwrap();
@@ -192,7 +193,7 @@ pub async fn sender_of_the_candidate_times_out(stage: &Stage) {
 /// There is no shutdown checkpoint. The leader returns if the candidate lacks a commit, and otherwise hands over.
 pub async fn crash_during_the_shutdown(stage: &Stage) {
     let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
-    let cluster = stage.cluster(2).with(hook).started().await;
+    let cluster = stage.cluster(2).dcs(json!({"primary_start_timeout": 0})).with(hook).started().await;
     let leader = &cluster[0];
     for (round, is_sent) in [(1, false), (2, true)] {
         until("the cluster is healthy", async || Mode::Asynchronous.is_healthy(&cluster).await).await;

@@ -135,6 +135,16 @@ pub async fn recovery_of_a_backend_takes_too_long(stage: &Stage) {
     cluster.streams(0).await;
 }
 
+/// `primary_start_timeout: 0` asks for a failover after a crash, and not after a restart.
+pub async fn restart_with_a_start_timeout_of_zero(stage: &Stage) {
+    let cluster = stage.cluster(2).dcs(json!({"primary_start_timeout": 0})).started().await;
+    let answer = cluster[0].call("POST", "/restart", &json!({})).await;
+    assert_eq!((answer.status, &*answer.body), (200, "restarted successfully"));
+    assert_eq!(cluster.ready().await, 0);
+    cluster[0].signal_postgres(Signal::SIGKILL);
+    cluster.leads(1).await;
+}
+
 /// A client that connects during a shutdown and sends nothing does not keep it from ending cleanly.
 pub async fn silent_client_during_a_shutdown(stage: &Stage) {
     let cluster = stage.cluster(1).started().await;

@@ -144,11 +144,7 @@ pub const OUTDATED_CANDIDATE: Scenario = Scenario {
 /// The shutdown does not reach its checkpoint, and the last commits have not arrived at the candidate.
 pub const CRASH_DURING_A_SWITCHOVER: Scenario = Scenario {
     name: "CrashDuringASwitchover",
-    settings: |plan| {
-        plan.make_asynchronous();
-        // With 0, a failover would follow the switchover that was called off.
-        plan.set("primary_start_timeout", json!(300));
-    },
+    settings: crate::plan::Plan::make_asynchronous,
     steps: |script, Cast { leader, standby, .. }| {
         script.act(move |world| {
             let arrival = world.now + 60_000;
