@@ -4,6 +4,8 @@
 //! * **A clean shutdown loses nothing.** The lease is not released while PostgreSQL still sends WAL that nobody else has.
 //!   In synchronous mode, an agent that must exit may give up on a stalled standby. No acknowledged commit is lost by that:
 //!   as after a crash, only a node that has all of them can acquire the lease (invariants 2 and 3).
+//! * **A switchover loses nothing**, also in asynchronous mode and if it is called off. A leader that can start again does
+//!   not release the lease while only it has the last acknowledged commit.
 //! * **Commits do not wait for a standby that is gone**, except in strict mode, even if no connection is free.
 //! * **Refused logins are not repeated without a pause.**
 //! * **A primary that works is not killed** because the agent's query waits.
@@ -86,10 +88,29 @@ impl World {
         }
     }
 
+    fn has_stopped_for_a_switchover(&self, node: usize) -> bool {
+        let Some(view) = self.nodes[node].agent.as_ref().map(|agent| agent.view()) else { return false };
+        let request = view.dcs.cluster.as_ref().and_then(|cluster| cluster.failover());
+        let is_forced = view.stopping || request.is_some_and(|request| request.leader.is_none());
+        let can_start = view.facts.failure.is_none() && !view.settings.pause && !self.nodes[node].data.is_damaged;
+        view.facts.stop_mode == Some(StopMode::Fast { checkpoint: true }) && !is_forced && can_start
+    }
+
+    fn alone_has_the_last_commit(&self, node: usize) -> bool {
+        let has_it = |node: usize| self.nodes[node].data.holds(&self.wal, self.ledger.newest());
+        has_it(node) && (0..self.nodes.len()).filter(|other| *other != node).all(|other| !has_it(other))
+    }
+
     /// Called before each effect of the agent.
     pub fn check_effect_on_server(&mut self, node: usize, effect: &Effect) {
-        let Some(server) = self.server(node) else { return };
         let name = &self.names[node];
+        let Some(server) = self.server(node) else {
+            let releases = matches!(effect, Effect::Write { writes, .. } if writes.contains(&Write::ReleaseLeader));
+            if releases && self.has_stopped_for_a_switchover(node) && self.alone_has_the_last_commit(node) {
+                self.report_violation(format!("{name} releases the lease, and a switchover loses a commit"));
+            }
+            return;
+        };
         let what = match effect {
             Effect::Run { job: Job::Stop { mode: StopMode::Kill }, .. }
                 if self.nodes[node].is_writable() && self.has(node, Obstacle::DelayedQuery) =>
