@@ -124,7 +124,7 @@ pub(super) fn is_called_off(view: &View) -> bool {
     view.facts.handed_over && matches!(view.facts.preparation, Preparation::Refused(_))
 }
 
-/// Whether [`after_stop`] needs the last commit, should the shutdown not have been clean. Reading the WAL takes time, so a
+/// Whether a switchover needs the last commit, in case the shutdown was not clean. Reading the WAL takes time, so a
 /// failover does without it.
 pub fn needs_last_commit(view: &View) -> bool {
     let is_switchover = view.dcs.cluster.as_ref().and_then(Cluster::failover).is_some_and(|it| it.leader.is_some());
