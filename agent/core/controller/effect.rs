@@ -32,7 +32,7 @@ pub enum Effect {
     CheckForDuplicate { api_url: String, session: i64 },
     /// Observe PostgreSQL by SQL, for at most `limit`. `Event::Observed`, with `asked`.
     Observe { asked: Moment, limit: Duration },
-    /// Read the state of the data directory. `Event::Inspected`.
+    /// Read the state of the data directory, and if requested the last commit in its WAL. `Event::Inspected`.
     Inspect { finds_last_commit: bool },
     /// Send this order to the guard process, unless it already has it.
     Guard { permit: Permit, postmaster: Option<i32> },

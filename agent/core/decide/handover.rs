@@ -146,7 +146,7 @@ pub(super) fn after_stop(view: &View, cluster: &Cluster, now: Moment) -> Option<
     let end = match view.pg.control.as_ref().map(|control| (control.state, control)) {
         Some((ControlState::ShutDown, control)) => Some(Lsn(control.checkpoint.0 + 1)),
         Some((ControlState::Unclean, control)) => control.last_commit,
-        // The leader of a standby cluster has no commits of its own.
+        // The leader of a standby cluster accepts no writes, so there is no commit to check.
         Some((ControlState::ShutDownInRecovery | ControlState::InArchiveRecovery, _)) => return None,
         Some((ControlState::Unknown, _)) | None => None,
     };

@@ -46,7 +46,7 @@ pub(super) fn without_dcs(view: &View, now: Moment) -> Option<Decision> {
 /// mode no other node would, so it continues.
 pub(super) fn while_busy(view: &View, cluster: &Cluster, job: &JobView, now: Moment) -> Decision {
     let asked = view.requests.restart.as_ref().and_then(|restart| restart.timeout);
-    // 0 means that a crashed leader is not started. A start that has begun regardless needs some time.
+    // 0 asks for a failover after a crash. As a time limit, it would abort every restart.
     let configured = Some(view.settings.primary_start_timeout).filter(|limit| !limit.is_zero());
     let limit = asked.or(configured).unwrap_or(view.settings.ttl);
     let mine = cluster.leader.as_ref().is_some_and(|leader| view.is_mine(leader));
@@ -138,7 +138,7 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     start(view, StartAs::Primary, "PostgreSQL is not running and we hold the lease: starting as a primary", now)
 }
 
-/// After such a stop, a failover would lose what a switchover that did not happen was meant to keep.
+/// Such a stop is no reason for a failover: if a switchover was called off, the candidate may lack commits.
 fn was_stopped_on_purpose(view: &View) -> bool {
     let Some(StopMode::Fast { checkpoint: is_planned }) = view.facts.stop_mode else { return false };
     // A standby leader stops for pg_rewind. The others have diverged too, and would pass the lease on in the same way.

@@ -1,6 +1,6 @@
 //! Finds the last commit in the WAL of a primary that has ended without a shutdown checkpoint.
 //!
-//! The end of the WAL would be too much to ask of a standby: the files can have records that were never flushed, and so
+//! A standby cannot be expected to have the rest of the WAL: the files can have records that were never flushed, and so
 //! never sent. Checksums are not verified, because a torn record only makes the result later than necessary.
 
 use std::collections::BTreeMap;

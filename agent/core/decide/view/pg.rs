@@ -263,7 +263,7 @@ pub struct Control {
     pub min_recovery_timeline: u32,
     /// There is a backup_label: a copy, or the result of pg_rewind, that has not been started yet.
     pub backup_label: bool,
-    /// Where the last commit of a primary ends that was not stopped cleanly. It is only read for a handover.
+    /// The end of the last commit record. It is read only if a switchover's shutdown was not clean.
     pub last_commit: Option<Lsn>,
 }
 

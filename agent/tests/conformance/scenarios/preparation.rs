@@ -172,8 +172,7 @@ pub async fn only_one_candidate_shows_its_slot(stage: &Stage) {
     assert_eq!(answer.body, "Successfully switched over to \"pg2\"");
 }
 
-/// The shutdown is clean although the candidate lacks commits. It is no crash, so the leader returns even if it would
-/// not be started after one.
+/// The shutdown is clean although the candidate lacks commits. The leader returns even with `primary_start_timeout: 0`.
 pub async fn sender_of_the_candidate_times_out(stage: &Stage) {
     let dcs = json!({"primary_start_timeout": 0, "postgresql": {"parameters": {"wal_sender_timeout": "4s"}}});
     let hook = json!({"postgresql": {"before_stop": "sh -c 'while test -e hold; do sleep 0.1; done'"}});
