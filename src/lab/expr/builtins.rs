@@ -208,6 +208,12 @@ fn extreme(state: &State, list: Value, options: Kwargs, wanted: Ordering) -> Res
 
 fn sort(state: &State, list: Value, options: Kwargs) -> Result<Value, Error> {
     let keys = fields(state, &list, options.get("attribute")?)?;
+    if options.args().next().is_none() && super::rows::is_table(&list) {
+        charge(state, &list, &mut 0)?;
+        let mut rows = keys;
+        rows.sort_by_cached_key(super::rows::sort_key);
+        return Ok(Value::from(rows));
+    }
     let Some(amounts) = amounts(&keys).filter(|amounts| !amounts.is_empty()) else {
         return filters::sort(state, list, options);
     };

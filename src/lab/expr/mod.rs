@@ -7,6 +7,7 @@
 //! - a *template* (everything else) is text that can contain `{{ expressions }}`. A template that consists of exactly one
 //!   `{{ expression }}` keeps the value's type; any other becomes text.
 
+mod answer;
 mod builtins;
 mod compare;
 #[cfg(test)]
@@ -17,6 +18,7 @@ mod mismatch;
 mod number;
 mod outline;
 mod plain;
+mod rows;
 mod search;
 mod strict;
 #[cfg(test)]
@@ -34,12 +36,14 @@ use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
 use serde::Serialize;
 use serde_json::Value;
 
+pub use answer::{Answer, forbidden_entry};
 use infer::{Scope, Unknown};
 use mismatch::Mismatch;
 pub use outline::{Named, Outline};
 pub use plain::brief;
+pub use rows::equal_sides;
 use strict::Strict;
-pub use truth::{Purpose, Truth, constant_parts, subject};
+pub use truth::{Purpose, Truth, compared_sides, constant_parts, subject};
 
 use crate::types::Type;
 use crate::types::language::{LAB, Language};
@@ -203,7 +207,8 @@ pub fn present(value: &minijinja::Value) -> Result<String, Error> {
 
 /// Evaluates an expression as a condition, with the values of its parts.
 pub fn holds(expr: &str, ctx: &impl Serialize, purpose: Purpose) -> Result<Truth, ExprError> {
-    truth::evaluate(expr, minijinja::Value::from(Serde(ctx)), purpose).map_err(|error| explained(expr, &error, true))
+    truth::evaluate(expr, minijinja::Value::from(Serde(ctx)), purpose, None)
+        .map_err(|error| explained(expr, &error, true))
 }
 
 /// Checks the syntax of an expression, and returns the names that it uses.

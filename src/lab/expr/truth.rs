@@ -8,11 +8,12 @@ use std::ops::Range;
 use minijinja::machinery::ast::{Expr, UnaryOpKind};
 use minijinja::{Environment, Error, Value};
 
-use super::compare::{self, Operator};
+use super::answer::{Answer, affirms};
+use super::compare::{self, Given, Operator};
 use super::mismatch::Mismatch;
 use super::strict::Strict;
-use super::{FUEL, plain, syntax};
-use crate::localized;
+use super::{FUEL, plain, rows, syntax};
+use crate::{Text, localized};
 
 /// The most values in an explanation, and the most parts of a condition that each get the full amount of fuel.
 const MOST_PARTS: usize = 8;
@@ -35,10 +36,26 @@ pub struct Truth {
     pub holds: bool,
     /// The values that were compared or tested, with their sources.
     values: Vec<(String, Value)>,
+    difference: Option<Text>,
+}
+
+impl Truth {
+    /// Two results are not equal, because they have these numbers of rows.
+    pub fn of_unequal_counts(observed: u64, expected: u64) -> Truth {
+        Truth { holds: false, values: Vec::new(), difference: Some(rows::other_count(observed, expected)) }
+    }
+
+    /// Where two lists of rows differ, if the condition only says that they are equal.
+    pub fn difference(&self) -> Option<&Text> {
+        self.difference.as_ref()
+    }
 }
 
 impl fmt::Display for Truth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(difference) = &self.difference {
+            return write!(f, "{difference}");
+        }
         if self.values.is_empty() {
             return f.write_str(&localized!("результат — {}", "it is {}", self.holds));
         }
@@ -50,12 +67,13 @@ impl fmt::Display for Truth {
     }
 }
 
-pub(super) fn evaluate(text: &str, context: Value, purpose: Purpose) -> Result<Truth, Error> {
+pub(super) fn evaluate(text: &str, context: Value, purpose: Purpose, answer: Option<Answer>) -> Result<Truth, Error> {
     let (expr, mut env) = (minijinja::machinery::parse_expr(text)?, super::strict_environment());
     env.set_fuel(Some(FUEL / parts(&expr).len().div_ceil(MOST_PARTS) as u64));
-    let mut evaluation = Evaluation { text, env, context, purpose, values: Vec::new() };
+    let mut evaluation = Evaluation { text, env, context, purpose, answer, values: Vec::new() };
     let holds = evaluation.truth(&expr, purpose != Purpose::Never)?;
-    Ok(Truth { holds, values: evaluation.values })
+    let difference = if holds { None } else { evaluation.difference(&expr) };
+    Ok(Truth { holds, values: evaluation.values, difference })
 }
 
 /// The value that a condition is about, if all its parts are about the same one: `up` in `up == [leader]`.
@@ -74,6 +92,13 @@ pub fn subject(text: &str) -> Option<&str> {
     });
     let first = subjects.next()??;
     subjects.all(|other| other == Some(first)).then_some(first)
+}
+
+/// The two values of a condition that is one comparison.
+pub fn compared_sides(text: &str) -> Option<[&str; 2]> {
+    let expr = syntax::expression(text)?;
+    let [left, right] = operands(&expr)[..] else { return None };
+    Some([left, right].map(|side| syntax::source(text, side)))
 }
 
 /// The locations of the parts of a condition whose results depend on no value: `2` in `first == 1 or 2`.
@@ -108,6 +133,7 @@ struct Evaluation<'t> {
     env: Environment<'static>,
     context: Value,
     purpose: Purpose,
+    answer: Option<Answer>,
     values: Vec<(String, Value)>,
 }
 
@@ -123,7 +149,12 @@ impl Evaluation<'_> {
             self.purpose = purpose;
             return self.truth(if is_first? { first } else { second }, passing);
         }
-        let Some((word, terms)) = syntax::terms(expr) else { return self.part(expr, passing) };
+        let Some((word, terms)) = syntax::terms(expr) else {
+            return match self.part(expr, passing) {
+                Err(error) if self.is_wrong_answer(expr, passing, &error) => Ok(!passing),
+                result => result,
+            };
+        };
         let (deciding, mut unknown) = (word == "or", None);
         for term in terms {
             match self.truth(term, passing) {
@@ -138,18 +169,57 @@ impl Evaluation<'_> {
         unknown.map_or(Ok(!deciding), Err)
     }
 
+    fn value(&self, strict: String) -> Result<Value, Error> {
+        self.env.compile_expression_owned(strict)?.eval(self.context.clone())
+    }
+
+    /// The value of an operand; undefined if it has none.
+    fn side(&self, side: &Expr<'_>) -> Value {
+        self.value(Strict::new(self.text).tested().print(side)).unwrap_or_default()
+    }
+
+    /// Whether a part has no result only because the answer lacks what it demands.
+    fn is_wrong_answer(&self, part: &Expr<'_>, passing: bool, error: &Error) -> bool {
+        let Some(answer) = self.answer.filter(|_| self.purpose != Purpose::When) else { return false };
+        let (of_answer, of_lab): (Vec<_>, Vec<_>) =
+            operands(part).into_iter().partition(|side| answer.is_read_by(syntax::source(self.text, side)));
+        let has_value = |side: &Expr<'_>| {
+            let value = self.side(side);
+            syntax::is_literal(side) || !(value.is_undefined() || value.is_none())
+        };
+        affirms(part) == passing
+            && answer.can_cause(error)
+            && !of_answer.is_empty()
+            && of_lab.into_iter().all(has_value)
+    }
+
+    fn difference(&self, condition: &Expr<'_>) -> Option<Text> {
+        let comparison = syntax::comparison(condition)?;
+        let [(Operator::Eq, right)] = comparison.rest[..] else { return None };
+        let result = Answer { fields: &["rows", "queries", "statements"], includes_none: true };
+        let (observed, expected) =
+            match [comparison.first, right].map(|it| result.is_read_by(syntax::source(self.text, it))) {
+                [true, false] => (comparison.first, right),
+                [false, true] => (right, comparison.first),
+                _ => return None,
+            };
+        let given = Given { left: false, right: syntax::is_given(expected) };
+        rows::difference(&self.side(observed), &self.side(expected), given)
+    }
+
     fn part(&mut self, expr: &Expr<'_>, passing: bool) -> Result<bool, Error> {
-        let strict = Strict::new(self.text).tested();
-        let value = |text: String| self.env.compile_expression_owned(text)?.eval(self.context.clone());
-        let holds = compare::is_true(&value(strict.defined(expr))?);
-        let sides: Vec<_> =
-            operands(expr).into_iter().map(|side| (side, value(strict.print(side)).unwrap_or_default())).collect();
+        let result = match self.value(Strict::new(self.text).tested().defined(expr)) {
+            Err(error) if self.answer.is_none() => return Err(error),
+            result => result,
+        };
+        let sides = Vec::from_iter(operands(expr).into_iter().map(|side| (side, self.side(side))));
         for (side, value) in sides.iter().filter(|(side, _)| !syntax::is_literal(side)) {
             let source = plain::brief(syntax::source(self.text, side));
             if self.values.len() < MOST_PARTS && self.values.iter().all(|(known, _)| *known != source) {
                 self.values.push((source, line_with(&sides[0].1, value).unwrap_or_else(|| value.clone())));
             }
         }
+        let holds = compare::is_true(&result?);
         // `not value` asks whether there is none, but `never: [value]` must see a false one.
         if let ([side], Purpose::Never, false) = (&sides[..], self.purpose, passing || matches!(expr, Expr::Test(_)))
             && self.is_missing(side, side)
@@ -180,7 +250,7 @@ impl Evaluation<'_> {
     }
 }
 
-fn negated<'a, 't>(expr: &'a Expr<'t>) -> Option<&'a Expr<'t>> {
+pub(super) fn negated<'a, 't>(expr: &'a Expr<'t>) -> Option<&'a Expr<'t>> {
     match expr {
         Expr::UnaryOp(op) if matches!(op.op, UnaryOpKind::Not) => Some(&op.expr),
         _ => None,
@@ -204,7 +274,7 @@ fn parts<'a, 't>(expr: &'a Expr<'t>) -> Vec<&'a Expr<'t>> {
 }
 
 /// The values that a part compares or tests.
-fn operands<'a, 't>(part: &'a Expr<'t>) -> Vec<&'a Expr<'t>> {
+pub(super) fn operands<'a, 't>(part: &'a Expr<'t>) -> Vec<&'a Expr<'t>> {
     match (syntax::comparison(part), part) {
         (Some(all), _) => [all.first].into_iter().chain(all.rest.into_iter().map(|(_, side)| side)).collect(),
         (None, Expr::Test(test)) => vec![&test.expr],
