@@ -156,6 +156,9 @@ impl Meaning<'_> {
                 let (index, is_plain) = (index.to_string(), matches!(condition, StepCondition::Plain(_)));
                 let place = self.value(&[path, &[list, &index], if is_plain { &[] } else { &["holds"] }].concat());
                 self.constants(condition.as_str(), &place);
+                self.own_capture(condition.as_str(), &place, step);
+                let purpose = if list == "never" { crate::expr::Purpose::Never } else { crate::expr::Purpose::Expect };
+                self.forbidden_entry(condition.as_str(), &place, purpose);
                 self.hidden_captures(condition.as_str(), &place, captures, &result);
             }
         }

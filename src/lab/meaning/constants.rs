@@ -1,10 +1,12 @@
-//! Warns about a condition that does not read what its author means: a constant, or a captured value that is hidden.
+//! Warns about a condition that does not read what its author means: a constant, a captured value that is hidden or
+//! replaced, or an entry that may be missing.
 
 use std::ops::Range;
 
 use super::Meaning;
 use super::scope::{ADDED_FIELDS, Captures};
 use crate::diagnostic::Code;
+use crate::model::Step;
 use crate::types::Type;
 use crate::{expr, text};
 
@@ -28,6 +30,36 @@ impl Meaning<'_> {
         );
         let span = self.within(condition, Some(part), place.clone());
         self.warning(Code::Vacuous, message, span).with_help(help);
+    }
+
+    /// A step captures before it tests, so a copied step compares its value with itself.
+    pub(super) fn own_capture(&mut self, condition: &str, place: &Range<usize>, step: &Step) {
+        let Some([left, right]) = expr::compared_sides(condition) else { return };
+        let is_compared = |(name, source): &(&String, &String)| {
+            let pair = [name.as_str(), source.trim()];
+            left != right && (pair == [left, right] || pair == [right, left])
+        };
+        let Some((name, source)) = step.capture.iter().find(is_compared) else { return };
+        let message = text!(
+            "этот же шаг сохраняет `{source}` как `{name}`, поэтому значение сравнивается с самим собой",
+            "the same step captures `{source}` as `{name}`, so the value is compared with itself"
+        );
+        self.warning(Code::Vacuous, message, place.clone()).with_help(text!(
+            "уберите `{name}` из `capture` этого шага или выберите другое имя",
+            "remove `{name}` from this step's `capture`, or choose another name"
+        ));
+    }
+
+    pub(super) fn forbidden_entry(&mut self, condition: &str, place: &Range<usize>, purpose: expr::Purpose) {
+        let Some(entry) = expr::forbidden_entry(condition, purpose, &["environment", "headers"]) else { return };
+        let message = text!(
+            "если `{entry}` нет, у этого условия не будет результата",
+            "if there is no `{entry}`, this condition has no result"
+        );
+        self.warning(Code::Vacuous, message, place.clone()).with_help(text!(
+            "если его отсутствие допустимо, напишите `{entry} | default('')`",
+            "if it may be missing, write `{entry} | default('')`"
+        ));
     }
 
     /// `earlier` are the values that earlier steps have captured, and `result` is the type of this step's result.
@@ -62,12 +94,29 @@ mod tests {
     }
 
     #[test]
+    fn a_forbidden_header_needs_a_default() {
+        let count = |condition: &str| {
+            let parts =
+                format!("- {{id: a, title: A, steps: [{{http: {{on: db, path: /}}, expect: [\"{condition}\"]}}]}}");
+            let lab = format!(
+                "lab: labrun/v1\nname: a\ntitle: A\ntopology: {{nodes: {{db: {{kind: service, image: a, ports: {{http: 8080}}}}}}}}\nparts:\n{parts}"
+            );
+            let warnings = crate::load_text("mine", &lab).unwrap().warnings;
+            warnings.iter().filter(|it| it.message.en().contains("no `headers.server`")).count()
+        };
+        let conditions =
+            ["'/' not in headers.server", "'/' not in headers.server | default('')", "'a' in headers.server"];
+        assert_eq!(conditions.map(count), [1, 0, 0]);
+    }
+
+    #[test]
     fn constants_and_hidden_values_are_reported() {
         for (conditions, expected) in [
             ("expect: [first == 1 or 2]", "`2` does not depend"),
             ("expect: [not (first == 1 and 'a')]", "`'a'` does not depend"),
             ("expect: [\"'first > 1'\"]", "`'first > 1'` does not depend"),
             ("expect: [n == 1], require: [first == first]", "`first == first` does not depend"),
+            ("expect: [first >= n], capture: {n: first}", "the same step captures `first` as `n`"),
             ("expect: [first >= count]", "here `count` is a field"),
             ("expect: [n == 1], capture: {twice: count * 2}", "here `count` is a field"),
         ] {
