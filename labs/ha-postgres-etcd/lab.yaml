@@ -139,7 +139,8 @@ parts:
         became the leader and which one its synchronous standby.
     files: [Dockerfile, postgres0.yml, postgres1.yml, docker-compose.yml, haproxy.cfg]
     checks:
-      - use: cluster-ready
+      - {use: cluster-ready, with: {proxy: false}}
+      - {use: routing, points: 0}
 
   - id: etcd-leader
     title:
