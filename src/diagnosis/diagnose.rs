@@ -108,7 +108,9 @@ impl Observations<'_> {
         let is_network = |message: &Message| message.lines.iter().any(|line| is_about_network(line));
         let is_current = |message: &Message| {
             let limit = if node.process.has_ended() && !is_network(message) { PROGRESS_BEFORE_END } else { PROGRESS };
-            log.progress - message.progress <= limit && message.last >= node.earlier_messages
+            // A job can have failed before the check began.
+            let has_failed = !self.follows_fault && matches!(node.process, Process::Exited(1..));
+            log.progress - message.progress <= limit && (has_failed || message.last >= node.earlier_messages)
         };
         let is_of_fault = |message: &Message| {
             let is_older = self.is_during_fault && message.first < node.messages_before_fault;

@@ -123,7 +123,17 @@ impl Diagnosis {
     /// Whether an address does not answer that can be outside the project.
     pub fn may_need_internet(&self) -> bool {
         let mut lines = self.quotes.iter().flat_map(|quote| &quote.lines);
-        self.origin == Origin::Network && lines.any(|line| crate::message::has_public_address(line))
+        self.origin == Origin::Network
+            && !self.is_refusal()
+            && lines.any(|line| crate::message::has_public_address(line))
+    }
+
+    /// Whether a connection was refused. In a closed network, only a container of the project can do that.
+    pub fn is_refusal(&self) -> bool {
+        let lines = || self.quotes.iter().flat_map(|quote| &quote.lines);
+        let is_refused =
+            |line: &String| line.to_lowercase().contains("connection refused") || line.contains("ECONNREFUSED");
+        lines().any(is_refused) && !lines().any(|line| crate::message::has_no_route(line))
     }
 
     /// The first error.
