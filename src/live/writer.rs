@@ -104,8 +104,7 @@ impl Writer {
         };
         match workloads.start(&start, &env).await {
             Ok(_) => Ok(Writer { workloads, history, _interrupted: interrupted }),
-            Err(Trouble::NotThere(why)) => Err(why),
-            Err(Trouble::NoValue(why) | Trouble::Infra(why)) => Err(Text::of(why)),
+            Err(trouble) => Err(Trouble::into_text(trouble)),
         }
     }
 

@@ -281,6 +281,9 @@ pub struct StepResult {
     /// Which of its conditions an answer has violated, counted from 0 through `expect`, `never` and those of the action.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub violated: Vec<usize>,
+    /// Why it did not pass. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<crate::StepOutcome>,
 }
 
 /// An earlier attempt of a repeated step.

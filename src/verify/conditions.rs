@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::steps::truncated;
-use labrun_lab::expr::{self, ExprError, Purpose, Truth};
+use labrun_lab::expr::{self, Answer, ExprError, Purpose, Truth};
 use labrun_lab::locale::Lang;
 use labrun_lab::locale::{self};
 use labrun_lab::model::{Condition, StepCondition, Text};
@@ -29,43 +29,16 @@ pub struct UnmetCondition {
     pub waiting: Text,
     /// The expression with its values, unless the reason is the same.
     pub evidence: Option<Text>,
-    /// What a student is told if it has no value.
-    pub for_students: Option<ForStudents>,
-}
-
-/// A condition without a value, in words that have no advice for the lab's author.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ForStudents {
-    /// The response lacks a field that the condition reads.
-    MissingField(Text),
-    /// Anything else.
-    Unknown(Text),
+    /// Its expression.
+    pub expression: String,
+    /// What a student is told if it has no value. This has no advice for the lab's author.
+    pub for_students: Option<Text>,
 }
 
 /// `stated` is the condition in words, or its expression.
-fn for_students(expression: &str, stated: &Text, error: Option<&ExprError>, context: &Value) -> Option<ForStudents> {
-    let (error, names) = (error?, expr::check_expression(expression).ok()?);
-    let reads = |name: &String| ["json", "body", "headers"].iter().any(|it| name.split('.').next() == Some(it));
-    let has_response = context["result"]["status"].is_number() && context["result"]["truncated"].is_null();
-    if context["result"]["written"].is_object() && !error.has_wrong_types {
-        let lines = written_lines(expression, context);
-        return Some(ForStudents::MissingField(text!(
-            "у сервиса нет настройки, которая нужна для {stated} ({lines})",
-            "the service lacks a setting for {stated} ({lines})"
-        )));
-    }
-    Some(if has_response && names.iter().any(reads) && !error.has_wrong_types {
-        ForStudents::MissingField(text!(
-            "в ответе нет значения, которое нужно для {stated}",
-            "the response lacks a value for {stated}"
-        ))
-    } else {
-        ForStudents::Unknown(text!(
-            "нет значения для {stated}: {}",
-            "there is no value for {stated}: {}",
-            error.message
-        ))
-    })
+fn for_students(stated: &Text, error: Option<&ExprError>) -> Option<Text> {
+    let message = &error?.message;
+    Some(text!("нет значения для {stated}: {message}", "there is no value for {stated}: {message}"))
 }
 
 /// A condition of any clause.
@@ -75,6 +48,7 @@ pub struct Assertion<'a> {
     /// A template: for `until` what is missing, otherwise what the expression states.
     text: Option<Text>,
     now: Option<&'a str>,
+    answer: Option<Answer>,
 }
 
 /// The first condition that is not met. One without a value says less, so it counts only if there is no other.
@@ -92,17 +66,38 @@ pub fn first_unmet<'a>(all: impl Iterator<Item = Assertion<'a>>, context: &Value
 
 /// The value of an expression. It has none if it uses a part of the step's result that was not kept.
 pub fn value(expression: &str, context: &Value) -> Result<Value, ExprError> {
-    expr::value(&truncated::judged(expression, &context["result"])?, context)
+    expr::value(&truncated::judged_in(expression, context)?, context)
 }
 
 /// The value `name` could not be captured.
-pub fn not_captured(name: &str, expression: &str, context: &Value) -> UnmetCondition {
+pub fn not_captured(name: &str, expression: &str, context: &Value, answer: Option<Answer>) -> UnmetCondition {
+    let stated = text!("`{}`", expr::brief(expression));
+    let is_complete = truncated::judged_in(expression, context).is_ok();
+    if is_complete && answer.is_some_and(|answer| answer.lacks(expression, context)) {
+        let reason = text!("в ответе нет значения для {stated}", "the answer lacks a value for {stated}");
+        let expression = expression.to_owned();
+        return UnmetCondition {
+            is_unknown: false,
+            waiting: reason.clone(),
+            reason,
+            evidence: None,
+            expression,
+            for_students: None,
+        };
+    }
     let error = value(expression, context).err();
     let cause = error.as_ref().map(cause).unwrap_or_default();
     let reason = text!("не удалось получить значение `{name}`: {cause}", "the value `{name}` is not known: {cause}");
     let evidence = Some(error.as_ref().map(with_remedy).unwrap_or_default());
-    let for_students = for_students(expression, &text!("`{}`", expr::brief(expression)), error.as_ref(), context);
-    UnmetCondition { is_unknown: true, waiting: reason.clone(), reason, evidence, for_students }
+    let for_students = for_students(&stated, error.as_ref());
+    UnmetCondition {
+        is_unknown: true,
+        waiting: reason.clone(),
+        reason,
+        evidence,
+        expression: expression.to_owned(),
+        for_students,
+    }
 }
 
 /// What an expression counts: the items before `| length`, or the rows of a statement.
@@ -122,6 +117,8 @@ fn counted(expression: &str, context: &Value) -> Option<Text> {
     };
     match (items(list), items(list.split('|').next()?)) {
         (Some(found), _) => Some(named(found)),
+        // The first statement of a file says nothing about the one that is missing.
+        (None, Some(_)) if context["result"]["statements"].is_array() => None,
         (None, Some(all)) => {
             let all = named(all);
             Some(text!("ни один из: {all}", "none of {all}"))
@@ -137,6 +134,19 @@ fn written_lines(expression: &str, context: &Value) -> String {
     let read = fields.filter(|(name, _)| crate::steps::evidence::has_word(expression, name));
     let lines = read.flat_map(|(_, lines)| lines.as_array().into_iter().flatten().filter_map(Value::as_str));
     Vec::from_iter(indexmap::IndexSet::<_>::from_iter(lines).into_iter().take(MOST)).join("; ")
+}
+
+/// Adds the errors that a step has allowed in an SQL file, because one of them can be the cause.
+fn with_errors_of_file(reason: Text, expression: &str, context: &Value) -> Text {
+    const MOST: usize = 5;
+    if crate::steps::evidence::has_word(expression, "errors") {
+        return reason;
+    }
+    let errors = context["result"]["errors"].as_array().into_iter().flatten();
+    errors.take(MOST).fold(reason, |reason, error| {
+        let (line, message) = (&error["line"], error["error"].as_str().unwrap_or_default());
+        text!("{reason}; ошибка в строке {line}: {message}", "{reason}; error in line {line}: {message}")
+    })
 }
 
 /// Whether an expression has the value that makes its step fail.
@@ -166,18 +176,27 @@ impl<'a> Assertion<'a> {
         let description = condition.description(kind).filter(|found| found.text(Lang::En).is_some());
         let text = description.map(|found| Text::each(|lang| found.text(lang).unwrap_or_default().to_owned()));
         let now = description.and_then(|found| found.now.as_deref());
-        Assertion { clause, expression: condition.as_str(), text, now }
+        Assertion { clause, expression: condition.as_str(), text, now, answer: None }
+    }
+
+    /// For the result of a graded step.
+    pub fn about(self, answer: Option<Answer>) -> Self {
+        Assertion { answer, ..self }
     }
 
     /// A condition of a `wait` step, with its key.
     pub fn until((key, condition): (&String, &'a Condition)) -> Self {
         let text = Some(condition.not_yet(key));
-        Assertion { clause: Clause::Until, expression: condition.holds(), text, now: condition.now() }
+        Assertion { clause: Clause::Until, expression: condition.holds(), text, now: condition.now(), answer: None }
     }
 
     fn truth(&self, context: &Value) -> Result<Truth, ExprError> {
         let purpose = if self.clause == Clause::Never { Purpose::Never } else { Purpose::Expect };
-        expr::holds(&truncated::judged(self.expression, &context["result"])?, context, purpose)
+        match (truncated::judged_in(self.expression, context), self.answer) {
+            (Ok(expression), Some(answer)) => answer.holds(&expression, context, purpose),
+            (Ok(expression), None) => expr::holds(&expression, context, purpose),
+            (Err(error), _) => truncated::unequal_counts(self.expression, context).ok_or(error),
+        }
     }
 
     fn statement(&self, context: &Value) -> Option<Text> {
@@ -231,34 +250,46 @@ impl<'a> Assertion<'a> {
             Clause::Never => text!("этого не должно происходить: {text}", "this must never happen: {text}"),
             Clause::Until => text,
         });
-        let reason = match stated {
-            Some(start) => text!("{start}{}", self.observed(&text!("получено", "observed"), context)),
-            None => self.with_values(&expr::brief(self.expression), truth),
+        let reason = match (stated, truth.difference()) {
+            (Some(start), Some(difference)) if self.now.is_none() => text!("{start}; {difference}"),
+            (Some(start), _) => text!("{start}{}", self.observed(&text!("получено", "observed"), context)),
+            (None, _) => self.with_values(&expr::brief(self.expression), truth),
         };
         let evidence = Some(self.with_values(self.expression, truth)).filter(|full| *full != reason);
         let waiting = self.waiting(truth, context);
         let reason = match written_lines(self.expression, context) {
-            lines if lines.is_empty() => reason,
+            lines if lines.is_empty() => with_errors_of_file(reason, self.expression, context),
             lines => text!("{reason} ({lines})"),
         };
-        UnmetCondition { is_unknown: false, reason, waiting, evidence, for_students: None }
+        UnmetCondition {
+            is_unknown: false,
+            reason,
+            waiting,
+            evidence,
+            expression: self.expression.to_owned(),
+            for_students: None,
+        }
     }
 
     fn unknown(&self, context: &Value) -> UnmetCondition {
         let error = self.truth(context).err();
         let stated = self.statement(context).map(|text| text!("«{text}»", "“{text}”"));
         let stated = stated.unwrap_or_else(|| text!("`{}`", expr::brief(self.expression)));
-        let for_students = for_students(self.expression, &stated, error.as_ref(), context).map(|found| match found {
-            ForStudents::MissingField(text) if self.clause == Clause::Require => ForStudents::Unknown(text),
-            other => other,
-        });
+        let for_students = for_students(&stated, error.as_ref());
         let (cause, full) = error.map(|error| (cause(&error), with_remedy(&error))).unwrap_or_default();
         let reason = match self.statement(context) {
             Some(text) => text!("неизвестно, верно ли, что {text}: {cause}", "it is not known whether {text}: {cause}"),
             None => full.clone(),
         };
         let evidence = Some(full).filter(|full| *full != reason);
-        UnmetCondition { is_unknown: true, reason, waiting: self.waiting(&cause, context), evidence, for_students }
+        UnmetCondition {
+            is_unknown: true,
+            reason,
+            waiting: self.waiting(&cause, context),
+            evidence,
+            expression: self.expression.to_owned(),
+            for_students,
+        }
     }
 }
 
@@ -273,6 +304,14 @@ mod tests {
         let context = json!({"up": ["pg-master"], "new": "pg-slave", "first": null, "lost": [7, 8], "count": 2});
         let condition = serde_json::from_value(condition).unwrap();
         first_unmet([Assertion::of(Clause::Expect, &condition, kind)].into_iter(), &context).unwrap()
+    }
+
+    #[test]
+    fn the_reason_names_the_allowed_errors_of_a_file() {
+        let context = json!({"count": 0, "result": {"errors": [{"line": 3, "error": "syntax error"}]}});
+        let condition = serde_json::from_value(json!("count == 7")).unwrap();
+        let found = first_unmet([Assertion::of(Clause::Expect, &condition, "sql")].into_iter(), &context).unwrap();
+        assert!(found.reason.en().ends_with("; error in line 3: syntax error"));
     }
 
     #[test]

@@ -33,6 +33,8 @@ pub struct Scope {
     pub started: String,
     /// The addresses and folders of the nodes.
     pub nodes: Value,
+    /// Whether the nodes are a student's work.
+    pub is_graded: bool,
 }
 
 impl Scope {

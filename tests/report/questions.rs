@@ -165,6 +165,7 @@ fn with_experiment(run: &mut Run, question: &str, experiment: Experiment) {
             facts: vec![id.clone()],
             earlier: Vec::new(),
             violated: Vec::new(),
+            outcome: None,
             span_ms: (33_000, 33_100),
         });
         run.facts.push(Fact {

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use self::plan::{Planned, plan};
 use super::Observation;
-use super::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble};
+use super::steps::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble};
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
 use labrun_record::Source;
 use labrun_record::texts::exact_seconds;
@@ -49,6 +49,7 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
     let output = format!("seed {seed}: {} faults planned\n{}", planned.len(), results.lines.join("\n"));
     let count = results.injected.len();
     Ok(ActionResult {
+        reply: Reply::Answer,
         answer: None,
         caveat: None,
         observation: Observation {

@@ -197,6 +197,7 @@ impl Experiments<'_> {
             facts,
             earlier: Vec::new(),
             violated: Vec::new(),
+            outcome: None,
             span_ms: (began_ms, self.recorder.now_ms()),
         });
     }

@@ -100,9 +100,7 @@ impl ServiceRoles {
         if !self.defines(role) {
             return None;
         }
-        Some(self.holder(role).await.map_err(|trouble| match trouble {
-            Trouble::NotThere(why) | Trouble::NoValue(why) | Trouble::Infra(why) => why,
-        }))
+        Some(self.holder(role).await.map_err(Trouble::into_text))
     }
 
     /// The role of a node now, if it has roles.

@@ -55,6 +55,7 @@ impl ActiveRun<'_> {
             span_ms,
             earlier: Vec::new(),
             violated: Vec::new(),
+            outcome: None,
         };
         let scope = format!("{name}/{START}");
         self.recorder.publish(Event::StepFinished { scope, verdict, reason: reason.clone() });

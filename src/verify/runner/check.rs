@@ -179,6 +179,7 @@ fn prepare<'a>(
         run: run.id.clone(),
         started: run.started.clone(),
         nodes: run.world.deployment().layout(),
+        is_graded: run.partial_credit,
         ..Scope::default()
     };
     let context = scope.context(&run.workloads.counts());
@@ -404,8 +405,7 @@ impl CheckRun<'_> {
 
     /// The diagnosis for the last step, if it has failed.
     async fn diagnose(&self, result: &CheckResult) -> Option<Diagnosis> {
-        let failed =
-            result.steps.last().filter(|step| matches!(step.verdict, Verdict::Fail | Verdict::Inconclusive))?;
+        let failed = result.steps.last().filter(|it| matches!(it.verdict, Verdict::Fail | Verdict::Inconclusive))?;
         let (step, _) = named_steps(&self.check.check.steps, "").find(|(_, id)| *id == failed.id)?;
         let fact = self.run.recorder.facts().into_iter().find(|fact| failed.facts.contains(&fact.id));
         let reads_proxy = fact.as_ref().is_some_and(|fact| self.has_failed_on_proxy(step, &fact.value));

@@ -99,16 +99,7 @@ pub(super) async fn diagnose(
         return None;
     }
     // The reason has the lines of the project, and no log can explain them.
-    let reads_state = |step: &StepResult| {
-        let written = step.definition.as_ref().map(|definition| definition["expect"].to_string()).unwrap_or_default();
-        ["state", "health", "exit_code", "restarts"].iter().any(|name| steps::evidence::has_word(&written, name))
-    };
-    if failed.is_some_and(|step| step.action == "container" && !reads_state(step)) {
-        return None;
-    }
-    // The same holds if the server has answered a student's file.
-    let runs_file = failed.and_then(|step| step.definition.as_ref()).is_some_and(|it| it["sql"]["file"].is_string());
-    if runs_file && fact.is_none_or(|fact| fact.value["error"].is_null() || fact.value["sqlstate"].is_string()) {
+    if failed.and_then(|step| step.outcome).is_some_and(labrun_record::StepOutcome::is_in_files) {
         return None;
     }
     let (node, follows_fault) = (fact.and_then(|fact| fact.node.clone()), !run.faults.injected().is_empty());

@@ -10,9 +10,8 @@ use crate::deadlines::{allowed, millis};
 use crate::scope::Scope;
 use crate::stepping::{Explained, ExplainedTarget, Limit};
 use crate::steps;
-use crate::steps::{Trouble, target};
+use crate::steps::target;
 use crate::world::World;
-use labrun_lab::Text;
 use labrun_lab::expr;
 use labrun_lab::model::{Step, named_steps};
 use labrun_lab::{Check, Loaded};
@@ -133,8 +132,7 @@ async fn explained_targets(selector: &str, world: &dyn World) -> Vec<ExplainedTa
     }
     match target::resolve_session(selector, world).await {
         Ok((target, _)) => vec![ExplainedTarget::at(selector, &target.node, target.role)],
-        Err(Trouble::NotThere(why)) => vec![ExplainedTarget::missing(selector, why)],
-        Err(Trouble::NoValue(why) | Trouble::Infra(why)) => vec![ExplainedTarget::missing(selector, Text::of(why))],
+        Err(trouble) => vec![ExplainedTarget::missing(selector, trouble.into_text())],
     }
 }
 

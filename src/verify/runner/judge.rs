@@ -3,9 +3,10 @@
 use indexmap::IndexMap;
 use serde_json::Value;
 
-use crate::conditions::{self, Assertion, Clause, ForStudents, UnmetCondition, first_unmet};
+use super::outcome::answer_of;
+use crate::conditions::{self, Assertion, Clause, UnmetCondition, first_unmet};
 use crate::scope::Scope;
-use crate::steps::{Attempt, Trouble};
+use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::expr;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep};
 use labrun_record::{Verdict, texts};
@@ -27,23 +28,8 @@ pub struct Ruling {
     pub words: Text,
     /// The captured values, as far as they exist.
     pub captures: IndexMap<String, Value>,
-    /// What a student is told of a condition without a value.
-    pub for_students: Option<ForStudents>,
-}
-
-impl Ruling {
-    /// The ruling for a graded project. The instructor has tried the lab, so a field that a response lacks is a wrong answer.
-    pub fn in_grading(mut self) -> Ruling {
-        match self.for_students.take() {
-            Some(ForStudents::MissingField(reason)) => {
-                Ruling { verdict: Verdict::Fail, reason: Some(reason), condition: None, ..self }
-            }
-            Some(ForStudents::Unknown(reason)) => {
-                Ruling { reason: Some(texts::unproved(reason)), condition: None, ..self }
-            }
-            None => self,
-        }
-    }
+    /// The expression that decided against it, as it is written.
+    pub expression: Option<String>,
 }
 
 /// Decides the verdict of an attempt of `step`. `workload` contains the counts of the workloads.
@@ -59,25 +45,27 @@ pub fn rule(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> 
             condition: None,
             words: Text::default(),
             captures,
-            for_students: None,
+            expression: None,
         };
     };
     let is_expression = verdict == Verdict::Fail && condition.as_ref().is_some_and(|it| it.evidence.is_none());
-    let for_students = condition.as_ref().and_then(|it| it.for_students.clone());
+    let for_students = condition.as_ref().and_then(|it| it.for_students.clone()).filter(|_| scope.is_graded);
+    let expression = condition.as_ref().map(|it| it.expression.clone());
     let (words, condition) = condition.map_or_else(|| (texts::brief(&reason), None), |it| (it.waiting, it.evidence));
+    let (reason, condition) = for_students.map_or((reason, condition), |reason| (texts::unproved(reason), None));
     let hint = hint(step, attempt, scope, workload, &captures);
-    Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures, for_students }
+    Ruling { verdict, reason: Some(reason), is_expression, hint, condition, words, captures, expression }
 }
 
 /// The places in [`Step::assertions`] of all that an answer has violated. A node that does not answer violates none.
 pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value) -> Vec<usize> {
     let Ok(seen) = attempt else { return Vec::new() };
     let result = &seen.observation.value;
-    if seen.caveat.is_some() || (result["error"].is_string() && result["sqlstate"].is_null()) {
+    if seen.caveat.is_some() || seen.reply == Reply::Silence {
         return Vec::new();
     }
     let mut captures = IndexMap::new();
-    capture(step, result, scope, workload, &mut captures);
+    capture(step, seen, scope, workload, &mut captures);
     let context = own_context(step, scope, &captures, workload, result);
     let own = step.expect.len() + step.never.len();
     let is_violated = |(place, expression): &(usize, String)| {
@@ -86,8 +74,10 @@ pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value)
         }
         let clause = if (step.expect.len()..own).contains(place) { Clause::Never } else { Clause::Expect };
         // After an error, the fields that the step's own conditions read are empty.
-        (seen.unmet.is_none() || *place >= own)
-            && conditions::is_violated(&Assertion::of(clause, &expression.as_str().into(), ""), &context)
+        let is_readable = seen.unmet.is_none() || *place >= own;
+        let condition = expression.as_str().into();
+        let assertion = Assertion::of(clause, &condition, "").about(answer_of(step, seen, scope));
+        is_readable && conditions::is_violated(&assertion, &context)
     };
     step.assertions().into_iter().enumerate().filter(is_violated).map(|(place, _)| place).collect()
 }
@@ -125,10 +115,11 @@ fn weigh(
     let if_unmet = if is_precondition { Verdict::Inconclusive } else { Verdict::Fail };
     let seen = attempt.as_ref().map_err(|trouble| match trouble {
         Trouble::NotThere(words) => Objection::new(if_unmet, words.clone()),
-        Trouble::NoValue(words) => Objection::new(Verdict::Inconclusive, Text::of(words)),
+        Trouble::Absent(words) => Objection::new(Verdict::Fail, words.clone()),
+        Trouble::NoValue(words) | Trouble::Unsupported(words) => Objection::new(Verdict::Inconclusive, Text::of(words)),
         Trouble::Infra(words) => Objection::new(Verdict::InfraError, texts::infra(words)),
     })?;
-    let not_captured = capture(step, &seen.observation.value, scope, workload, captures);
+    let not_captured = capture(step, seen, scope, workload, captures);
     if let Some(unmet) = &seen.unmet {
         let verdict = if unmet.is_undefined { Verdict::Inconclusive } else { if_unmet };
         return Err(Objection {
@@ -142,31 +133,32 @@ fn weigh(
         (Clause::Expect, &step.expect, Verdict::Fail),
         (Clause::Never, &step.never, Verdict::Fail),
     ] {
-        let assertions = conditions.iter().map(|condition| Assertion::of(clause, condition, step.action.kind()));
+        let answer = answer_of(step, seen, scope);
+        let assertions = conditions.iter().map(|it| Assertion::of(clause, it, step.action.kind()).about(answer));
         if let Some(unmet) = first_unmet(assertions, &context) {
             // A false condition says more about the system than the missing captured value that it causes.
             return Err(Objection::of(not_captured.filter(|_| unmet.is_unknown).unwrap_or(unmet), verdict));
         }
     }
-    not_captured.map_or(Ok(()), |missing| Err(Objection::of(missing, Verdict::Inconclusive)))
+    not_captured.map_or(Ok(()), |missing| Err(Objection::of(missing, if_unmet)))
 }
 
 /// Captures all values that exist, and returns the error of the first one that does not.
 fn capture(
     step: &Step,
-    result: &Value,
+    seen: &ActionResult,
     scope: &Scope,
     workload: &Value,
     captures: &mut IndexMap<String, Value>,
 ) -> Option<UnmetCondition> {
-    let mut failed = None;
+    let (result, answer, mut failed) = (&seen.observation.value, answer_of(step, seen, scope), None);
     for (name, expression) in &step.capture {
         let context = context(scope, captures, workload, result);
         match conditions::value(expression, &context) {
             Ok(value) => {
                 captures.insert(name.clone(), value);
             }
-            Err(_) => failed = failed.or_else(|| Some(conditions::not_captured(name, expression, &context))),
+            Err(_) => failed = failed.or_else(|| Some(conditions::not_captured(name, expression, &context, answer))),
         }
     }
     failed
@@ -226,7 +218,7 @@ mod tests {
 
     use super::*;
     use crate::Observation;
-    use crate::steps::{ActionResult, truncated};
+    use crate::steps::truncated;
     use labrun_record::Source;
 
     fn step(more: Value) -> Step {
@@ -237,7 +229,13 @@ mod tests {
 
     fn seen(value: Value, unmet: Option<&str>) -> Attempt {
         let observation = Observation { node: None, role: None, source: Source::Cluster, output: String::new(), value };
-        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(|words| Text::of(words).into()) })
+        Ok(ActionResult {
+            reply: Default::default(),
+            answer: None,
+            caveat: None,
+            observation,
+            unmet: unmet.map(|words| Text::of(words).into()),
+        })
     }
 
     fn ruled(step: &Step, attempt: &Attempt) -> (Verdict, String) {
@@ -284,16 +282,21 @@ mod tests {
 
     #[test]
     fn in_grading_a_response_without_an_expected_field_is_wrong_and_gets_no_advice() {
-        let graded = |conditions: Value, status: Value| {
-            let seen = seen(json!({"status": status, "json": {"health": "ok"}}), None);
-            let ruling = rule(&step(conditions), &seen, &Scope::default(), &json!({})).in_grading();
+        let graded = |mut step: Value, reply| {
+            step["http"] = json!({"on": "app", "path": "/"});
+            let step = serde_json::from_value(step).unwrap();
+            let seen = seen(json!({"json": {"health": "ok"}}), None).map(|seen| ActionResult { reply, ..seen });
+            let scope = Scope { is_graded: true, ..Scope::default() };
+            let ruling = rule(&step, &seen, &scope, &json!({}));
             assert!(!ruling.reason.unwrap().en().contains("is defined"));
-            ruling.verdict
+            (ruling.verdict, violated(&step, &seen, &scope, &json!({})).len())
         };
         let field = json!(["json.state == 'ok'"]);
-        assert_eq!(graded(json!({"expect": field}), json!(200)), Verdict::Fail);
-        assert_eq!(graded(json!({"expect": field}), Value::Null), Verdict::Inconclusive);
-        assert_eq!(graded(json!({"require": field}), json!(200)), Verdict::Inconclusive);
+        assert_eq!(graded(json!({"expect": field}), Reply::Answer), (Verdict::Fail, 1));
+        assert_eq!(graded(json!({"capture": {"id": "json.id"}}), Reply::Answer), (Verdict::Fail, 0));
+        assert_eq!(graded(json!({"expect": field}), Reply::Silence), (Verdict::Inconclusive, 0));
+        assert_eq!(graded(json!({"require": field}), Reply::Answer), (Verdict::Inconclusive, 0));
+        assert_eq!(graded(json!({"expect": ["json.debug != 1"]}), Reply::Answer), (Verdict::Inconclusive, 0));
     }
 
     #[test]
@@ -372,6 +375,7 @@ mod tests {
     fn an_expression_that_needs_a_truncated_part_is_inconclusive() {
         let result = json!({"rows": [[1], [2]], "count": 9});
         let part = Ok(ActionResult {
+            reply: Default::default(),
             answer: None,
             caveat: None,
             unmet: None,
@@ -392,6 +396,8 @@ mod tests {
         assert_eq!(ruled(&step(json!({"capture": {"all": "rows"}})), &part).0, Verdict::Inconclusive);
         assert_eq!(ruled(&step(json!({"expect": ["rows | length == 9", "count == 9"]})), &part).0, Verdict::Pass);
         assert_eq!(ruled(&step(json!({"expect": ["rows | length == 2"]})), &part).0, Verdict::Fail);
+        let (verdict, reason) = ruled(&step(json!({"expect": ["rows | sort == [[1], [2]]"]})), &part);
+        assert!(verdict == Verdict::Fail && reason.ends_with("rows is 9 instead of 2"), "{reason}");
     }
 
     #[test]
@@ -399,7 +405,8 @@ mod tests {
         let step = step(json!({"expect": ["count == 1", "count > 1", "count == 3"], "never": ["count == 2"]}));
         let places = |value, unmet| violated(&step, &seen(value, unmet), &Scope::default(), &json!({}));
         assert_eq!(places(json!({"count": 2}), None), [0, 2, 3]);
-        assert_eq!(places(json!({"count": 0, "error": "refused"}), None), [0; 0]);
+        let refused = seen(json!({"count": 0}), None).map(|seen| ActionResult { reply: Reply::Silence, ..seen });
+        assert_eq!(violated(&step, &refused, &Scope::default(), &json!({})), [0; 0]);
         assert_eq!(places(json!({"count": 0}), Some("exit code 1")), [0; 0]);
     }
 

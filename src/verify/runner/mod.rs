@@ -16,6 +16,7 @@ mod judge;
 mod needs;
 #[cfg(test)]
 mod operate_tests;
+mod outcome;
 mod recovery;
 mod repeat;
 mod review;

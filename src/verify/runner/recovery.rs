@@ -38,3 +38,32 @@ fn has_formed(view: &ClusterView) -> bool {
     let works = |member: &labrun_observe::MemberView| member.primary || member.state == "streaming";
     view.dcs_seen && view.leader.is_some() && view.disagreements.is_empty() && view.members.iter().all(works)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use labrun_record::Verdict::{Fail, Pass};
+    use serde_json::json;
+
+    use super::super::tests::{reference, verify, verify_for_points};
+    use crate::Cancel;
+    use crate::world::simulated::Simulated;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_fault_of_a_failed_check_does_not_cost_the_next_one() {
+        let (mut loaded, folder) = (reference(), tempfile::tempdir().unwrap());
+        let has_standby = json!({"cluster": {}, "expect": ["'pg-slave' in cluster.replicas"]});
+        let steps = [json!([{"fault": {"do": "stop", "on": "pg-slave"}}, has_standby]), json!([has_standby])];
+        loaded.lab.parts.truncate(2);
+        for (part, steps) in loaded.lab.parts.iter_mut().zip(steps) {
+            part.needs.clear();
+            let check = Arc::make_mut(&mut part.checks[0].check);
+            (check.steps, check.finally) = (serde_json::from_value(steps).unwrap(), Vec::new());
+        }
+        let world = || Simulated::new(&loaded, folder.path(), &[]);
+        let graded = verify_for_points(&world(), &loaded).await;
+        let plain = verify(&world(), &loaded, None, Cancel::never()).await;
+        assert_eq!([graded.parts[0].verdict, graded.parts[1].verdict, plain.parts[1].verdict], [Fail, Pass, Fail]);
+    }
+}

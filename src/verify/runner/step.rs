@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use super::check::CheckRun;
 use super::collect;
 use super::judge::{Ruling, judged_workload, rule, violated};
+use super::outcome::{Timing, names_of_times, outcome};
 use super::repeat::{self, Repetitions};
 use super::review::Flaw;
 use super::time::{Observations, Stability};
@@ -23,7 +24,7 @@ use labrun_lab::model::{Budget, CheckLevel, Deadline, FaultKind, Lang, Span, Ste
 use labrun_lab::text;
 use labrun_lab::types::workload;
 use labrun_operation::wait::{Answer, Unmet, until};
-use labrun_record::{Event, StepResult, Transcript, Verdict, definition, texts};
+use labrun_record::{Event, StepOutcome, StepResult, Transcript, Verdict, definition, texts};
 
 /// The minimum time for an attempt, even if less is left.
 pub(super) const LEAST_TRY: Duration = Duration::from_secs(1);
@@ -91,6 +92,7 @@ impl CheckRun<'_> {
             span_ms: (began_ms, began_ms),
             earlier: Vec::new(),
             violated: Vec::new(),
+            outcome: None,
         };
         if left_out.is_none() {
             self.carry_out(step, &name, allowed.as_ref(), cancel, &mut result).await;
@@ -101,6 +103,12 @@ impl CheckRun<'_> {
                 (result.verdict, result.reason) = (Verdict::InfraError, Some(why));
             }
         }
+        result.outcome = match result.verdict {
+            Verdict::Pass => None,
+            Verdict::Fail => result.outcome.or(Some(StepOutcome::NoAnswer)),
+            Verdict::Inconclusive if result.outcome == Some(StepOutcome::Unsupported) => result.outcome,
+            _ => Some(StepOutcome::NotAsked),
+        };
         result.span_ms.1 = self.run.recorder.now_ms();
         let (verdict, reason) = (result.verdict, result.reason.clone());
         self.run.recorder.publish(Event::StepFinished { scope: name, verdict, reason });
@@ -171,6 +179,11 @@ impl CheckRun<'_> {
             let during = result.deadline.get_or_insert_default();
             during.1 = observations.describe(&during.1);
             (ruling.verdict, ruling.reason) = observations.rule(ruling.verdict, ruling.reason, started.elapsed());
+        }
+        if ruling.verdict != Verdict::Pass {
+            let times = &names_of_times(&self.run.lab.get().lab);
+            let timing = Timing { took: started.elapsed(), has_waited: !matches!(end, End::Decided), times };
+            result.outcome = Some(outcome(step, &attempt, &ruling, timing));
         }
         if ruling.verdict == Verdict::Fail {
             result.violated = violated(step, &attempt, &self.scope, &self.run.workloads.counts());
@@ -419,7 +432,6 @@ impl CheckRun<'_> {
             }
             None => {}
         }
-        let ruling = if self.run.partial_credit { ruling.in_grading() } else { ruling };
         Try { began_ms, attempt, ruling, is_unobserved, unanswered: 0 }
     }
 }
@@ -448,12 +460,12 @@ pub(super) fn keep(last: &Mutex<Option<Try>>, mut tried: Try, stop: &Cancel) {
     *last = Some(tried);
 }
 
-/// Whether an attempt decides its step: it passed, had an infrastructure error, or made a change that must not be repeated.
+/// Whether an attempt decides its step: it passed, had an error that waiting cannot remove, or made a change that must not be repeated.
 fn answer(step: &Step, tried: &Try) -> Answer<(), ()> {
     let changed = tried.attempt.is_ok() && !step.action.is_repeatable();
     match (&tried.attempt, tried.ruling.verdict) {
         (_, Verdict::Pass) => Answer::Done(()),
-        (Err(Trouble::Infra(_)), _) => Answer::Never(()),
+        (Err(Trouble::Infra(_) | Trouble::Absent(_) | Trouble::Unsupported(_)), _) => Answer::Never(()),
         _ if tried.has(Caveat::UnansweredWrite) => Answer::Never(()),
         _ if changed => Answer::Done(()),
         _ => Answer::NotYet(tried.ruling.words.clone()),

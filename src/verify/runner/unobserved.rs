@@ -38,7 +38,9 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
             "`count` is the number of rows, and `count(*)` always has one; use `first`"
         )),
         StepAction::Sql(_) => {
-            let error = result["error"].as_str().filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
+            // The rows of a file are those of its last query, whatever became of other statements.
+            let query = result["queries"].as_array().and_then(|all| all.last()).unwrap_or(result);
+            let error = query["error"].as_str().filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
             Some(text!(
                 "шаг читает строки результата, но запрос завершился ошибкой: {error}",
                 "the step reads the rows of the result, but the statement failed: {error}"
@@ -279,7 +281,7 @@ mod tests {
             _ => Source::Cluster,
         };
         let observation = Observation { node: None, role: None, source, output: String::new(), value };
-        let seen = ActionResult { answer: None, observation, unmet: None, caveat };
+        let seen = ActionResult { reply: Default::default(), answer: None, observation, unmet: None, caveat };
         for condition in empty.iter().chain(sound) {
             for (key, text) in [("expect", (*condition).to_owned()), ("never", format!("not ({condition})"))] {
                 let step: Step = serde_json::from_value(with(&action, key, json!([text]))).unwrap();

@@ -224,6 +224,7 @@ mod tests {
             span_ms: (0, 1),
             earlier: Vec::new(),
             violated: Vec::new(),
+            outcome: None,
         }
     }
 

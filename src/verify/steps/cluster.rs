@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, StepEnv, Trouble, haproxy, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, haproxy, target};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::expr;
@@ -13,7 +13,13 @@ use labrun_record::Source;
 
 pub(super) async fn run(step: &ClusterStep, env: &StepEnv<'_>) -> Attempt {
     let view = target::view(of(step.of.as_deref(), env)?.as_deref(), env.world).await?;
-    Ok(ActionResult { answer: None, caveat: None, observation: observation(&view, env.world).await, unmet: None })
+    Ok(ActionResult {
+        reply: Reply::Answer,
+        answer: None,
+        caveat: None,
+        observation: observation(&view, env.world).await,
+        unmet: None,
+    })
 }
 
 /// The cluster that a step names; none for the first one.

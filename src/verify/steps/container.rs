@@ -3,23 +3,34 @@
 use serde_json::{Value, json};
 
 use super::evidence::mentions;
-use super::{ActionResult, Attempt, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::Observation;
 use labrun_compose::project::as_written;
 use labrun_lab::model::{ContainerStep, Step};
 use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 
+/// The user of the empty image that grading gives a service whose own image cannot be built.
+pub const NOT_BUILT: &str = "labrun-image-not-built";
+
 pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -> Attempt {
     let target = target::resolve(&expr::render(&step.on, &env.context())?, env.world).await?;
     let (node, plan) = (&target.node, &env.world.deployment().plan);
     let facts = env.world.container_facts(node).await.map_err(|error| Trouble::Infra(Text::of(&error)))?;
+    if facts.image_user == NOT_BUILT && (mentions(whole, "image") || mentions(whole, "user")) {
+        return Err(Trouble::NotThere(text!(
+            "образ узла {node} не собрался",
+            "the image of {node} could not be built"
+        )));
+    }
     let service = plan.nodes.iter().find(|it| it.name == *node).and_then(|it| it.compose_service.as_ref());
     let node_of = |service: &str| {
         let node = plan.nodes.iter().find(|it| it.compose_service.as_deref() == Some(service));
         node.map_or(service, |node| &node.name).to_owned()
     };
-    let Some(mut value) = as_written(&plan.project, service.unwrap_or(node), node_of) else {
+    let Some(mut value) =
+        as_written(&plan.project, env.world.deployment().text_files(), service.unwrap_or(node), node_of)
+    else {
         return Err(Trouble::NoValue(text!(
             "в файлах проекта нет сервиса для узла {node}",
             "the project's files have no service for the node {node}"
@@ -40,7 +51,7 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -
     let source = Source::Step { action: "container".to_owned(), command: None };
     let observation =
         Observation { output: output(&value, whole), value, node: Some(target.node), role: target.role, source };
-    Ok(ActionResult { answer: None, caveat: None, unmet: None, observation })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, unmet: None, observation })
 }
 
 fn user(setting: &str) -> &str {

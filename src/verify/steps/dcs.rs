@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::http::{admitted, url};
-use super::{ActionResult, Attempt, StepEnv, Trouble, bounded, cluster, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded, cluster, target};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::DcsStep;
@@ -53,6 +53,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
         value["role"] = json!(env.world.dcs_role(&server.node).await);
     }
     Ok(ActionResult {
+        reply: if answer.is_ok() { Reply::Answer } else { Reply::Silence },
         answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
@@ -88,6 +89,7 @@ async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
     let member = env.world.deployment().members_of(scope).next().map(|node| node.name.as_str());
     let url = url(member.unwrap_or_default(), path, env);
     Ok(ActionResult {
+        reply: if answer.is_ok() { Reply::Answer } else { Reply::Silence },
         answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| Text::of(error).into()),

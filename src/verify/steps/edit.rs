@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::Observation;
 use labrun_deploy::BackendKind;
 use labrun_lab::model::EditStep;
@@ -36,5 +36,5 @@ pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
         role: target.role,
         source: Source::Edit { file },
     };
-    Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::evidence::mentions;
 use super::limit::{Limit, shown};
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded, target};
+use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bounded, target};
 use crate::Observation;
 use labrun_deploy::{ExecOutput, ProgramEnd};
 use labrun_lab::model::{ExecStep, Step, Text};
@@ -72,6 +72,7 @@ pub(super) async fn run(
         .copied()
         .collect::<Vec<_>>();
     Ok(ActionResult {
+        reply: if caveat.is_some() { Reply::Silence } else { Reply::Answer },
         answer: Some(ran.stdout.clone()),
         caveat,
         unmet,

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{ActionResult, Attempt, StepEnv, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, target};
 use crate::Observation;
 use labrun_lab::Text;
 use labrun_lab::expr;
@@ -18,6 +18,7 @@ pub(super) async fn run(step: &HaproxyStep, env: &StepEnv<'_>) -> Attempt {
     let answer = env.world.statistics(&target.node).await;
     super::http::admitted(&answer)?;
     Ok(ActionResult {
+        reply: if answer.is_ok() { Reply::Answer } else { Reply::Silence },
         answer: None,
         caveat: None,
         unmet: answer.as_ref().err().map(|error| Text::of(error).into()),

@@ -7,7 +7,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde_json::json;
 
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, bounded, target};
+use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, bounded, target};
 use crate::Observation;
 use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
 use labrun_lab::locale::english;
@@ -71,6 +71,7 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
         value = truncated::note(value, "count", Missing::Items, found.count, found.count + found.unsearched);
     }
     Ok(ActionResult {
+        reply: Reply::Answer,
         answer: None,
         caveat,
         unmet: None,

@@ -1,5 +1,6 @@
 //! The actions of steps, one file each. This module tries an action once; the runner repeats it if the step may wait.
 
+mod absent;
 mod cluster;
 mod container;
 mod dcs;
@@ -33,6 +34,7 @@ use super::scope::Scope;
 use super::workload::Workloads;
 use super::world::World;
 use super::{Observation, chaos};
+pub use container::NOT_BUILT;
 use labrun_lab::expr::ExprError;
 use labrun_lab::model::{Step, StepAction, Text, Topology, WorkloadStep};
 use labrun_lab::{Library, expr};
@@ -50,6 +52,20 @@ pub struct ActionResult {
     pub caveat: Option<Caveat>,
     /// The text by which a step with `repeat` counts this result.
     pub answer: Option<String>,
+    /// Whether the node has answered.
+    pub reply: Reply,
+}
+
+/// Whether a node has answered an action.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Reply {
+    /// It has, perhaps with an error.
+    #[default]
+    Answer,
+    /// It has answered the statements in a student's file.
+    OwnText,
+    /// The connection failed or was lost, or the time ran out.
+    Silence,
 }
 
 /// What an observation does not show.
@@ -108,6 +124,19 @@ pub enum Trouble {
     NoValue(Text),
     /// An infrastructure error.
     Infra(Text),
+    /// The submission lacks the file or the service, so waiting is useless.
+    Absent(Text),
+    /// The submission has something that labrun cannot run.
+    Unsupported(Text),
+}
+
+impl Trouble {
+    /// Its description.
+    pub fn into_text(self) -> Text {
+        let (Self::NotThere(why) | Self::NoValue(why) | Self::Infra(why) | Self::Absent(why) | Self::Unsupported(why)) =
+            self;
+        why
+    }
 }
 
 /// The result of one attempt.

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::http::{admitted, output, unmet, url, value};
 use super::target::{self, Target};
-use super::{ActionResult, Attempt, StepEnv, Trouble, bounded};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded};
 use crate::Observation;
 use crate::terminal::one_line;
 use labrun_lab::expr;
@@ -63,6 +63,7 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
         value.extend(more);
     }
     Ok(ActionResult {
+        reply: Reply::Answer,
         answer: None,
         caveat: None,
         unmet: unmet(step.expect_status, asked, &answer).map(|text| with_reason(text, answer.as_ref().ok()).into()),

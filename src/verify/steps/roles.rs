@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::evidence::{expressions, mentions};
-use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::roles::{self, Answer};
 use labrun_lab::expr;
@@ -47,7 +47,7 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
     let output = locale::within(Lang::En, || roles::print(&answers) + &counts(step, env));
     let observation = Observation { node: None, role: None, source, output, value };
-    Ok(ActionResult { answer: None, observation, caveat, unmet })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, observation, caveat, unmet })
 }
 
 /// A line for each count of a workload that the step reads.

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use serde_json::json;
 
-use super::{ActionResult, Attempt, StepEnv};
+use super::{ActionResult, Attempt, Reply, StepEnv};
 use crate::Observation;
 use labrun_lab::model::SettingStep;
 use labrun_lab::{Text, text};
@@ -34,7 +34,7 @@ pub(super) async fn run(step: &SettingStep, env: &StepEnv<'_>) -> Attempt {
         output: table::table(&["node", step.name.as_str()], &rows).trim_end().to_owned(),
         value: json!({"found": found, "unread": unread}),
     };
-    Ok(ActionResult { answer: None, caveat: None, observation, unmet })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }
 
 async fn read(step: &SettingStep, node: &str, env: &StepEnv<'_>) -> Result<String, Text> {

@@ -103,6 +103,10 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
             Ok(Target::in_cluster(selector.to_owned(), &world.cluster_of(cluster).await))
         }
         Some(_) => Ok(Target { role: services.role_of(selector).await, ..Target::without_role(selector.to_owned()) }),
+        // Only the nodes of Patroni keep the project's names, which a step cannot know.
+        None if is_graded_copy(deployment) && (deployment.is_plain() || !deployment.has_postgres()) => {
+            Err(Trouble::Absent(super::absent::reason(selector, &deployment.plan.project)))
+        }
         None => {
             let known: Vec<&str> = deployment.nodes.iter().map(|node| node.name.as_str()).collect();
             if !deployment.has_postgres() {
@@ -124,6 +128,10 @@ pub async fn resolve(selector: &str, world: &dyn World) -> Result<Target, Troubl
             )))
         }
     }
+}
+
+fn is_graded_copy(deployment: &labrun_deploy::Deployment) -> bool {
+    matches!(&deployment.placement, labrun_deploy::Placement::Attached(attached) if attached.copy.is_some())
 }
 
 /// Resolves the template of a command's `to`, if it has one, and adds that node to the values for its words.

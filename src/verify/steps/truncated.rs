@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value, json};
 
+use super::evidence::has_word;
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::text;
 
@@ -21,6 +22,11 @@ static ELEMENT: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\b(\w+)\
 /// The length of a list: `rows | length`.
 static LENGTH: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"(^|[^\w.])(?:result\.)?(\w+)\s*\|\s*(?:length|count)\b").ok());
+
+/// The rows of one statement of a file, or their number: `queries[0].rows | length`.
+static INNER_ROWS: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(r"\b((?:result\.)?(?:queries|statements)\[[^\[\]]*\])\.rows\b(\s*\|\s*(?:length|count)\b)?").ok()
+});
 
 /// The kind of data that is missing from a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,15 +68,57 @@ pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, E
                 "поле `{field}` обрезано ({unit}: {kept} из {all})",
                 "`{field}` is truncated ({kept} of {all} {unit})"
             );
-            Err(ExprError {
-                source_text: expression.to_owned(),
-                message,
-                range: None,
-                help: None,
-                has_wrong_types: false,
-            })
+            Err(no_value(expression, message))
         }
     }
+}
+
+/// The same with all values of a step. They tell which statement of a file is meant; one with too many rows has no `rows`.
+pub fn judged_in<'e>(expression: &'e str, context: &Value) -> Result<Cow<'e, str>, ExprError> {
+    let (result, lacks_rows) = (&context["result"], |item: &Value| item.get("rows").is_none());
+    let is_incomplete = |list: &str, text: &str| {
+        has_word(text, list) && result[list].as_array().is_some_and(|items| items.iter().any(lacks_rows))
+    };
+    let may_need_rows =
+        |text: &str| has_word(text, "rows") && (is_incomplete("queries", text) || is_incomplete("statements", text));
+    let Some(inner) = INNER_ROWS.as_ref().filter(|_| may_need_rows(expression)) else {
+        return judged(expression, result);
+    };
+    let mut is_unknown = false;
+    let with_counts = inner.replace_all(expression, |found: &Captures<'_>| {
+        if !expr::value(&found[1], context).is_ok_and(|item| lacks_rows(&item)) {
+            return found[0].to_owned();
+        }
+        is_unknown |= found.get(2).is_none();
+        format!("{}.count", &found[1])
+    });
+    // A filter such as `map(attribute='rows')` fails at such a statement, unless an earlier one has dropped it.
+    let reads_several = may_need_rows(&inner.replace_all(expression, "known"));
+    if is_unknown || (reads_several && expr::value(&with_counts, context).is_err_and(|error| !error.has_wrong_types)) {
+        let lists = ["queries", "statements"].into_iter().filter_map(|list| result[list].as_array());
+        let line = lists.flatten().find(|item| lacks_rows(item)).map_or(&Value::Null, |item| &item["line"]);
+        let message = text!(
+            "результат запроса в строке {line} слишком велик, и сохранён только его `count`",
+            "the result of the query in line {line} is too large, so only its `count` was kept"
+        );
+        return Err(no_value(expression, message));
+    }
+    Ok(judged(&with_counts, result)?.into_owned().into())
+}
+
+fn no_value(expression: &str, message: labrun_lab::Text) -> ExprError {
+    ExprError { source_text: expression.to_owned(), message, range: None, help: None, has_wrong_types: false }
+}
+
+/// The result of `rows == other` if the numbers of rows already differ. Those are known even if rows were omitted.
+pub fn unequal_counts(expression: &str, context: &Value) -> Option<expr::Truth> {
+    let [left, right] = expr::equal_sides(expression)?;
+    let is_truncated = |side: &str| judged_in(side, context).is_err();
+    let (observed, expected) = if is_truncated(left) { (left, right) } else { (right, left) };
+    let length = format!("{observed} | length");
+    let count = expr::value(&judged_in(&length, context).ok()?, context).ok()?.as_u64()?;
+    let expected = expr::value(&judged_in(expected, context).ok()?, context).ok()?.as_array()?.len() as u64;
+    (count != expected).then(|| expr::Truth::of_unequal_counts(count, expected))
 }
 
 fn lacks_items(name: &str, notes: &Map<String, Value>) -> bool {
@@ -104,6 +152,18 @@ fn without_known(expression: &str, result: &Value, notes: &Map<String, Value>) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_statement_without_rows_has_only_their_number() {
+        let queries = json!([{"count": 5000}, {"count": 1, "rows": [[1]]}]);
+        let context = json!({"result": {"queries": queries}, "queries": queries, "n": 1});
+        assert!(judged_in("queries[n].rows == [[1]]", &context).is_ok());
+        assert!(judged_in("queries[n - 1].rows == [[1]]", &context).is_err());
+        assert!(judged_in("[[1]] in queries | map(attribute='rows')", &context).is_err());
+        assert!(judged_in("[[1]] in queries | selectattr('count', 'eq', 1) | map(attribute='rows')", &context).is_ok());
+        assert!(judged_in("[['a']] in queries[1:] | map(attribute='rows') | list", &context).is_ok());
+        assert!(unequal_counts("queries[0].rows | sort == [[1]]", &context).is_some());
+    }
 
     #[test]
     fn only_expressions_that_need_omitted_data_have_no_value() {

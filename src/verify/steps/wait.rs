@@ -1,6 +1,6 @@
 //! Waits for conditions: every attempt queries the cluster and evaluates them.
 
-use super::{ActionResult, Attempt, StepEnv, Unmet, cluster, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Unmet, cluster, target};
 use crate::conditions::{Assertion, first_unmet};
 use labrun_lab::model::WaitStep;
 
@@ -14,5 +14,5 @@ pub(super) async fn run(step: &WaitStep, env: &StepEnv<'_>) -> Attempt {
         is_undefined: condition.is_unknown,
         condition: Some(condition),
     });
-    Ok(ActionResult { answer: None, observation, unmet, caveat: None })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, observation, unmet, caveat: None })
 }

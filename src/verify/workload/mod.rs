@@ -34,7 +34,7 @@ use self::seeker::Seeker;
 use self::statement::Addresses;
 use super::recorder::Recorder;
 use super::steps::target::writable;
-use super::steps::{ActionResult, Attempt, StepEnv, Trouble, Unmet, http, target};
+use super::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet, http, target};
 use super::watch::Pace;
 use super::world::World;
 use super::{Cancel, Canceller, Observation, cancellation};
@@ -151,6 +151,7 @@ impl Workloads {
         self.spawn(start, &table, resolved, env)?;
         let source = Source::Workload { name: start.name.clone() };
         Ok(ActionResult {
+            reply: Reply::Answer,
             answer: None,
             caveat: None,
             observation: Observation { node: None, role: None, source, output, value },
@@ -179,6 +180,7 @@ impl Workloads {
         })?;
         let (node, role, source) = (Some(target.node), target.role, Source::Workload { name: start.name.clone() });
         Ok(ActionResult {
+            reply: Reply::Answer,
             answer: None,
             caveat: None,
             observation: Observation { node, role, source, output, value },
@@ -429,6 +431,7 @@ impl Workloads {
         workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, fault_us, cut_short });
         let source = Source::Workload { name: name.to_owned() };
         Ok(ActionResult {
+            reply: Reply::Answer,
             answer: None,
             caveat: None,
             observation: Observation { node: None, role: None, source, output, value },

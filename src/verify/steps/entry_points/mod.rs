@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 
 use self::judge::{Design, Seen};
-use super::{ActionResult, Attempt, StepEnv, Trouble, target};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::Observation;
 use crate::workload::identity::Identities;
 use crate::workload::statement;
@@ -59,7 +59,7 @@ pub(super) async fn run(env: &StepEnv<'_>) -> Attempt {
         value: json!({"tested": values, "failed": failed, "untested": untested}),
     };
     let unmet = problems.into_iter().reduce(|all, next| texts::and(all, "; ", &next)).map(Into::into);
-    Ok(ActionResult { answer: None, caveat: None, observation, unmet })
+    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }
 
 async fn observe(route: &Route, identities: &Identities, world: &dyn World) -> Seen {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{ActionResult, Attempt, StepEnv, Trouble};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble};
 use crate::Observation;
 use crate::deadlines::{allowed, millis};
 use labrun_lab::design::Design;
@@ -76,7 +76,13 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
         output: survival::table(&losses, Lang::En).trim_end().to_owned(),
         value: json!({"losses": losses, "fatal": fatal, "tolerated": tolerated}),
     };
-    Ok(ActionResult { observation, unmet: verdict::unmet(&losses, &tolerated), caveat: None, answer: None })
+    Ok(ActionResult {
+        reply: Reply::Answer,
+        observation,
+        unmet: verdict::unmet(&losses, &tolerated),
+        caveat: None,
+        answer: None,
+    })
 }
 
 impl Trial<'_> {

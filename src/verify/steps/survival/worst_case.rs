@@ -81,7 +81,7 @@ impl Trial<'_> {
                     self.env.recorder.observed(self.env.scope_name, began_ms, seen.observation);
                     None
                 }
-                Err(Trouble::NotThere(why) | Trouble::NoValue(why) | Trouble::Infra(why)) => Some(why),
+                Err(trouble) => Some(Trouble::into_text(trouble)),
             }
         };
         let moved = self.wait(&text!("сюда переносится лидер", "moving the leader here"), limit, missing).await;

@@ -13,7 +13,7 @@ use self::outcome::Patterns;
 use super::client::Schedule;
 use super::{TABLE_LIMIT, Workloads, give_up};
 use crate::steps::limit::no_answer;
-use crate::steps::{ActionResult, Attempt, StepEnv, Trouble, exec, target};
+use crate::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, exec, target};
 use crate::world::World;
 use crate::{Observation, watch};
 use labrun_deploy::{Backend, ProgramEnd, Shell};
@@ -71,7 +71,7 @@ impl Workloads {
         self.lock().entry(start.name.clone()).and_modify(|workload| workload.commands = Some(commands));
         let source = Source::Workload { name: start.name.clone() };
         let observation = Observation { node: Some(on), role: None, source, output, value };
-        Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
+        Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
     }
 }
 
