@@ -16,6 +16,9 @@ const MOST: usize = 12;
 const SPACING: Duration = Duration::from_secs(8);
 /// The time over which the load is measured.
 const WINDOW: Duration = Duration::from_secs(3);
+/// For short attempts: how many run on each processor, and the time between two starts.
+const SHORT_PER_PROCESSOR: usize = 3;
+const SHORT_WINDOW: Duration = Duration::from_millis(200);
 /// What must be free for another cluster. It starts with a burst of work, and the others have time limits.
 const IDLE_PERCENT: u64 = 35;
 const MEMORY_MIB: u64 = 2048;
@@ -47,6 +50,8 @@ pub enum Queue {
 #[derive(Debug)]
 pub struct Admission {
     most: usize,
+    /// Whether attempts start without waiting for idle processors.
+    is_dense: bool,
     /// Measures the load, if it matters.
     load: Option<fn() -> Option<Load>>,
     /// One for each [`Queue`]. The attempt at its head holds the lock.
@@ -85,8 +90,24 @@ impl Admission {
         }
     }
 
+    /// For attempts of a few seconds, in which load can make a result late, but not wrong.
+    pub fn for_short_attempts(jobs: Jobs) -> Admission {
+        if jobs != Jobs::ByLoad {
+            return Admission::new(jobs);
+        }
+        let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
+        Admission { most: (processors * SHORT_PER_PROCESSOR).min(MOST), is_dense: true, ..Admission::new(jobs) }
+    }
+
     fn with(most: usize, load: Option<fn() -> Option<Load>>) -> Admission {
-        Admission { most, load, queues: Default::default(), built: Default::default(), state: Mutex::default() }
+        Admission {
+            most,
+            is_dense: false,
+            load,
+            queues: Default::default(),
+            built: Default::default(),
+            state: Mutex::default(),
+        }
     }
 
     /// Waits until a cluster may start.
@@ -108,7 +129,7 @@ impl Admission {
             Queue::Exclusive => state.running == 0,
             Queue::Repeated | Queue::First => {
                 let is_settled = state.last_start.is_none_or(|start| start.elapsed() >= SPACING);
-                let fits = self.load.is_none() || (has_capacity && is_settled);
+                let fits = self.load.is_none() || (has_capacity && (is_settled || self.is_dense));
                 state.running == 0 || (!state.is_exclusive && state.running < self.most && fits)
             }
         };
@@ -131,6 +152,10 @@ impl Admission {
             sleep(POLL_INTERVAL).await;
             return false;
         };
+        if self.is_dense {
+            sleep(SHORT_WINDOW).await;
+            return load().is_some_and(|now| now.available_mib >= MEMORY_MIB);
+        }
         let before = load();
         sleep(WINDOW).await;
         let is_free = |(before, now): (Load, Load)| {
@@ -149,7 +174,7 @@ impl Permit<'_> {
     /// in the meantime, and all would start at once.
     pub async fn after_build(&self) {
         let admission = self.admission;
-        if admission.load.is_some() && self.given.elapsed() > SPACING && !self.was_alone() {
+        if admission.load.is_some() && !admission.is_dense && self.given.elapsed() > SPACING && !self.was_alone() {
             let _head = admission.built.lock().await;
             let is_settled = || admission.state().last_start.is_none_or(|start| start.elapsed() >= SPACING);
             let free = async { while !(admission.measure_capacity().await && is_settled()) {} };
@@ -162,6 +187,11 @@ impl Permit<'_> {
     /// The part of the cluster's time in which programs waited for a processor, in percent.
     pub fn busy_percent(&self) -> Option<u64> {
         self.busy.lock().unwrap_or_else(PoisonError::into_inner).percent()
+    }
+
+    /// Whether others have started beside it, without regard to the load.
+    pub fn was_crowded(&self) -> bool {
+        self.admission.is_dense && !self.was_alone()
     }
 
     /// Whether no other cluster has run since it was given.
@@ -234,6 +264,13 @@ mod tests {
             start.elapsed().as_secs()
         }));
         assert_eq!(starts.await, [103, 112, 121]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn short_attempts_wait_for_memory_but_not_for_idle_processors() {
+        let dense = |load: fn() -> Option<Load>| Admission { is_dense: true, ..Admission::with(2, Some(load)) };
+        assert_eq!(schedule(dense(machine::<0, 8000>), &[First; 3]).await[..2], [(0, false), (0, false)]);
+        assert_eq!(schedule(dense(machine::<90, 1000>), &[First; 2]).await[1].0, 60);
     }
 
     #[tokio::test(start_paused = true)]
