@@ -120,18 +120,36 @@ fn replay() {
     assert!(outcome.is_ok(), "{outcome:?}");
 }
 
-/// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST.
-#[test]
-#[ignore = "slow"]
-fn schedules() {
-    let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(1000), number("LABRUN_SIM_COUNT").unwrap_or(SEEDS));
-    assert_none_failed(&failures_of_each_focus(first, count));
+/// No invariant is violated with LABRUN_SIM_COUNT seeds, beginning with LABRUN_SIM_FIRST. Each test has a part of them,
+/// because all together take longer than CI can spend on one test.
+mod schedules {
+    use super::*;
+
+    const PARTS: u64 = 8;
+
+    fn run_part(part: u64) {
+        let (first, count) = (number("LABRUN_SIM_FIRST").unwrap_or(1000), number("LABRUN_SIM_COUNT").unwrap_or(SEEDS));
+        let seeds = |count| first + count * (part - 1) / PARTS..first + count * part / PARTS;
+        assert_none_failed(&failures_of_each_focus(count, seeds));
+    }
+
+    macro_rules! parts {
+        ($($name:ident $part:literal),*) => {$(
+            #[test]
+            #[ignore = "slow"]
+            fn $name() {
+                run_part($part);
+            }
+        )*};
+    }
+
+    parts!(part_1 1, part_2 2, part_3 3, part_4 4, part_5 5, part_6 6, part_7 7, part_8 8);
 }
 
 /// The same for the quick tier. The seeds from 20 to 29 have the leases of etcd, so each scenario has both kinds.
 #[test]
 fn a_sample_of_schedules() {
-    assert_none_failed(&failures_of_each_focus(17, 100));
+    assert_none_failed(&failures_of_each_focus(100, |count| 17..17 + count));
 }
 
 /// Each of these seeds leads to a situation that is too rare for the samples.
@@ -152,18 +170,18 @@ fn assert_none_failed(failed: &[String]) {
     assert!(failed.is_empty(), "failed schedules; `make replay` shows what happens in one:\n{}", failed.join("\n"));
 }
 
-/// Runs every focus and scenario, or only LABRUN_SIM_FOCUS.
-fn failures_of_each_focus(first: u64, count: u64) -> Vec<String> {
+/// Runs every focus and scenario, or only LABRUN_SIM_FOCUS. `seeds` gets the number of seeds of a focus.
+fn failures_of_each_focus(count: u64, seeds: impl Fn(u64) -> Range<u64>) -> Vec<String> {
     match named_focus() {
-        Some(focus) => failures(focus, first, count),
-        None => Focus::all().flat_map(|focus| failures(focus, first, focus.seeds(count))).collect(),
+        Some(focus) => failures(focus, seeds(count)),
+        None => Focus::all().flat_map(|focus| failures(focus, seeds(focus.seeds(count)))).collect(),
     }
 }
 
-fn failures(focus: Focus, first: u64, count: u64) -> Vec<String> {
+fn failures(focus: Focus, seeds: Range<u64>) -> Vec<String> {
     let (failed, begun) = (Mutex::new(Vec::new()), std::time::Instant::now());
     let schedule_of = |seed| Schedule::new(seed, focus);
-    try_seeds(first..first + count, schedule_of, |schedule, outcome| {
+    try_seeds(seeds.clone(), schedule_of, |schedule, outcome| {
         if let Err(why) = outcome {
             println!("{schedule}: {why}");
             failed.lock().expect("no thread has panicked").push(format!("{schedule}: {why}"));
@@ -171,7 +189,7 @@ fn failures(focus: Focus, first: u64, count: u64) -> Vec<String> {
         true
     });
     let failed = failed.into_inner().expect("no thread has panicked");
-    println!("{focus}: {count} seeds from {first} in {:.0?}, {} failed", begun.elapsed(), failed.len());
+    println!("{focus}: seeds {seeds:?} in {:.0?}, {} failed", begun.elapsed(), failed.len());
     failed
 }
 
@@ -223,7 +241,7 @@ fn soak() {
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("it is after 1970").as_millis();
     let mut failed = Vec::new();
     for first in (first as u64 * 1000..).step_by(SEEDS as usize) {
-        failed.extend(failures_of_each_focus(first, SEEDS));
+        failed.extend(failures_of_each_focus(SEEDS, |count| first..first + count));
         println!("{} failed so far; `make replay` shows what happens in one\n{}", failed.len(), failed.join("\n"));
     }
 }
