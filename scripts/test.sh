@@ -9,6 +9,8 @@ trap 'rm -f "$programs"; [ -z "$early_images" ] || kill "$early_images" 2>/dev/n
 trap 'exit 130' INT TERM
 # A first build is faster without the cache for the next one. Set it to 1 while you edit the code.
 export CARGO_INCREMENTAL="${CARGO_INCREMENTAL:-0}"
+# On Debian, an ordinary user's PATH lacks the folder of HAProxy and other servers.
+export PATH="$PATH:/usr/sbin"
 
 # The images are built once, before the tests that share them. They get names of their own, so that no other project of this
 # user is built on them.

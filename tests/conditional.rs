@@ -1,5 +1,5 @@
-//! Tests that are found at run time, or that need something which a machine may not have: a container engine, a browser,
-//! the right to mount. Without it they are reported as ignored, which the standard harness cannot decide at run time.
+//! Tests that are found at run time, or that need something which a machine may not have: a container engine or a browser.
+//! Without it they are reported as ignored, which the standard harness cannot decide at run time.
 
 mod attached;
 mod browser;
@@ -9,7 +9,6 @@ mod check;
 mod command_result;
 #[path = "grade/solutions.rs"]
 mod course_solutions;
-mod disk;
 mod dist;
 mod docker;
 mod drill;
@@ -21,6 +20,8 @@ mod fixture;
 mod linted;
 mod mutants;
 mod newest;
+#[path = "common/portable.rs"]
+mod portable;
 #[path = "common/quotes.rs"]
 mod quotes;
 #[path = "common/shapes.rs"]
@@ -40,7 +41,6 @@ fn main() -> ExitCode {
         by_hand::trials,
         check::trials,
         course_solutions::trials,
-        disk::trials,
         dist::trials,
         docker::trials,
         drill::trials,

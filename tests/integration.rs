@@ -6,6 +6,7 @@ mod check_files;
 mod command_result;
 mod compatibility;
 mod deploy;
+mod disk;
 mod examples;
 mod grade;
 mod growth;

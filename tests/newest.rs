@@ -8,8 +8,7 @@ use crate::attached::project::{self, Project};
 use crate::support::{CommandResult, Sandbox};
 
 pub fn trials() -> Vec<Trial> {
-    let missing =
-        Command::new("micromamba").arg("--version").output().is_err().then_some("micromamba is not installed");
+    let missing = conda().is_none().then_some("none of micromamba, mamba and conda is installed");
     let mut all =
         crate::trials("newest", missing, [("postgres_runs_the_reference_lab_and_transactions", postgres as fn())]);
     all.extend(crate::trials(
@@ -20,10 +19,15 @@ pub fn trials() -> Vec<Trial> {
     all
 }
 
+/// A program that installs the packages of conda-forge.
+fn conda() -> Option<&'static str> {
+    ["micromamba", "mamba", "conda"].into_iter().find(|program| Command::new(program).arg("--version").output().is_ok())
+}
+
 fn postgres() {
     let sandbox = Sandbox::new();
     let prefix = sandbox.dir().join("conda");
-    let mut create = Command::new("micromamba");
+    let mut create = Command::new(conda().unwrap());
     create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge", "postgresql>=18", "--prefix"]);
     CommandResult::of(create.arg(&prefix).output().unwrap()).ends(0);
     for lab in ["ha-postgres", "transactions"] {

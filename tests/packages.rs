@@ -93,12 +93,10 @@ fn the_package_labrun_agent_has_a_service_and_a_valid_example() {
     assert!(unpacked.join("etc/labrun-agent").is_dir());
     let example = unpacked.join("usr/share/doc/labrun-agent/examples/config.yml");
     let text = std::fs::read_to_string(&example).unwrap();
-    let versions = std::fs::read_dir("/usr/lib/postgresql").unwrap().flatten();
-    let installed = versions.last().unwrap().file_name().into_string().unwrap();
     // The validation connects to ZooKeeper.
     let zookeeper = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let text = text
-        .replace("/postgresql/15/bin", &format!("/postgresql/{installed}/bin"))
+        .replace("/usr/lib/postgresql/15/bin", crate::support::postgres_bin().to_str().unwrap())
         .replace("192.0.2.11:2181", &zookeeper.local_addr().unwrap().to_string());
     std::fs::write(&example, text).unwrap();
     let agent = dir.path().join("labrun-agent");

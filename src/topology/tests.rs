@@ -334,12 +334,13 @@ fn haproxy_accepts_its_configurations() {
 }
 
 #[test]
-#[ignore = "needs the program docker-compose"]
+#[ignore = "needs Compose"]
 fn docker_compose_accepts_the_projects() {
     for loaded in [reference(), big()] {
         let dir = tempfile::tempdir().expect("a folder");
         write_all(&planned(&loaded).project, dir.path());
-        assert_eq!(complaint("docker-compose", &["config", "-q"], dir.path()), None);
+        let script = "if docker compose version; then docker compose config -q; else docker-compose config -q; fi";
+        assert_eq!(complaint("sh", &["-c", script], dir.path()), None);
     }
 }
 

@@ -25,12 +25,12 @@ const PORTS: [(&str, &str); 7] = [
     ("7000:7000", "{stats}:7000"),
 ];
 
-/// A project. When dropped, it is removed with everything that docker-compose created for it.
+/// A project. When dropped, it is removed with everything that Compose created for it.
 pub struct Project {
     dir: TempDir,
     pub name: String,
     started: bool,
-    /// The `docker` commands that remove what `docker-compose down` leaves.
+    /// The `docker` commands that remove what `docker compose down` leaves.
     left_by_compose: RefCell<Vec<Vec<String>>>,
 }
 
@@ -100,7 +100,7 @@ impl Project {
         std::fs::write(path, text).unwrap();
     }
 
-    /// Runs `docker-compose up -d --build`, as in the report.
+    /// Runs `docker compose up -d --build`, as in the report.
     pub fn up(&mut self) -> CommandResult {
         with_base_images();
         self.started = true;
@@ -108,7 +108,7 @@ impl Project {
     }
 
     pub fn compose(&self, args: &[&str]) -> CommandResult {
-        let mut command = Command::new("docker-compose");
+        let mut command = compose();
         command.args(["-p", &self.name]).args(args).current_dir(self.folder()).stdin(Stdio::null());
         CommandResult::of(command.output().unwrap())
     }
@@ -128,7 +128,7 @@ impl Project {
         format!("compose:{}", self.folder().display())
     }
 
-    /// Records the image and volumes of a container for the removal at the end. docker-compose does not remove images
+    /// Records the image and volumes of a container for the removal at the end. Compose does not remove images
     /// that a later build untags, nor anonymous volumes that it reuses for a new container.
     pub fn forget_later(&self, container: &str) {
         let format = "{{.Image}}{{range .Mounts}} {{.Name}}{{end}}";
@@ -177,21 +177,37 @@ pub fn docker(args: &[&str]) -> Vec<String> {
     result.out.lines().map(str::to_owned).collect()
 }
 
-/// What is missing for these tests: an engine or docker-compose.
+/// The words that start Compose: the program in `LABRUN_COMPOSE`, or else the one that labrun would choose.
+pub fn compose_words() -> &'static [String] {
+    static WORDS: OnceLock<Vec<String>> = OnceLock::new();
+    WORDS.get_or_init(|| match std::env::var("LABRUN_COMPOSE") {
+        Ok(program) => vec![program],
+        Err(_) if has_version(Command::new("docker").arg("compose")) => vec!["docker".to_owned(), "compose".to_owned()],
+        Err(_) => vec!["docker-compose".to_owned()],
+    })
+}
+
+pub fn compose() -> Command {
+    let mut command = Command::new(&compose_words()[0]);
+    command.args(&compose_words()[1..]);
+    command
+}
+
+fn has_version(command: &mut Command) -> bool {
+    command.arg("version").stdin(Stdio::null()).output().is_ok_and(|output| output.status.success())
+}
+
+/// What is missing for these tests: an engine or Compose.
 pub fn missing() -> Option<&'static str> {
     static MISSING: OnceLock<Option<&str>> = OnceLock::new();
     *MISSING.get_or_init(find_missing)
 }
 
 fn find_missing() -> Option<&'static str> {
-    let runs = |program: &str| {
-        let asked = Command::new(program).arg("version").stdin(Stdio::null()).output();
-        asked.is_ok_and(|output| output.status.success())
-    };
-    if !runs("docker") {
+    if !has_version(&mut Command::new("docker")) {
         return Some("no container engine answers");
     }
-    (!runs("docker-compose")).then_some("docker-compose is not installed")
+    (!has_version(&mut compose())).then_some("Compose is not installed")
 }
 
 /// Pulls the images that students' projects name. No test gives their names to replacements.

@@ -1,7 +1,7 @@
 # What the tests define before the commands of a report. The commands run unchanged, but the containers and images of a test
 # get its own prefix, and it publishes no ports. So several tests can run beside each other and beside a student's project.
 #
-# PREFIX is the prefix, NAMES has the names of the containers and images, and LABRUN is the program.
+# PREFIX is the prefix, NAMES has the names of the containers and images, and LABRUN and COMPOSE are the programs.
 set -e
 trap 'echo "FAILED: $BASH_COMMAND (line $LINENO)"' ERR
 
@@ -14,7 +14,7 @@ labrun() {
 docker() {
   local word name words=() is_open=yes
   if [ "$1" = compose ]; then
-    docker-compose -p "$PREFIX" "${@:2}"
+    command $COMPOSE -p "$PREFIX" "${@:2}"
     return
   fi
   for word; do

@@ -15,14 +15,6 @@ pub const SOCKET: &str = "/var/run/docker.sock:/var/run/docker.sock";
 /// The owner of the project, if the tests run as root.
 const STUDENT: u32 = 1234;
 
-/// What this machine lacks. The program under test is not static, so it needs the image's C library or an older one.
-pub fn missing() -> Option<&'static str> {
-    let version = CommandResult::of(Command::new("getconf").arg("GNU_LIBC_VERSION").output().unwrap()).out;
-    let minor = version.trim().rsplit('.').next().and_then(|minor| minor.parse::<u32>().ok());
-    project::missing()
-        .or(minor.is_none_or(|minor| minor > 36).then_some("the C library is newer than that of Debian 12"))
-}
-
 fn succeeds(command: &mut Command) {
     CommandResult::of(command.stdin(Stdio::null()).output().unwrap()).ends(0);
 }
@@ -43,7 +35,10 @@ fn build() {
     }
     let download = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/dist/compose.sh");
     succeeds(Command::new("sh").arg(download).arg(context.path().join("docker-compose")));
-    succeeds(Command::new("strip").arg("-o").arg(context.path().join("labrun")).arg(env!("CARGO_BIN_EXE_labrun")));
+    let (labrun, dockerfile) = (context.path().join("labrun"), context.path().join("Dockerfile"));
+    succeeds(Command::new("strip").arg("-o").arg(&labrun).arg(env!("CARGO_BIN_EXE_labrun")));
+    crate::portable::copy_with_libraries(&labrun, &labrun);
+    fs::write(&dockerfile, fs::read_to_string(&dockerfile).unwrap() + "COPY labrun-libs /opt/labrun-libs\n").unwrap();
     let options =
         ["build", "--build-arg", "BASE=labrun/debian:bookworm", "--label", "org.labrun.tested", "--tag", IMAGE];
     succeeds(Command::new("docker").args(options).arg(context.path()));

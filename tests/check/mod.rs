@@ -12,7 +12,7 @@ use libtest_mimic::Trial;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::attached::project::{CommandResult, Project, docker, with_base_images};
+use crate::attached::project::{CommandResult, Project, docker, missing, with_base_images};
 use image::{Desktop, IMAGE, SOCKET};
 
 const COMMAND: &str =
@@ -30,7 +30,7 @@ pub fn trials() -> Vec<Trial> {
         ("the_steps_of_a_build_get_the_proxy", proxy),
         ("the_commands_of_the_russian_page_print_what_it_quotes", russian_page::its_commands_print_what_it_quotes),
     ];
-    crate::trials("check", image::missing(), tests)
+    crate::trials("check", missing(), tests)
 }
 
 fn all_points() {

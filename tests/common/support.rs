@@ -182,3 +182,9 @@ pub fn until(what: &str, mut holds: impl FnMut() -> bool) {
 pub fn is_free(address: SocketAddr) -> bool {
     TcpListener::bind(address).is_ok()
 }
+
+/// The programs of the newest PostgreSQL server. The folders of other versions may have only clients.
+pub fn postgres_bin() -> PathBuf {
+    let folders = std::fs::read_dir("/usr/lib/postgresql").unwrap().flatten().map(|version| version.path().join("bin"));
+    folders.filter(|bin| bin.join("postgres").exists()).max().expect("PostgreSQL is installed (make packages)")
+}

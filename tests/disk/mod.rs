@@ -1,5 +1,4 @@
-//! Disks that are too small or fill up: real nodes on a file system of a few MiB. If none can be mounted, all tests are
-//! reported as ignored.
+//! Disks that are too small or fill up: real nodes on a file system of a few MiB.
 
 mod small;
 
@@ -9,25 +8,14 @@ use labrun::deploy::{Deployment, state};
 use labrun::lab::model::DcsKind;
 use labrun::observe::Dcs;
 use labrun::observe::dcs::server;
-use libtest_mimic::Trial;
 
 use self::small::Small;
 use crate::command_result::CommandResult;
 use crate::support::{free_offset, lab, until};
 
-const TESTS: [(&str, fn()); 4] = [
-    ("a_disk_that_is_too_small_is_reported_before_anything_is_started", too_small),
-    ("a_disk_that_fills_up_during_a_start_ends_the_wait", fills_up_during_a_start),
-    ("zookeeper_recovers_when_there_is_space_again", zookeeper_returns),
-    ("a_run_whose_disk_fills_up_says_nothing_about_the_lab", fills_up_during_a_run),
-];
-
-pub fn trials() -> Vec<Trial> {
-    let missing = (!Small::may_mount()).then_some("no file system can be mounted here");
-    crate::trials("disk", missing, TESTS)
-}
-
-fn too_small() {
+#[test]
+#[ignore = "slow, needs the right to mount"]
+fn a_disk_that_is_too_small_is_reported_before_anything_is_started() {
     let small = Small::of_mib(100);
     let result = small.sandbox.labrun(&["deploy", "--no-publish"]).ends(4);
     for words in ["LR0331", "not enough disk space in ", " MiB free, the lab needs ", "--output DIR"] {
@@ -43,7 +31,9 @@ fn too_small() {
 }
 
 /// A ZooKeeper that fills the disk before it starts.
-fn fills_up_during_a_start() {
+#[test]
+#[ignore = "slow, needs the right to mount"]
+fn a_disk_that_fills_up_during_a_start_ends_the_wait() {
     let small = Small::of_mib(60);
     let java = small.sandbox.dir().join("java");
     std::fs::write(&java, "#!/bin/sh\ncat /dev/zero > filler 2>/dev/null\nexec java \"$@\"\n").unwrap();
@@ -60,7 +50,9 @@ fn deployment(small: &Small, name: &str) -> Deployment {
     state::find(&small.sandbox.output, Some(name)).unwrap()
 }
 
-fn zookeeper_returns() {
+#[test]
+#[ignore = "slow, needs the right to mount"]
+fn zookeeper_recovers_when_there_is_space_again() {
     let small = Small::of_mib(60);
     small.sandbox.labrun(&["deploy", &lab("keeper"), "--no-publish"]).ends(0);
     let deployment = deployment(&small, "keeper");
@@ -97,7 +89,9 @@ fn zookeeper_returns() {
     until("ZooKeeper answers again", answers);
 }
 
-fn fills_up_during_a_run() {
+#[test]
+#[ignore = "slow, needs the right to mount"]
+fn a_run_whose_disk_fills_up_says_nothing_about_the_lab() {
     let small = Small::of_mib(600);
     small.sandbox.labrun(&["deploy", "--port-offset", &free_offset().to_string()]).ends(0);
     let mut verify = small.sandbox.command(&["verify", "--lang", "en"]);

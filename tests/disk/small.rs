@@ -18,11 +18,6 @@ pub struct Small {
 struct Mount(TempDir);
 
 impl Small {
-    /// Whether this process can mount file systems.
-    pub fn may_mount() -> bool {
-        Mount::new(1).is_some()
-    }
-
     pub fn of_mib(size: u32) -> Small {
         let mount = Mount::new(size).unwrap();
         Small { sandbox: Sandbox::below(mount.0.path(), 0o755), mount }

@@ -34,7 +34,13 @@ impl Cluster {
         crate::attached::project::with_base_images();
         let cluster = Cluster { dir: tempfile::Builder::new().prefix("labrun-drill-").tempdir().unwrap() };
         let mut up = cluster.script("up");
-        up.arg(mode).args((agent == Agent::Labrun).then(|| Path::new(LABRUN).with_file_name("labrun-agent")));
+        up.arg(mode);
+        let programs = tempfile::tempdir().unwrap();
+        if agent == Agent::Labrun {
+            let copy = programs.path().join("labrun-agent");
+            crate::portable::copy_with_libraries(&Path::new(LABRUN).with_file_name("labrun-agent"), &copy);
+            up.arg(copy);
+        }
         CommandResult::of(up.output().unwrap()).ends(0);
         cluster
     }

@@ -54,9 +54,6 @@ fn missing() -> Option<&'static str> {
     if options.contains("rootless") {
         return Some("the addresses of a rootless engine's containers cannot be reached");
     }
-    if options.contains("apparmor") {
-        return Some("AppArmor does not let systemd in a container write to its cgroup");
-    }
     let has = |program: &str| Command::new(program).arg("-V").output().is_ok();
     (!has("ssh") || !has("openssl")).then_some("ssh or openssl is not installed")
 }

@@ -1,7 +1,7 @@
 //! Edits of a deployed lab, on real servers.
 
 mod cases;
-mod lab;
+pub mod lab;
 mod random;
 
 use libtest_mimic::Trial;

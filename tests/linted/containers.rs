@@ -7,10 +7,9 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use super::outcomes::{Outcomes, Stage};
-use super::programs::compose;
 use super::variants::{self, Variant};
 pub use crate::attached::project::missing;
-use crate::attached::project::{docker, with_base_images};
+use crate::attached::project::{compose, docker, with_base_images};
 
 /// How many variants run, besides the two working projects, unless `LABRUN_LINT_SAMPLE` names others.
 const SAMPLE: usize = 6;
@@ -140,7 +139,7 @@ pub fn compare() {
         assert!(works || !variant.file.is_empty(), "the project `{}` itself does not work", variant.name);
         if std::env::var_os("LABRUN_WRITE_OUTCOMES").is_some() || stored.get(Stage::Containers, &variant.name).is_some()
         {
-            Outcomes::compare(Stage::Containers, &[(&project.variant.name, works)], false);
+            Outcomes::compare(Stage::Containers, &[(&project.variant.name, works)], |_| false);
         }
         let has_error = super::findings(variant).iter().any(|finding| !finding.warning);
         // A failure without an error is no defect: the linter leaves to a run what the files do not show.

@@ -19,11 +19,11 @@ use variants::Variant;
 pub fn trials() -> Vec<Trial> {
     let mut trials =
         crate::trials("linted", None, [("stored::the_linter_agrees_with_the_programs", the_linter_agrees)]);
-    trials.extend(crate::trials(
-        "linted",
-        programs::missing(),
-        [("programs::they_reject_what_is_stored", programs::compare)],
-    ));
+    let missing = programs::missing().inspect(|missing| eprintln!("{missing}: `linted::programs` is skipped"));
+    for part in 1..=programs::PARTS {
+        let name = format!("linted::programs::they_reject_what_is_stored::part_{part}");
+        trials.push(crate::trial(name, move || programs::compare(part)).with_ignored_flag(missing.is_some()));
+    }
     trials.extend(crate::trials(
         "linted",
         containers::missing(),

@@ -41,19 +41,24 @@ impl Outcomes {
         self.passed.get(&(stage, name.to_owned())).copied()
     }
 
-    /// Compares the outcomes of a stage with the stored ones, or replaces those. With `is_complete`, there are no others.
-    pub fn compare(stage: Stage, actual: &[(&str, bool)], is_complete: bool) {
+    /// Compares the outcomes of a stage with the stored ones, or replaces those. A variant for which `is_complete`
+    /// holds has no outcome unless it is in `actual`.
+    pub fn compare(stage: Stage, actual: &[(&str, bool)], is_complete: impl Fn(&str) -> bool) {
+        // Several tests may write their outcomes at the same time.
+        let lock = fs::File::open(PATH).unwrap();
+        lock.lock().unwrap();
         let mut stored = Outcomes::read();
         if std::env::var_os("LABRUN_WRITE_OUTCOMES").is_some() {
-            stored.passed.retain(|(own, _), _| *own != stage || !is_complete);
+            stored.passed.retain(|(own, name), _| *own != stage || !is_complete(name));
             stored.passed.extend(actual.iter().map(|(name, passed)| ((stage, (*name).to_owned()), *passed)));
             return stored.write();
         }
         let different: Vec<_> =
             actual.iter().filter(|(name, passed)| stored.get(stage, name) != Some(*passed)).collect();
         assert!(different.is_empty(), "these outcomes are not the stored ones: {different:?}");
-        let count = stored.passed.keys().filter(|(own, _)| *own == stage).count();
-        assert!(!is_complete || count == actual.len(), "{count} outcomes are stored, but there are {}", actual.len());
+        let expected = stored.passed.keys().filter(|(own, name)| *own == stage && is_complete(name));
+        let absent: Vec<_> = expected.filter(|(_, name)| !actual.iter().any(|(seen, _)| seen == name)).collect();
+        assert!(absent.is_empty(), "these stored outcomes did not occur: {absent:?}");
     }
 
     fn write(&self) {

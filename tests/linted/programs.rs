@@ -1,27 +1,30 @@
 //! Asks Compose, HAProxy and Patroni about the variants of their files.
 
 use std::fs;
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use super::outcomes::{Outcomes, Stage};
 use super::variants::{self, Variant};
+use crate::attached::project::compose;
+use crate::editing::lab::patroni;
+use crate::support::postgres_bin;
 
-const PYTHON: &str = "/opt/labrun-patroni/bin/python";
+/// The number of tests that divide the variants among them. Compose 1 needs twenty minutes for all.
+pub const PARTS: usize = 6;
 
 fn succeeds(command: &mut Command) -> bool {
     command.stdin(Stdio::null()).output().is_ok_and(|output| output.status.success())
 }
 
-/// The program in `LABRUN_COMPOSE`, or else the installed Compose.
-pub fn compose() -> Command {
-    Command::new(std::env::var_os("LABRUN_COMPOSE").unwrap_or_else(|| "docker-compose".into()))
+fn python() -> PathBuf {
+    patroni().with_file_name("python")
 }
 
 pub fn missing() -> Option<&'static str> {
-    let has_files = [PYTHON, "/usr/lib/postgresql/15/bin"].iter().all(|path| Path::new(path).exists());
-    let has_all = has_files && succeeds(Command::new("haproxy").arg("-v")) && succeeds(compose().arg("--version"));
-    (!has_all).then_some("Compose, HAProxy, Patroni or PostgreSQL 15 is not installed")
+    let has_all =
+        python().exists() && succeeds(Command::new("haproxy").arg("-v")) && succeeds(compose().arg("version"));
+    (!has_all).then_some("Compose, HAProxy or Patroni is not installed")
 }
 
 /// HAProxy resolves the names of its servers when it checks a file, and these exist only in the project's network.
@@ -35,13 +38,22 @@ fn without_names(text: &str) -> String {
     text.lines().map(line).collect()
 }
 
-pub fn compare() {
-    let (all, dir) = (variants::all(), tempfile::tempdir().unwrap());
+pub fn compare(part: usize) {
+    let is_in_part = |name: &str| name.bytes().map(usize::from).sum::<usize>() % PARTS + 1 == part;
+    let (mut all, dir) = (variants::all(), tempfile::tempdir().unwrap());
+    all.retain(|variant| is_in_part(&variant.name));
     let path = |place: usize| dir.path().join(format!("{place}.yml")).display().to_string();
     let of_patroni = || all.iter().enumerate().filter(|(_, variant)| variant.file == "patroni.yml");
-    of_patroni().for_each(|(place, variant)| fs::write(path(place), &variant.text).unwrap());
+    // As in the project's image, Patroni must find programs in the folder of version 15 and in no other.
+    fs::create_dir(dir.path().join("15")).unwrap();
+    std::os::unix::fs::symlink(postgres_bin(), dir.path().join("15/bin")).unwrap();
+    for (place, variant) in of_patroni() {
+        fs::write(path(place), variant.text.replace("/usr/lib/postgresql", dir.path().to_str().unwrap())).unwrap();
+    }
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/linted/validate.py");
-    let output = Command::new(PYTHON).arg(script).args(of_patroni().map(|(place, _)| path(place))).output().unwrap();
+    let mut validate = Command::new(python());
+    validate.arg(script).env("PATH", dir.path());
+    let output = validate.args(of_patroni().map(|(place, _)| path(place))).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let invalid = String::from_utf8(output.stdout).unwrap();
     let is_rejected = |(place, variant): &(usize, &Variant)| match variant.file {
@@ -59,5 +71,5 @@ pub fn compare() {
         all.iter().enumerate().filter(is_rejected).map(|(_, variant)| (variant.name.as_str(), false)).collect();
     // Compose 1 accepts some files that later versions reject, such as those with a key twice.
     let version = compose().args(["version", "--short"]).output().unwrap().stdout;
-    Outcomes::compare(Stage::Program, &rejected, !version.starts_with(b"1."));
+    Outcomes::compare(Stage::Program, &rejected, |name| is_in_part(name) && !version.starts_with(b"1."));
 }

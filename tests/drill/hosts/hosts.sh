@@ -40,12 +40,21 @@ start() {
     docker network create --internal --label "labrun-test=$name" "$name" >/dev/null
     : >"$dir/env"
     for host in $members proxy; do
-        # NET_ADMIN is for the firewall of the container's own network. boot.sh explains SYS_ADMIN.
+        # NET_ADMIN is for the firewall of the container's own network. boot.sh explains SYS_ADMIN; Docker's profile for
+        # AppArmor would forbid its mount.
         docker run --detach --name "$name-$host" --hostname "$host" --network "$name" --label "labrun-test=$name" \
-            --cgroupns private --cap-add SYS_ADMIN --cap-add NET_ADMIN --tmpfs /run --tmpfs /run/lock "$image" >/dev/null
+            --cgroupns private --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined \
+            --tmpfs /run --tmpfs /run/lock "$image" >/dev/null
         address=$(docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$name-$host")
         echo "$host=$address" >>"$dir/env"
     done
+}
+
+# With the libraries that tests/common/portable.rs has put beside it.
+install_agent() {
+    docker cp -L "$agent" "$1:/usr/local/bin/labrun-agent" >/dev/null
+    libraries=$(dirname "$agent")/labrun-libs
+    [ ! -d "$libraries" ] || docker cp "$libraries" "$1:/opt/" >/dev/null
 }
 
 up() {
@@ -61,7 +70,7 @@ up() {
         eventually on "$host" systemctl is-active multi-user.target
         docker cp "$here/." "$name-$host:/etc/cluster" >/dev/null
         tar -C "$dir" -c env tls passwords ssh | docker cp - "$name-$host:/etc/cluster" >/dev/null
-        [ -z "$agent" ] || [ "$host" = proxy ] || docker cp -L "$agent" "$name-$host:/usr/local/bin/labrun-agent" >/dev/null
+        [ -z "$agent" ] || [ "$host" = proxy ] || install_agent "$name-$host"
         on "$host" sh /etc/cluster/configure.sh services
     done
     eventually on db1 sh /etc/cluster/configure.sh store

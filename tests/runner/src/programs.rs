@@ -1,5 +1,6 @@
 //! Finds the test programs in cargo's messages, and asks them for their tests.
 
+use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -24,6 +25,8 @@ pub struct Listed {
     pub is_ignored: bool,
     /// It has `#[ignore = "slow"]`, or `#[ignore = "slow, needs …"]`.
     pub is_slow: bool,
+    /// The words before its command that give it what it needs.
+    prefix: &'static [&'static str],
 }
 
 impl Listed {
@@ -33,9 +36,23 @@ impl Listed {
 
     /// The command that runs only this test, after the words of `prefix`.
     pub fn command(&self, prefix: &[&str]) -> Command {
-        let mut command = self.program.command(prefix);
+        let mut command = self.program.command(&[prefix, self.prefix].concat());
         command.args(["--exact", &self.path, "--nocapture", "--include-ignored"]);
         command
+    }
+
+    /// Reads the reason in its `#[ignore]`. It stays ignored only if it cannot run on this machine, or runs only on request.
+    fn apply_reason(&mut self, reason: &str) -> Result<(), Error> {
+        self.is_slow = reason.starts_with("slow");
+        self.is_ignored = reason != "slow";
+        let Some(need) = reason.trim_start_matches("slow, ").strip_prefix("needs ") else { return Ok(()) };
+        self.prefix = needs::prefix(need);
+        match needs::is_met(need) {
+            Some(true) => self.is_ignored = false,
+            Some(false) => eprintln!("{} is skipped: it needs {need}", self.name()),
+            None => return Err(Error::UnknownNeed { test: self.name(), need: need.to_owned() }),
+        }
+        Ok(())
     }
 }
 
@@ -45,10 +62,15 @@ pub fn list_tests(messages: impl BufRead) -> Result<Vec<Listed>, Error> {
     for line in messages.lines() {
         let Some(program) = Program::from_message(&line.map_err(Error::io("standard input"))?) else { continue };
         let program = Rc::new(program);
-        let (ignored, slow) = program.ignored_here()?;
+        let ignored = program.list(&["--ignored"])?;
+        let reasons = program.reasons(&ignored)?;
         for path in program.list(&[])? {
-            let (is_ignored, is_slow) = (ignored.contains(&path), slow.contains(&path));
-            tests.push(Listed { program: Rc::clone(&program), is_ignored, is_slow, path });
+            let (is_ignored, reason) = (ignored.contains(&path), reasons.get(&path));
+            let mut test = Listed { program: Rc::clone(&program), is_ignored, is_slow: false, prefix: &[], path };
+            if let Some(reason) = reason {
+                test.apply_reason(reason)?;
+            }
+            tests.push(test);
         }
     }
     Ok(tests)
@@ -77,30 +99,17 @@ impl Program {
         command
     }
 
-    /// The tests that cannot run on this machine, and those that are marked as slow.
-    fn ignored_here(&self) -> Result<(Vec<String>, Vec<String>), Error> {
-        let (mut ignored, mut slow) = (self.list(&["--ignored"])?, Vec::new());
+    /// Why these tests are ignored, by their paths.
+    fn reasons(&self, ignored: &[String]) -> Result<BTreeMap<String, String>, Error> {
         if ignored.is_empty() {
-            return Ok((ignored, slow));
+            return Ok(BTreeMap::new());
         }
         // Only an attempt to run them prints the reasons. libtest-mimic rejects several names, but its programs have
         // already looked at the machine themselves.
-        let output = self.command(&[]).args(["--format", "pretty", "--exact"]).args(&ignored).output();
+        let output = self.command(&[]).args(["--format", "pretty", "--exact"]).args(ignored).output();
         let output = output.map_err(Error::io(self.executable.display()))?;
-        for (path, reason) in needs::in_output(&String::from_utf8_lossy(&output.stdout)) {
-            slow.extend(reason.starts_with("slow").then(|| path.to_owned()));
-            if reason == "slow" {
-                ignored.retain(|other| other != path);
-            }
-            let Some(need) = reason.trim_start_matches("slow, ").strip_prefix("needs ") else { continue };
-            let test = format!("{}::{path}", self.name);
-            match needs::is_met(need) {
-                Some(true) => ignored.retain(|other| other != path),
-                Some(false) => eprintln!("{test} is skipped: it needs {need}"),
-                None => return Err(Error::UnknownNeed { test, need: need.to_owned() }),
-            }
-        }
-        Ok((ignored, slow))
+        let text = String::from_utf8_lossy(&output.stdout);
+        Ok(needs::in_output(&text).map(|(path, reason)| (path.to_owned(), reason.to_owned())).collect())
     }
 
     fn list(&self, options: &[&str]) -> Result<Vec<String>, Error> {
