@@ -10,9 +10,14 @@ LANG_OF_REPORT ?=
 # Only the tests of this share, such as 3/16, and only those whose names contain one of these words.
 SHARE ?=
 ONLY ?=
-# For `make test-changed`: the commit to compare with, and the time.
+# With any value, the tests are only listed.
+LIST =
+# For `make test-changed`: the commit to compare with, the time for which tests are selected, the minutes after which they must
+# have ended, and what decides between them. The hash of a commit's files stays the same if only its message or author changes.
 BASE ?=
 MINUTES ?= 30
+DEADLINE = $(MINUTES)
+SEED = $(shell git rev-parse --quiet --verify 'HEAD^{tree}' 2>/dev/null)
 
 # The commit for `--version`. The tests do without it, so that a commit makes them link nothing again. Sources without .git
 # may lie in the repository of something else.
@@ -43,14 +48,14 @@ run: ## Run the reference lab: deploy the cluster, verify it, write the report, 
 	$(CARGO) build --config scripts/first-build.toml --locked --bin labrun
 	./target/debug/labrun run ha-postgres $(CLEAN_IF_NEW) $(if $(LANG_OF_REPORT),--lang $(LANG_OF_REPORT))
 
-TESTS = @set -f; CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(ONLY)
+TESTS = @set -f; CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(if $(LIST),--list) $(ONLY)
 
 test: packages ## Run the quick tier of the tests. ONLY=WORD: only those with this word in their names.
 	$(TESTS) --tier quick
 
-test-changed: packages patroni ## Run the journeys, then the slow tests for what has changed, then SHARE. BASE=COMMIT, MINUTES=30.
+test-changed: packages patroni ## Run the journeys, and slow tests for what has changed and of SHARE. BASE=COMMIT, MINUTES=30, LIST=1.
 	@mkdir -p target && sh scripts/changed.sh $(BASE) >target/changed.txt
-	$(TESTS) --tier full --changed target/changed.txt --minutes $(MINUTES)
+	$(TESTS) --tier full --changed target/changed.txt --minutes $(MINUTES) --deadline $(DEADLINE) --seed '$(SEED)'
 
 test-full: packages patroni ## Run all tests. SHARE=3/16: only one share of them. ONLY=WORD: as above.
 	$(TESTS) --tier full

@@ -26,6 +26,8 @@ const EXIT_GRACE: Duration = Duration::from_secs(3);
 struct Running {
     test: Test,
     started: Instant,
+    /// Its time limit counts from here.
+    limited_since: Instant,
     log: PathBuf,
 }
 
@@ -80,10 +82,16 @@ fn run_all(
                 summary.record(ended, status, timeout);
             }
         }
-        for (pid, _) in running.iter().filter(|(_, one)| one.started.elapsed() > timeout) {
-            let _ = killpg(*pid, Signal::SIGKILL);
-        }
         let now = Instant::now();
+        // Other tests can leave no processor time to those in the background.
+        let has_foreground = running.values().any(|one| one.test.load != Load::Background);
+        for (pid, one) in &mut running {
+            if has_foreground && one.test.load == Load::Background {
+                one.limited_since = now;
+            } else if one.limited_since.elapsed() > timeout {
+                let _ = killpg(*pid, Signal::SIGKILL);
+            }
+        }
         let too_late = waiting.extract_if(.., |test| test.latest_start.is_some_and(|latest| now > latest));
         summary.too_late.extend(too_late.map(|test| test.name));
         let loads: Vec<_> = running.values().map(|one| (one.test.load, one.started.elapsed())).collect();
@@ -109,7 +117,8 @@ fn start(test: Test, logs: &Path, blocked: &SigSet) -> Result<(Pid, Running), Er
     let child = command.spawn();
     let _ = blocked.thread_block();
     let pid = Pid::from_raw(child.map_err(Error::io(&test.name))?.id().cast_signed());
-    Ok((pid, Running { test, started: Instant::now(), log }))
+    let started = Instant::now();
+    Ok((pid, Running { test, started, limited_since: started, log }))
 }
 
 /// A test that has ended, or a daemon that the runner has adopted.
@@ -119,7 +128,8 @@ fn ended_child() -> Option<(Pid, WaitStatus)> {
 }
 
 impl Summary {
-    fn record(&mut self, Running { test, started, log }: Running, status: WaitStatus, timeout: Duration) {
+    fn record(&mut self, ended: Running, status: WaitStatus, timeout: Duration) {
+        let Running { test, started, limited_since, log } = ended;
         let time = started.elapsed();
         if matches!(status, WaitStatus::Exited(_, 0)) {
             if time >= SHORT {
@@ -130,7 +140,7 @@ impl Summary {
             return;
         }
         let reason = match status {
-            _ if time > timeout => " (it did not end within its time limit)".to_owned(),
+            _ if limited_since.elapsed() > timeout => " (it did not end within its time limit)".to_owned(),
             WaitStatus::Signaled(_, signal, _) => format!(" (ended by {signal})"),
             _ => String::new(),
         };
@@ -150,7 +160,7 @@ impl Summary {
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for name in &self.too_late {
-            writeln!(f, "left out, because the others took longer than usual: {name}")?;
+            writeln!(f, "left out, because the time is running out: {name}")?;
         }
         for (name, log) in &self.failed {
             writeln!(f, "failed: {name}\n        {}", log.display())?;

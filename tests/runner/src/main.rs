@@ -3,6 +3,7 @@
 //! Why not `cargo test`: it runs one program after another, with one test per core, although most tests wait for servers.
 //! Why not cargo-nextest: a fresh machine does not have it, and it neither orders nor divides tests by their times.
 
+mod changes;
 mod execute;
 mod machine;
 mod needs;
@@ -20,11 +21,12 @@ use clap::Parser;
 use clap::builder::FalseyValueParser;
 use labrun_test_runner::{error, tiers};
 
+use changes::Table;
 use error::Error;
 use schedule::Test;
-use selection::{Candidate, Reason, Table};
+use selection::{Candidate, Reason};
 use share::Share;
-use tiers::{Tier, Tiers, contains};
+use tiers::{Load, Tier, Tiers, contains};
 use times::Times;
 
 /// Run the test programs that `cargo test --no-run --message-format=json` has listed on standard input.
@@ -39,9 +41,15 @@ struct Arguments {
     /// Run only slow tests: the journeys, those for the changed paths in this file, and then those of the share.
     #[arg(long, value_name = "FILE")]
     changed: Option<PathBuf>,
-    /// With --changed: the time that the tests may take. The journeys run in any case.
+    /// With --changed: the time for which tests are selected. The journeys run in any case.
     #[arg(long, default_value_t = 30, requires = "changed")]
     minutes: u16,
+    /// With --changed: a selected test does not start if it might end after this many minutes [default: --minutes]
+    #[arg(long, requires = "changed")]
+    deadline: Option<u16>,
+    /// With --changed: any text. It decides which tests are selected if not all of them fit.
+    #[arg(long, default_value = "", requires = "changed")]
+    seed: String,
     /// Refuse to run if this machine would skip a test that is not optional, and whose name contains none of these patterns.
     #[arg(long, env = "LABRUN_EXPECTED_SKIPS", value_name = "PATTERNS")]
     expected_skips: Option<String>,
@@ -91,19 +99,23 @@ fn run(arguments: &Arguments) -> Result<ExitCode, Error> {
     let capacity = schedule::Capacity { cores, jobs: arguments.jobs.map_or((4 * cores).min(32), usize::from) };
     let tests = named(arguments, listed.into_iter().map(|test| Test::new(test, &tiers, &times)).collect())?;
     let mut tests = match (&arguments.changed, arguments.share) {
-        (Some(changed), _) => for_change(arguments, changed, tests, &tiers, &table)?,
+        (Some(changed), _) => for_change(arguments, changed, tests, &table)?,
         (None, Some(share)) => share.select(tests, |test| (test.cost(), test.name.clone())),
         (None, None) => tests,
     };
     tests.sort_by_key(Test::start_order);
     if arguments.list {
-        tests.iter().for_each(|test| println!("{:5} s  {}", test.seconds, test.name));
+        for test in &tests {
+            let time = if test.listed.is_ignored { "skipped".to_owned() } else { format!("{} s", test.seconds) };
+            println!("{time:>7}  {}", test.name);
+        }
         return Ok(ExitCode::SUCCESS);
     }
     let timeout = Duration::from_secs(arguments.timeout);
+    let slow: Vec<_> = tests.iter().filter(|test| test.tier == Tier::Full).map(|test| test.name.clone()).collect();
     let summary = execute::run(tests, capacity, timeout, &arguments.logs)?;
     if arguments.write_times {
-        Times::read(&times_file)?.updated(&names, &summary.passed).write(&times_file)?;
+        Times::read(&times_file)?.updated(&names, &slow, &summary.passed).write(&times_file)?;
     }
     println!("{summary}");
     Ok(ExitCode::from(summary.exit_code()))
@@ -124,24 +136,18 @@ fn named(arguments: &Arguments, mut tests: Vec<Test>) -> Result<Vec<Test>, Error
 }
 
 /// The slow tests for the paths in the file `changed`. Prints those that do not fit.
-fn for_change(
-    arguments: &Arguments,
-    changed: &Path,
-    mut tests: Vec<Test>,
-    tiers: &Tiers,
-    table: &Table,
-) -> Result<Vec<Test>, Error> {
+fn for_change(arguments: &Arguments, changed: &Path, mut tests: Vec<Test>, table: &Table) -> Result<Vec<Test>, Error> {
     let paths = std::fs::read_to_string(changed).map_err(Error::io(changed.display()))?;
     let of_share = |share: Share| share.select(tests.iter().collect(), |test| (test.cost(), test.name.clone()));
     let in_share = arguments.share.map(of_share).unwrap_or_default();
     let slow = tests.iter().filter(|test| test.tier == Tier::Full).map(|test| Candidate {
         name: &test.name,
         cost: if test.listed.is_ignored { 0 } else { test.cost() },
-        is_journey: tiers.is_journey(&test.name),
+        is_journey: test.is_journey,
         is_in_share: in_share.iter().any(|other| other.name == test.name),
     });
     let (slow, time) = (Vec::from_iter(slow), Duration::from_secs(60 * u64::from(arguments.minutes)));
-    let selection = selection::select(&slow, &table.tests_for(&paths), schedule::budget(time));
+    let selection = selection::select(&slow, &table.tests_for(&paths), schedule::budget(time), &arguments.seed);
 
     for (name, reason) in &selection.left_out {
         println!("left out ({}): {name}", reason.describe());
@@ -154,9 +160,20 @@ fn for_change(
     println!("other slow tests, which do not run: {}", slow.len() - selection.chosen.len() - selection.left_out.len());
 
     tests.retain(|test| selection.chosen.contains_key(&test.name));
-    let begun = Instant::now();
-    for test in tests.iter_mut().filter(|test| !tiers.is_journey(&test.name)) {
-        test.latest_start = Some(begun + time.saturating_sub(Duration::from_secs(test.seconds)));
-    }
+    let deadline = arguments.deadline.unwrap_or(arguments.minutes);
+    set_latest_starts(&mut tests, Duration::from_secs(60 * u64::from(deadline)));
     Ok(tests)
+}
+
+/// Each test but the journeys must be able to end in time, even if it takes half as long again as usual.
+fn set_latest_starts(tests: &mut [Test], time: Duration) {
+    // They start only after all tests that run alone.
+    let later_journeys = tests.iter().filter(|test| test.is_journey && test.load != Load::Alone);
+    let longest_journey = later_journeys.map(|test| test.seconds).max().unwrap_or(0);
+    let begun = Instant::now();
+    for test in tests.iter_mut().filter(|test| !test.is_journey) {
+        let afterwards = if test.load == Load::Alone { longest_journey } else { 0 };
+        let needed = Duration::from_secs(test.seconds * 3 / 2 + afterwards);
+        test.latest_start = Some(begun + time.saturating_sub(needed));
+    }
 }

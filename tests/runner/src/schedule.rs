@@ -11,8 +11,10 @@ use crate::programs::Listed;
 use crate::tiers::{Load, Tier, Tiers};
 use crate::times::{SHORT, Times};
 
-/// The seconds that are assumed for a slow test whose time is not stored.
-const UNMEASURED_SECONDS: u64 = 10;
+/// The seconds that are assumed for a slow test whose time is not stored. Nine of ten measured ones take less.
+const UNMEASURED_SECONDS: u64 = 120;
+/// The same for one that is heavy, or runs alone or in the background.
+const UNMEASURED_HEAVY_SECONDS: u64 = 450;
 /// A further test on servers starts if this many cores were idle since the previous one started.
 const IDLE_CORES_NEEDED: f64 = 0.5;
 /// How many usual tests run side by side on two cores, on average.
@@ -28,6 +30,7 @@ pub struct Test {
     pub listed: Listed,
     pub tier: Tier,
     pub load: Load,
+    pub is_journey: bool,
     /// Its usual time; 0 for a short test.
     pub seconds: u64,
     /// It is left out if it cannot start by then.
@@ -39,8 +42,12 @@ impl Test {
         let name = listed.name();
         let (tier, load) = tiers.of(&name);
         let tier = if listed.is_slow { Tier::Full } else { tier };
-        let seconds = times.of(&name).unwrap_or(if tier == Tier::Full { UNMEASURED_SECONDS } else { 0 });
-        Test { name, listed, tier, load, seconds, latest_start: None }
+        let seconds = times.of(&name).unwrap_or(match (tier, load) {
+            (Tier::Quick, _) => 0,
+            (Tier::Full, Load::Usual) => UNMEASURED_SECONDS,
+            (Tier::Full, _) => UNMEASURED_HEAVY_SECONDS,
+        });
+        Test { is_journey: tiers.is_journey(&name), name, listed, tier, load, seconds, latest_start: None }
     }
 
     /// What it adds to a share, in tenths of a second of one usual test.
@@ -54,8 +61,8 @@ impl Test {
     }
 
     /// The longest tests come first, so that none of them runs alone at the end. But short tests precede the usual ones on
-    /// servers, because they find most mistakes.
-    pub fn start_order(&self) -> (u8, Reverse<u64>, String) {
+    /// servers, because they find most mistakes. In each group, those that may be left out come last.
+    pub fn start_order(&self) -> (u8, bool, Reverse<u64>, String) {
         let group = match self.load {
             Load::Alone => 0,
             Load::Heavy => 1,
@@ -63,7 +70,7 @@ impl Test {
             Load::Usual if self.seconds == 0 => 3,
             Load::Usual => 4,
         };
-        (group, Reverse(self.seconds), self.name.clone())
+        (group, self.latest_start.is_some(), Reverse(self.seconds), self.name.clone())
     }
 }
 

@@ -1,11 +1,13 @@
-//! Selects the slow tests for a change within a time limit: the journeys, then the tests that tests/changes.txt names for
-//! the changed paths, then a share.
+//! Selects the slow tests for a change within a time limit: the journeys, the tests that tests/changes.txt names for the
+//! changed paths, and those of a share.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
-use crate::error::Error;
-use crate::tiers::{contains, matches};
+use crate::tiers::contains;
+
+/// The part of the time after the journeys that the changed paths cannot take from the share.
+const SHARE_PERCENT: u64 = 33;
 
 /// Why a test should run, the strongest reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,59 +27,6 @@ impl Reason {
     }
 }
 
-struct Row {
-    line: usize,
-    paths: Vec<String>,
-    tests: Vec<String>,
-}
-
-/// tests/changes.txt.
-pub struct Table {
-    file: String,
-    rows: Vec<Row>,
-}
-
-impl Table {
-    pub fn read(path: &Path) -> Result<Table, Error> {
-        let text = std::fs::read_to_string(path).map_err(Error::io(path.display()))?;
-        Table::parse(&path.display().to_string(), &text)
-    }
-
-    fn parse(file: &str, text: &str) -> Result<Table, Error> {
-        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
-        let mut rows = Vec::new();
-        for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.starts_with('#') && !text.is_empty()) {
-            let Some((paths, tests)) = text.split_once(" -> ") else {
-                return Err(Error::Line {
-                    file: file.to_owned(),
-                    line,
-                    reason: "expected `PATHS -> TESTS`".to_owned(),
-                });
-            };
-            rows.push(Row { line, paths: words(paths), tests: words(tests) });
-        }
-        Ok(Table { file: file.to_owned(), rows })
-    }
-
-    /// Otherwise the tests of a module that was renamed would silently lose their priority.
-    pub fn check_all_used(&self, names: &[String]) -> Result<(), Error> {
-        for row in &self.rows {
-            if let Some(unused) = row.tests.iter().find(|part| !names.iter().any(|name| contains(part, name))) {
-                let reason = format!("no test matches `{unused}`: correct it or remove it");
-                return Err(Error::Line { file: self.file.clone(), line: row.line, reason });
-            }
-        }
-        Ok(())
-    }
-
-    /// The patterns of the tests that these paths can break.
-    pub fn tests_for(&self, changed: &str) -> BTreeSet<&str> {
-        let is_changed = |start: &String| changed.lines().any(|path| matches(&format!("{start}*"), path));
-        let rows = self.rows.iter().filter(|row| row.paths.iter().any(is_changed));
-        rows.flat_map(|row| &row.tests).map(String::as_str).collect()
-    }
-}
-
 /// A slow test.
 pub struct Candidate<'a> {
     pub name: &'a str,
@@ -93,61 +42,107 @@ pub struct Selection {
     pub left_out: BTreeMap<String, Reason>,
 }
 
-/// The journeys are chosen whatever they cost. The patterns take turns, each with its cheapest test, so that a large group
-/// does not displace the others.
-pub fn select(tests: &[Candidate<'_>], patterns: &BTreeSet<&str>, mut budget: u64) -> Selection {
-    let mut by_cost: Vec<_> = tests.iter().collect();
-    by_cost.sort_by_key(|test| (test.cost, test.name));
-    let mut turns = Vec::new();
-    for pattern in patterns {
-        turns.extend(by_cost.iter().filter(|test| contains(pattern, test.name)).enumerate());
+impl Selection {
+    /// Chooses the test if it is new and fits into the budget. Returns what that has cost.
+    fn offer(&mut self, test: &Candidate<'_>, reason: Reason, budget: u64) -> u64 {
+        if self.chosen.contains_key(test.name) {
+            return 0;
+        }
+        if test.cost > budget {
+            self.left_out.insert(test.name.to_owned(), reason);
+            return 0;
+        }
+        self.left_out.remove(test.name);
+        self.chosen.insert(test.name.to_owned(), reason);
+        test.cost
     }
-    turns.sort_by_key(|(turn, test)| (*turn, test.cost));
 
-    let journeys = by_cost.iter().filter(|test| test.is_journey).map(|test| (test, Reason::Journey));
-    let affected = turns.into_iter().map(|(_, test)| (test, Reason::Change));
-    let of_share = by_cost.iter().rev().filter(|test| test.is_in_share).map(|test| (test, Reason::Share));
-    let mut selection = Selection::default();
-    for (test, reason) in journeys.chain(affected).chain(of_share) {
-        if selection.chosen.contains_key(test.name) || selection.left_out.contains_key(test.name) {
-            continue;
-        }
-        if reason == Reason::Journey || test.cost <= budget {
-            budget = budget.saturating_sub(test.cost);
-            selection.chosen.insert(test.name.to_owned(), reason);
-        } else {
-            selection.left_out.insert(test.name.to_owned(), reason);
+    /// Offers the tests of all groups, and returns the cost of the chosen ones. The group that has had the least time comes
+    /// next, so that neither many tests nor long ones displace the other groups.
+    fn fill(&mut self, groups: Vec<VecDeque<&Candidate<'_>>>, reason: Reason, budget: u64) -> u64 {
+        let mut groups: Vec<_> = groups.into_iter().map(|tests| (0, tests)).collect();
+        let mut total = 0;
+        loop {
+            groups.retain(|(_, tests)| !tests.is_empty());
+            let Some((spent, tests)) = groups.iter_mut().min_by_key(|(spent, _)| *spent) else { return total };
+            let cost = tests.pop_front().map_or(0, |test| self.offer(test, reason, budget - total));
+            *spent += cost;
+            total += cost;
         }
     }
+}
+
+/// The journeys are chosen whatever they cost. The seed orders the patterns and the tests, so that another seed selects others.
+pub fn select(tests: &[Candidate<'_>], patterns: &BTreeSet<&str>, mut budget: u64, seed: &str) -> Selection {
+    let mut tests = Vec::from_iter(tests);
+    tests.sort_by_cached_key(|test| rank(seed, test.name));
+    let mut patterns = Vec::from_iter(patterns.iter().copied());
+    patterns.sort_by_cached_key(|pattern| rank(seed, pattern));
+    let journeys = tests.iter().copied().filter(|test| test.is_journey).collect();
+    let share: VecDeque<_> = tests.iter().copied().filter(|test| test.is_in_share).collect();
+    let matching = |pattern: &str| tests.iter().copied().filter(|test| contains(pattern, test.name)).collect();
+
+    let mut selection = Selection::default();
+    budget = budget.saturating_sub(selection.fill(vec![journeys], Reason::Journey, u64::MAX));
+    budget -= selection.fill(vec![share.clone()], Reason::Share, budget * SHARE_PERCENT / 100);
+    budget -= selection.fill(patterns.into_iter().map(matching).collect(), Reason::Change, budget);
+    selection.fill(vec![share], Reason::Share, budget);
     selection
+}
+
+/// It is the same in each run with the same version of Rust.
+fn rank(seed: &str, name: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (seed, name).hash(&mut hasher);
+    hasher.finish()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn chosen(patterns: &[&str], budget: u64) -> Vec<String> {
-        let test = |name, cost| Candidate { name, cost, is_journey: name == "j", is_in_share: name == "s" };
-        let tests =
-            [test("j", 50), test("a1", 1), test("a2", 2), test("a3", 3), test("b", 10), test("s", 4), test("x", 1)];
-        select(&tests, &patterns.iter().copied().collect(), budget).chosen.into_keys().collect()
+    /// Chooses among the journey `j`, and twenty tests each of `a`, of `b`, which are longer, and of the share `s`.
+    fn chosen(patterns: &[&str], budget: u64, seed: u32) -> Vec<String> {
+        let mut all = vec![("j".to_owned(), 50)];
+        for (group, cost) in [("a", 10), ("b", 30), ("s", 10)] {
+            all.extend((0..20).map(|number| (format!("{group}{number}"), cost)));
+        }
+        let tests = all.iter().map(|(name, cost)| Candidate {
+            name,
+            cost: *cost,
+            is_journey: name == "j",
+            is_in_share: name.starts_with('s'),
+        });
+        let selection = select(&Vec::from_iter(tests), &patterns.iter().copied().collect(), budget, &seed.to_string());
+        assert!(selection.left_out.keys().all(|name| !selection.chosen.contains_key(name)));
+        selection.chosen.into_keys().collect()
+    }
+
+    fn counts(patterns: &[&str], budget: u64) -> [usize; 4] {
+        let chosen = chosen(patterns, budget, 1);
+        ['j', 'a', 'b', 's'].map(|group| chosen.iter().filter(|name| name.starts_with(group)).count())
     }
 
     #[test]
-    fn the_journeys_come_first_then_each_pattern_in_turn_then_the_share() {
-        assert_eq!(chosen(&["a", "b"], 0), ["j"]);
-        assert_eq!(chosen(&["a", "b"], 61), ["a1", "b", "j"]);
-        assert_eq!(chosen(&["a", "b"], 69), ["a1", "a2", "a3", "b", "j"]);
-        assert_eq!(chosen(&["a", "b"], 99), ["a1", "a2", "a3", "b", "j", "s"]);
-        assert_eq!(chosen(&[], 99), ["j", "s"]);
+    fn the_journeys_run_even_without_time() {
+        assert_eq!(counts(&["a", "b"], 0), [1, 0, 0, 0]);
     }
 
     #[test]
-    fn a_row_applies_if_a_changed_path_begins_with_one_of_its_paths() {
-        let table = Table::parse("changes.txt", "# why\nsrc/a/ labs/*/broken -> a:: b::\n\nsrc/c -> c::").unwrap();
-        assert_eq!(Vec::from_iter(table.tests_for("README.md\nlabs/x/broken/y.yaml")), ["a::", "b::"]);
-        assert!(table.tests_for("docs/src/c.md").is_empty());
-        let error = table.check_all_used(&["a::1".to_owned(), "b::1".to_owned()]).unwrap_err();
-        assert!(error.to_string().starts_with("changes.txt:4: no test matches `c::`"), "{error}");
+    fn the_share_keeps_a_third_and_the_patterns_get_equal_times() {
+        assert_eq!(counts(&["a", "b"], 235), [1, 6, 2, 6]);
+    }
+
+    #[test]
+    fn the_share_and_the_patterns_get_what_the_others_leave() {
+        assert_eq!(counts(&[], 235), [1, 0, 0, 18]);
+        assert_eq!(counts(&["a", "b"], 1050), [1, 20, 20, 20]);
+    }
+
+    #[test]
+    fn a_seed_always_selects_the_same_tests_and_each_test_has_a_seed() {
+        let of_seed = |seed| chosen(&["*"], 235, seed);
+        assert_eq!(of_seed(7), of_seed(7));
+        assert_eq!((0..200).flat_map(of_seed).collect::<BTreeSet<_>>().len(), 61);
     }
 }

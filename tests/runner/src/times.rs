@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::error::Error;
 
-/// Shorter tests are not listed.
+/// Shorter tests are not listed, unless they are in the full tier, where a test without a time counts as long.
 pub const SHORT: Duration = Duration::from_secs(3);
 const HEAD: &str =
     "# The seconds that the longer tests take. `LABRUN_WRITE_TIMES=1 make test-full` updates those that it runs.\n";
@@ -31,10 +31,10 @@ impl Times {
     }
 
     /// With the new times, and without tests that no longer exist.
-    pub fn updated(mut self, existing: &[String], measured: &[(String, Duration)]) -> Times {
+    pub fn updated(mut self, existing: &[String], slow: &[String], measured: &[(String, Duration)]) -> Times {
         self.0.retain(|name, _| existing.contains(name));
         for (name, time) in measured {
-            match *time >= SHORT {
+            match *time >= SHORT || slow.contains(name) {
                 true => self.0.insert(name.clone(), time.as_secs()),
                 false => self.0.remove(name),
             };

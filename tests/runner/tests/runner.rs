@@ -12,10 +12,11 @@ use tempfile::TempDir;
 const PROGRAM: &str = r#"#!/bin/sh
 case "$*" in
     --list*--ignored) echo 'ignored: test' ;;
-    --list*) printf '%s: test\n' good slow ignored bad hangs leaks ;;
+    --list*) printf '%s: test\n' good slow ignored bad hangs leaks outlasts ;;
     --format*) [ ! -e reason ] || echo "test ignored ... ignored, $(cat reason)" ;;
     '--exact ignored '*--include-ignored | *good* | *slow*) touch "$2.ran" ;;
     *hangs*) setsid sleep 600 & echo $! >new && mv new daemon && sleep 600 ;;
+    *outlasts*) sleep 5 ;;
     *leaks*) setsid sleep 600 & echo $! >daemon ;;
     *) echo 'the reason' >&2; exit 101 ;;
 esac
@@ -140,10 +141,43 @@ fn an_interrupted_run_leaves_no_process() {
 }
 
 #[test]
-fn times_are_stored_only_for_tests_that_exist_and_are_long() {
-    let (dir, ..) = run(&["--tier", "full", "--write-times", "slow", "bad"]);
+fn times_are_stored_only_for_tests_that_exist_and_are_long_or_in_the_full_tier() {
+    let (dir, ..) = run(&["--tier", "full", "--write-times", "good", "slow", "bad"]);
     let times = fs::read_to_string(dir.path().join("times.txt")).unwrap();
-    assert_eq!(times.lines().skip(1).collect::<Vec<_>>(), ["  50 demo::bad"]);
+    let names: Vec<_> = times.lines().skip(1).map(|line| &line[5..]).collect();
+    assert!(names == ["demo::bad", "demo::slow"] && times.contains(" 50 ") && !times.contains(" 70 "), "{times}");
+}
+
+/// The output after a change in `src/`, with further lines in tiers.txt.
+fn output_with(tiers: &str, arguments: &str) -> String {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("more-tiers"), tiers).unwrap();
+    fs::write(dir.path().join("changed"), "src/a.rs").unwrap();
+    let arguments: Vec<_> = ["--tier", "full"].into_iter().chain(arguments.split(' ')).collect();
+    String::from_utf8(start(dir.path(), &arguments).wait_with_output().unwrap().stdout).unwrap()
+}
+
+#[test]
+fn the_list_marks_skipped_tests() {
+    assert_eq!(output_with("", "--list ignored"), "skipped  demo::ignored\n");
+}
+
+#[test]
+fn a_slow_test_without_a_time_counts_as_long() {
+    assert_eq!(output_with("full demo::good", "--list good"), "  120 s  demo::good\n");
+    assert_eq!(output_with("full demo::good\nheavy demo::good", "--list good"), "  450 s  demo::good\n");
+}
+
+#[test]
+fn the_time_limit_of_a_test_in_the_background_begins_when_the_others_have_ended() {
+    let out = output_with("background demo::outlasts", "--jobs 2 --timeout 4 hangs outlasts");
+    assert!(out.contains("failed: demo::hangs") && out.ends_with("1 passed, 1 failed, 0 skipped\n"), "{out}");
+}
+
+#[test]
+fn the_deadline_does_not_change_the_selection_and_journeys_start_first() {
+    let out = output_with("full demo::bad\njourney demo::bad", "--changed changed --deadline 0 --list");
+    assert!(out.ends_with("   50 s  demo::bad\n   70 s  demo::slow\n"), "{out}");
 }
 
 #[test]
@@ -165,11 +199,15 @@ fn a_change_gets_the_journeys_and_its_own_slow_tests_as_far_as_the_time_allows()
 
 #[test]
 fn a_test_that_would_end_after_the_time_limit_does_not_start() {
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("changed"), "src/a.rs").unwrap();
-    let output = start(dir.path(), &["--tier", "full", "--changed", "changed", "--minutes", "1"]).wait_with_output();
-    let out = String::from_utf8(output.unwrap().stdout).unwrap();
-    assert!(out.contains("took longer than usual: demo::slow") && !dir.path().join("slow.ran").exists(), "{out}");
+    for (tiers, limit, is_late) in [
+        ("", "--minutes 1", true),
+        ("", "--deadline 1", true),
+        ("alone demo::slow", "--deadline 3", false),
+        ("alone demo::slow\nfull demo::good\njourney demo::good", "--deadline 3", true),
+    ] {
+        let out = output_with(tiers, &format!("--changed changed {limit}"));
+        assert_eq!(out.contains("the time is running out: demo::slow"), is_late, "{tiers}, {limit}: {out}");
+    }
 }
 
 #[test]
