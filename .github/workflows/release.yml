@@ -36,6 +36,7 @@ jobs:
           persist-credentials: false
       - name: Compare the tag with the version in Cargo.toml
         run: grep --fixed-strings --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - uses: ./.github/actions/rust
       # The names of images have no capital letters.
       - name: Build the files
         run: LABRUN_PUBLISHED_IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" make dist

@@ -27,13 +27,24 @@ jobs:
           persist-credentials: false
       - name: Make room for the build and the images
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /opt/ghc
-      # Many tests need root.
+      - uses: ./.github/actions/rust
+      # It saves the build of the dependencies. The project's own crates are built again, because their files are newer.
+      - uses: actions/cache@v4
+        with:
+          key: cargo-ubuntu-24.04-${{ hashFiles('.github/actions/rust/action.yml', 'Cargo.lock', 'Cargo.toml') }}
+          path: |
+            ~/.cargo/registry
+            target/debug/.fingerprint
+            target/debug/build
+            target/debug/deps
+      # Some tests need root. Their servers run as another user, who must be able to reach the sources.
       - name: Run the tests
         env:
           SHARE: ${{ inputs.share }}
           LABRUN_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-          # Ubuntu's C library is too new for the image of the first, and its AppArmor stops the hosts of the second.
-          LABRUN_EXPECTED_SKIPS: "conditional::check:: conditional::drill::"
         run: |
+          chmod o+x "$HOME"
           sudo git config --system --add safe.directory "$PWD"
           sudo --preserve-env env PATH="$PATH" HOME="$HOME" bash .ci/run ${SHARE:+"$SHARE"}
+      - name: Let the cache read what root has built
+        run: sudo chown -R "$USER" target ~/.cargo/registry
