@@ -13,7 +13,10 @@ pub fn detect(bytes: &[u8]) -> &'static Encoding {
     // Cyrillic words consist of such bytes. In Latin words, they are single letters with accents.
     let pairs = |is_it: fn(u8, u8) -> bool| bytes.windows(2).filter(|pair| is_it(pair[0], pair[1])).count();
     let adjacent = pairs(|first, second| !first.is_ascii() && !second.is_ascii());
-    if adjacent <= pairs(|first, second| first.max(second) >= 0xc0 && first.min(second).is_ascii_alphabetic()) {
+    let in_latin_words = pairs(|first, second| first.max(second) >= 0xc0 && first.min(second).is_ascii_alphabetic());
+    // A letter such as 'Ж' can stand alone. A Western text that has `à` also has accents inside words.
+    let has_lone_letters = in_latin_words == 0 && bytes.iter().any(|byte| *byte >= 0xc0);
+    if adjacent <= in_latin_words && !has_lone_letters {
         return WINDOWS_1252;
     }
     // The console of Russian Windows has code page 866. Its most frequent letters are rare signs in Windows-1251.
@@ -28,9 +31,44 @@ pub fn decode(bytes: &[u8]) -> String {
     detect(bytes).decode(bytes).0.into_owned()
 }
 
+/// The same for an SQL file, which can name its code page. An editor may have saved it as Unicode since.
+pub fn decode_sql(bytes: &[u8]) -> String {
+    let likely = detect(bytes);
+    let declared = if likely.is_single_byte() { client_encoding(&String::from_utf8_lossy(bytes)) } else { None };
+    declared.unwrap_or(likely).decode(bytes).0.into_owned()
+}
+
+fn client_encoding(script: &str) -> Option<&'static Encoding> {
+    let setting =
+        regex::Regex::new(r"(?im-u)^\s*(?:set\s+client_encoding\s*(?:=|to)|set\s+names|\\encoding)\s*'?([\w-]+)")
+            .ok()?;
+    let name = setting.captures(script)?[1].to_lowercase();
+    let label = match name.as_str() {
+        "koi8r" | "koi8u" => name.replace("koi8", "koi8-"),
+        "latin9" => "l9".to_owned(),
+        _ if name.starts_with("windows") => name,
+        _ => name.replace("win", "cp").replace('_', "-"),
+    };
+    Encoding::for_label_no_replacement(label.as_bytes()).filter(|named| named.output_encoding() != UTF_8)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_sql_file_can_name_its_code_page() {
+        for (page, text) in [
+            (WINDOWS_1251, "SELECT 'Ж', 'М'"),
+            (WINDOWS_1251, "SET client_encoding = 'UTF8'; -- да"),
+            (WINDOWS_1252, "SET client_encoding = 'LATIN1'; SELECT 'à'"),
+            (encoding_rs::WINDOWS_1250, "set client_encoding to win1250; SELECT 'Łódź'"),
+            (encoding_rs::KOI8_R, "\\encoding KOI8R\nSELECT 'да'"),
+            (UTF_8, "SET client_encoding = 'WIN1251'; SELECT 'да'"),
+        ] {
+            assert_eq!(decode_sql(&page.encode(text).0), text);
+        }
+    }
 
     #[test]
     fn texts_of_windows_are_decoded() {

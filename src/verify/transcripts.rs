@@ -70,6 +70,8 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
             let service = project.services.iter().find(|service| service.name == service_of(&client.name, world))?;
             (patronictl(&service.command), "Member")
         }
+        // The real psql never gets a student's file.
+        Source::Sql { .. } if seen.value["statements"].is_array() => return None,
         Source::Sql { statement, via, client: login } if *login == SqlClient::default() && !via.contains(':') => {
             let is_refused = seen.value["sqlstate"] == READ_ONLY && !has_faults && !statement.contains(';');
             let is_query = seen.value["error"].is_null() && is_harmless(statement);

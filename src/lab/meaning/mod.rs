@@ -87,7 +87,7 @@ pub fn lab(
     meaning.about(lab, library);
     if has_own_topology {
         meaning.topology(&site);
-        meaning.submission(lab, library, checks);
+        meaning.submission(lab, library, checks, resolved);
         meaning.storage(&lab.topology);
         meaning.roles(lab);
         meaning.places(&lab.topology);

@@ -15,8 +15,9 @@ use crate::types::{Field, Fields, Type};
 /// The names that captured values cannot have, because every expression can use them.
 pub const RESERVED: [&str; 6] = ["vars", "params", "checks", "run", "workload", "result"];
 
-/// The fields of results that do not hide a captured value: labs for version 0.1.0 could use these names freely.
-pub const ADDED_FIELDS: [&str; 3] = ["notices", "step_ms", "clock_ms"];
+/// The fields of results that do not hide a captured value: labs for earlier versions could use these names freely.
+pub const ADDED_FIELDS: [&str; 8] =
+    ["notices", "step_ms", "clock_ms", "statements", "queries", "errors", "text", "database"];
 
 /// The captured values with their types.
 pub type Captures = IndexMap<String, Type>;

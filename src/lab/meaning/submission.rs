@@ -1,15 +1,20 @@
 //! Validates the files that students hand in, and the lab's part of the project.
 
+use std::collections::HashSet;
+use std::path::Path;
+
 use super::Meaning;
+use super::check::CheckSource;
 use super::uses::Checks;
 use crate::diagnostic::Code;
 use crate::library::Library;
 use crate::model::{LabFile, StepAction};
-use crate::text;
+use crate::resolve::Resolved;
+use crate::{Text, text};
 
 impl Meaning<'_> {
-    pub(super) fn submission(&mut self, lab: &LabFile, library: &Library, checks: &Checks) {
-        self.sql_files(lab, checks);
+    pub(super) fn submission(&mut self, lab: &LabFile, library: &Library, checks: &Checks, resolved: &[Vec<Resolved>]) {
+        self.sql_files(lab, checks, resolved);
         let Some(submission) = &lab.submission else { return };
         let (project, place) = (&submission.project, self.value(&["submission", "project"]));
         let folder = match library.folder(project) {
@@ -52,31 +57,58 @@ impl Meaning<'_> {
         }
     }
 
-    fn sql_files(&mut self, lab: &LabFile, checks: &Checks) {
-        let steps = checks.values().flatten().flat_map(|source| source.check.steps.iter().chain(&source.check.finally));
-        let files =
-            steps.filter_map(|step| if let StepAction::Sql(sql) = &step.action { sql.file.as_ref() } else { None });
-        let mut named = Vec::from_iter(lab.submission.iter().flat_map(|submission| &submission.files));
-        for file in files {
-            if named.iter().any(|path| std::path::Path::new(file).starts_with(path)) {
-                continue;
+    fn sql_files(&mut self, lab: &LabFile, checks: &Checks, resolved: &[Vec<Resolved>]) {
+        let mut seen = HashSet::new();
+        for (used, resolved) in lab.parts.iter().flat_map(|part| &part.checks).zip(resolved.iter().flatten()) {
+            let (Some(Some(source)), Ok(resolved)) = (checks.get(&used.uses), resolved) else { continue };
+            let check = &resolved.check;
+            for step in check.check.steps.iter().chain(&check.check.finally) {
+                let StepAction::Sql(sql) = &step.action else { continue };
+                let Some(written) = &sql.file else { continue };
+                let path = sql.file_in(check);
+                if let Some((message, help)) = unknown_file(lab, written, path.as_deref())
+                    && seen.insert(path.unwrap_or_else(|| written.clone()))
+                {
+                    self.error_at_file(source, written, message, help);
+                }
             }
-            named.push(file);
-            let message = text!(
-                "шаг `sql` выполняет файл `{file}`, которого студенты не сдают",
-                "an `sql` step runs the file `{file}`, which students do not hand in"
-            );
-            let (key, help) = match lab.submission {
-                Some(_) => ("submission", text!("добавьте его в `submission.files`", "add it to `submission.files`")),
-                None => (
-                    "parts",
-                    text!(
-                        "для `file` нужен ключ `submission`; пример создаёт `labrun init --from sql`",
-                        "`file` needs the key `submission`; `labrun init --from sql` creates an example"
-                    ),
-                ),
-            };
-            self.error(Code::UnknownName, message, self.key(&[key])).with_help(help);
         }
     }
+
+    /// Reports an error at the first step of a check that has this `file`.
+    fn error_at_file(&mut self, source: &CheckSource, written: &str, message: Text, help: Text) {
+        let mut inner = Meaning { file: &source.file, tree: &source.tree, findings: self.findings };
+        for (list, steps) in [("steps", &source.check.steps), ("finally", &source.check.finally)] {
+            let has_it =
+                |action: &StepAction| matches!(action, StepAction::Sql(sql) if sql.file.as_deref() == Some(written));
+            if let Some(index) = steps.iter().position(|step| has_it(&step.action)) {
+                let place = inner.value(&[list, &index.to_string(), "sql", "file"]);
+                inner.error(Code::UnknownName, message, place).with_help(help);
+                return;
+            }
+        }
+    }
+}
+
+/// The message and the help, unless students hand in the file. `path` is the value of the template `written`.
+fn unknown_file(lab: &LabFile, written: &str, path: Option<&str>) -> Option<(Text, Text)> {
+    let Some(path) = path else {
+        return Some((
+            text!("файл `{written}` неизвестен до запуска", "the file `{written}` is not known before the run"),
+            text!("в `file` можно использовать только `params` и `vars`", "`file` can only use `params` and `vars`"),
+        ));
+    };
+    let help = match &lab.submission {
+        Some(submission) if submission.files.iter().any(|wanted| Path::new(path).starts_with(wanted)) => return None,
+        Some(_) => text!("добавьте его в `submission.files`", "add it to `submission.files`"),
+        None => text!(
+            "для `file` нужен ключ `submission`; пример создаёт `labrun init --from sql`",
+            "`file` needs the key `submission`; `labrun init --from sql` creates an example"
+        ),
+    };
+    let message = text!(
+        "шаг `sql` выполняет файл `{path}`, которого студенты не сдают",
+        "an `sql` step runs the file `{path}`, which students do not hand in"
+    );
+    Some((message, help))
 }

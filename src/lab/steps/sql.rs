@@ -4,7 +4,7 @@ use super::WorkloadStart;
 use super::prelude::*;
 use crate::model::{Node, Topology};
 use crate::pooler;
-use crate::{Text, text};
+use crate::{Text, expr, text};
 
 /// Run SQL.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -16,9 +16,13 @@ pub struct SqlStep {
     /// The statement or statements; a template. Only a step with `file` or `await` has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
-    /// Instead of `run`: one of the files in `submission`. It is no template, and an error names its line.
+    /// Instead of `run`: one of the files in `submission`, which runs as with `psql -f`; a template that can use `params` and
+    /// `vars`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
+    /// Whether statements of the `file` may fail without failing the step [default: false].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_errors: bool,
     /// The database; a template [default: that of the `session`, or `postgres`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
@@ -67,11 +71,50 @@ fn blocked_type() -> Type {
     ])
 }
 
+fn file_type() -> Type {
+    let statement = Type::record([
+        field("line", Type::Number, "the line in which it begins"),
+        field("text", Type::Text, "its text without comments"),
+        field(
+            "command",
+            Type::Text,
+            "what PostgreSQL calls it, such as `INSERT` or `CREATE TABLE`; empty if it failed",
+        ),
+        optional("rows", Type::list(Type::list(Type::Any)), "its rows, if all of them were kept"),
+        field("columns", Type::list(Type::Text), "the names of its columns"),
+        field("count", Type::Number, "the number of rows that it returned or changed"),
+        or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected it"),
+        or_none("error", Type::Text, "the message of that error"),
+    ]);
+    let error = Type::record([
+        field("line", Type::Number, "the line to which PostgreSQL points, or else the first line of the statement"),
+        field("last_line", Type::Number, "the last line of the statement, which psql names"),
+        or_none("sqlstate", Type::Text, "the SQLSTATE, if the error is from PostgreSQL"),
+        field("error", Type::Text, "the message"),
+    ]);
+    let own = [
+        field("statements", Type::list(statement.clone()), "the statements that were sent, in order"),
+        field("queries", Type::list(statement), "those that returned a table, and the queries that failed"),
+        field("errors", Type::list(error), "the errors, in order"),
+        field("text", Type::Text, "these statements without comments, psql's commands and the data of `COPY`"),
+        field("database", Type::Text, "the database in which the file ended"),
+    ];
+    let common = SqlStep::result_type().fields().map(|fields| (**fields).clone()).unwrap_or_default();
+    Type::record(common.into_iter().chain(own))
+}
+
+impl SqlStep {
+    /// The path of its `file` in this use of a check, if it is known before the run.
+    pub fn file_in(&self, check: &crate::Check) -> Option<String> {
+        expr::render(self.file.as_ref()?, &json!({"params": check.known_params(), "vars": *check.vars})).ok()
+    }
+}
+
 impl Action for SqlStep {
     fn properties(&self) -> Properties {
         Properties {
             targets: &["on"],
-            templates: &["run", "database", "user", "password"],
+            templates: &["run", "file", "database", "user", "password"],
             runs_once: self.once || self.blocks || self.awaits,
             is_long: true,
             ..default()
@@ -97,12 +140,19 @@ impl Action for SqlStep {
     }
 
     fn result(&self, _: &[&WorkloadStart]) -> Type {
-        if self.blocks { blocked_type() } else { Self::result_type() }
+        if self.blocks {
+            blocked_type()
+        } else if self.file.is_some() {
+            file_type()
+        } else {
+            Self::result_type()
+        }
     }
 
     fn sections(_: &str) -> Vec<ResultSection> {
         vec![
             ResultSection::new("`sql`", "SqlStep", Self::result_type()),
+            ResultSection::new("`sql` with `file`", "SqlStep/properties/file", file_type()),
             ResultSection::new("`sql` with `blocks`", "SqlStep/properties/blocks", blocked_type()),
         ]
     }
@@ -135,7 +185,7 @@ impl Action for SqlStep {
         let names = [("session", json!(self.session)), ("database", json!(database)), ("user", json!(user))];
         let more = names.into_iter().chain([("blocks", json!(self.blocks)), ("await", json!(self.awaits))]);
         more.filter(|(_, value)| value.is_string() || *value == true).for_each(|(key, value)| data[key] = value);
-        Preview::new(summary, json!({ "sql": data }), statement.or_else(|| self.file.clone()))
+        Preview::new(summary, json!({ "sql": data }), statement.or_else(|| self.file.as_deref().map(fill)))
     }
 
     fn expectations(&self) -> Vec<String> {
@@ -208,6 +258,18 @@ impl Action for SqlStep {
         if self.file.is_some() && (self.run.is_some() || self.awaits) {
             let help = text!("разделите это на два шага", "use two steps");
             conflict("file", if self.awaits { "await" } else { "run" }, help);
+        }
+        if self.allow_errors && (self.blocks || self.expect_error.is_some()) {
+            let help = text!("уберите `allow_errors`", "remove `allow_errors`");
+            conflict("allow_errors", if self.blocks { "blocks" } else { "expect_error" }, help);
+        }
+        if self.allow_errors && self.file.is_none() {
+            let message = text!("с `allow_errors` нужен `file`", "`allow_errors` requires a `file`");
+            let help = text!(
+                "чтобы допустить ошибку в `run`, проверьте `sqlstate` в условии",
+                "to accept an error of `run`, test `sqlstate` in a condition"
+            );
+            found.push(Mistake::new(Code::MissingKey, &["allow_errors"], message, help).at_key());
         }
         if self.session.is_none() && (self.blocks || self.awaits) {
             let key = if self.blocks { "blocks" } else { "await" };

@@ -2,13 +2,14 @@
 //!
 //! tokio-postgres buffers complete messages, and a row is one message, so a value of 1 GB would need several GB of
 //! memory. Every message starts with its length, so a message that is too long is rejected before it is read.
-//! Command tags are read here, too, because tokio-postgres drops them.
+//! Command tags, settings and the messages of `COPY` are read here, too, because tokio-postgres does not pass them on.
 
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 
+use super::copy::{Offer, Upload};
 use super::remarks::SharedRemarks;
 use labrun_lab::text;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -17,6 +18,11 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 const HEADER: usize = 5;
 /// The type of the message with a command tag.
 const COMMAND_COMPLETE: u8 = b'C';
+const PARAMETER_STATUS: u8 = b'S';
+const COPY_IN: u8 = b'G';
+const COPY_OUT: u8 = b'H';
+const COPY_DATA: u8 = b'd';
+const COPY_DONE: u8 = b'c';
 
 /// The size of the rejected message, if there was one.
 pub(super) type Refused = Arc<OnceLock<u64>>;
@@ -39,6 +45,11 @@ impl<S> Limited<S> {
         self.frames.remarks.clone()
     }
 
+    /// A handle to offer data for `COPY`.
+    pub(super) fn offer(&self) -> Offer {
+        self.frames.upload.offer.clone()
+    }
+
     /// A handle to read the size of a rejected message.
     pub(super) fn refused(&self) -> Refused {
         Arc::clone(&self.refused)
@@ -54,8 +65,9 @@ struct Frames {
     known: usize,
     /// The number of bytes of the current message that are still missing.
     left: u64,
-    /// The part of a command tag that has arrived.
-    tag: Vec<u8>,
+    /// The part of the current message that has arrived, if it is read here.
+    content: Vec<u8>,
+    upload: Upload,
     remarks: SharedRemarks,
 }
 
@@ -66,11 +78,11 @@ impl Frames {
             if self.left > 0 {
                 let here = usize::try_from(self.left).unwrap_or(usize::MAX).min(bytes.len());
                 self.left -= here as u64;
-                if self.header[0] == COMMAND_COMPLETE {
-                    self.tag.extend(bytes[..here].iter().filter(|byte| **byte != 0));
-                    if self.left == 0 {
-                        self.remarks.lock().tag = String::from_utf8(std::mem::take(&mut self.tag)).ok();
-                    }
+                if [COMMAND_COMPLETE, PARAMETER_STATUS, COPY_DATA].contains(&self.header[0]) {
+                    self.content.extend_from_slice(&bytes[..here]);
+                }
+                if self.left == 0 {
+                    self.end_message();
                 }
                 bytes = &bytes[here..];
                 continue;
@@ -86,14 +98,46 @@ impl Frames {
                     return Err(length);
                 }
                 (self.known, self.left) = (0, length.saturating_sub(4));
+                if self.left == 0 {
+                    self.end_message();
+                }
             }
         }
         Ok(())
     }
+
+    fn end_message(&mut self) {
+        let (kind, content) = (self.header[0], std::mem::take(&mut self.content));
+        let mut texts = content.split(|byte| *byte == 0).map(String::from_utf8_lossy);
+        match kind {
+            COMMAND_COMPLETE => self.remarks.lock().tag = texts.next().map(String::from),
+            PARAMETER_STATUS => {
+                if let (Some(name), Some(value)) = (texts.next(), texts.next()) {
+                    self.remarks.lock().settings.set(&name, &value);
+                }
+            }
+            COPY_IN | COPY_OUT | COPY_DATA | COPY_DONE => self.remarks.lock().add_copy_message(&content),
+            _ => {}
+        }
+        if kind == COPY_IN {
+            self.remarks.lock().has_asked_for_data = true;
+            self.upload.begin();
+        }
+    }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Limited<S> {
+impl<S: AsyncWrite + Unpin> Limited<S> {
+    fn poll_upload(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.frames.upload.poll_send(&mut self.stream, cx)
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Limited<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        // Reading must not wait for the upload: a server that cannot get rid of its notices takes no more data.
+        if let Poll::Ready(Err(error)) = self.poll_upload(cx) {
+            return Poll::Ready(Err(error));
+        }
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
         match self.frames.pass(&buf.filled()[before..]) {
@@ -111,6 +155,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Limited<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Limited<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        // After an error, the server skips the rest of the data, but needs whole messages.
+        ready!(self.poll_upload(cx))?;
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
@@ -142,6 +188,19 @@ mod tests {
             assert!(stream.chunks(piece).all(|bytes| frames.pass(bytes).is_ok()), "pieces of {piece}");
             assert_eq!(frames.pass(&message(21)), Err(25), "pieces of {piece}");
         }
+    }
+
+    #[tokio::test]
+    async fn the_data_of_copy_is_sent_on_request_and_before_the_next_statement() {
+        let (mut server, client) = tokio::io::duplex(64);
+        let mut client = Limited::new(client, 1 << 20);
+        client.offer().replace(Some("1\n".to_owned()));
+        server.write_all(b"G\0\0\0\x07\0\0\0").await.unwrap();
+        client.read_exact(&mut [0; 8]).await.unwrap();
+        client.write_all(b"Q").await.unwrap();
+        let mut sent = [0; 13];
+        server.read_exact(&mut sent).await.unwrap();
+        assert_eq!(&sent, b"d\0\0\0\x061\nc\0\0\0\x04Q");
     }
 
     #[tokio::test]

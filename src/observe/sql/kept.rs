@@ -38,6 +38,25 @@ pub struct SqlOutput {
     pub left_out: u64,
 }
 
+impl SqlOutput {
+    /// Adds the result of another session. `room` is the limit for both together.
+    pub fn append(&mut self, later: SqlOutput, room: Room) {
+        let mut left = room.after(self);
+        for row in later.rows {
+            let bytes = size(row.iter().flatten());
+            if self.left_out > 0 || left.rows == 0 || bytes > left.bytes {
+                self.left_out += 1;
+            } else {
+                left = Room { rows: left.rows - 1, bytes: left.bytes - bytes };
+                self.rows.push(row);
+            }
+        }
+        self.columns = later.columns;
+        self.count += later.count;
+        self.left_out += later.left_out;
+    }
+}
+
 /// Collects results from messages, up to the limit.
 pub(super) struct Collector {
     room: Room,
@@ -58,7 +77,7 @@ impl Collector {
                 self.output = SqlOutput { columns, count: self.output.count, ..SqlOutput::default() };
             }
             SimpleQueryMessage::Row(row) => {
-                let bytes = self.bytes + size((0..row.len()).filter_map(|at| row.get(at)));
+                let bytes = self.bytes + size((0..row.len()).filter_map(|at| cell(&row, at)));
                 let full = self.output.rows.len() >= self.room.rows || bytes > self.room.bytes;
                 // Keep only the first rows, without gaps.
                 if full || self.output.left_out > 0 {
@@ -80,7 +99,12 @@ impl Collector {
 
 /// A row's cells as owned text.
 pub(super) fn cells(row: &SimpleQueryRow) -> Vec<Option<String>> {
-    (0..row.len()).map(|at| row.get(at).map(str::to_owned)).collect()
+    (0..row.len()).map(|at| cell(row, at).map(str::to_owned)).collect()
+}
+
+/// A binary cursor or another `client_encoding` gives cells that are not UTF-8.
+fn cell(row: &SimpleQueryRow, at: usize) -> Option<&str> {
+    row.try_get(at).unwrap_or(Some("\u{fffd}"))
 }
 
 fn size(cells: impl Iterator<Item = impl AsRef<str>>) -> usize {

@@ -3,6 +3,7 @@
 //! Results are read piece by piece and kept only up to a limit, so memory use does not depend on their size.
 
 mod cancel;
+mod copy;
 mod frames;
 mod greeting;
 mod kept;
@@ -28,8 +29,8 @@ pub use kept::{Room, SqlOutput};
 use labrun_lab::{Text, localized, text};
 use labrun_operation::wait::Patience;
 use labrun_topology::Credentials;
-pub use remarks::Remarks;
 use remarks::SharedRemarks;
+pub use remarks::{Remarks, Settings};
 
 /// The database in which labrun opens its sessions.
 pub const DATABASE: &str = "postgres";
@@ -45,6 +46,7 @@ pub struct Sql {
     driver: tokio::task::JoinHandle<()>,
     refused: Refused,
     remarks: SharedRemarks,
+    offer: copy::Offer,
     limit: Duration,
 }
 
@@ -186,15 +188,15 @@ impl Sql {
             stream.set_nodelay(true).map_err(unreachable)?;
             let stream = encrypted(address, known.as_ref(), stream).await?;
             let stream = Limited::new(stream, MAX_MESSAGE);
-            let (refused, remarks) = (stream.refused(), stream.remarks());
+            let handles = (stream.refused(), stream.remarks(), stream.offer());
             let opened = config.connect_raw(stream, NoTls).await;
             // With TLS 1.3, the server rejects a client certificate only after the handshake.
             let failed = |error: tokio_postgres::Error| {
                 of_certificate(address, known.as_ref(), &error).unwrap_or_else(|| explain(address, &error))
             };
-            opened.map(|opened| (opened, refused, remarks)).map_err(failed)
+            opened.map(|opened| (opened, handles)).map_err(failed)
         };
-        let ((client, mut connection), refused, remarks) =
+        let ((client, mut connection), (refused, remarks, offer)) =
             tokio::time::timeout(limit, open).await.map_err(|_| timed_out(address, limit))??;
         let heard = remarks.clone();
         let driver = tokio::spawn(async move {
@@ -205,12 +207,17 @@ impl Sql {
                 }
             }
         });
-        Ok(Sql { address, client, driver, refused, remarks, limit })
+        Ok(Sql { address, client, driver, refused, remarks, offer, limit })
     }
 
     /// What the server has said about the last statements so far.
     pub fn remarks(&self) -> Remarks {
         self.remarks.lock().clone()
+    }
+
+    /// Sets the data for the next `COPY … FROM STDIN`.
+    pub fn offer_copy_data(&self, data: Option<&str>) {
+        self.offer.replace(data.map(str::to_owned));
     }
 
     /// Sets the time limit for each call.
@@ -259,18 +266,28 @@ impl Sql {
         limit: Duration,
         mut take: impl FnMut(SimpleQueryMessage) -> Result<(), E>,
     ) -> Result<(), E> {
-        *self.remarks.lock() = Remarks::default();
+        self.remarks.lock().clear();
         let late = || timed_out(self.address, limit);
         let mut patience = Patience::new(limit);
         let asked = self.client.simple_query_raw(statements).map_err(|error| self.failed(&error));
         let mut answers = std::pin::pin!(patience.wait(asked).await.ok_or_else(late)??);
         while let Some(message) = patience.wait(answers.next()).await.ok_or_else(late)? {
-            take(message.map_err(|error| self.failed(&error))?)?;
+            match message {
+                Ok(message) => take(message)?,
+                Err(error) if self.is_copy_message(&error) => {}
+                Err(error) => return Err(self.failed(&error).into()),
+            }
         }
         Ok(())
     }
 
+    /// tokio-postgres reports each message of `COPY` as unexpected, which is an error without a source, and then continues.
+    fn is_copy_message(&self, error: &tokio_postgres::Error) -> bool {
+        std::error::Error::source(error).is_none() && !error.is_closed() && self.remarks.lock().take_copy_message()
+    }
+
     fn failed(&self, error: &tokio_postgres::Error) -> SqlError {
+        self.remarks.lock().data_line = error.as_db_error().and_then(DbError::where_).and_then(copy::data_line);
         if let Some(tokio_postgres::error::ErrorPosition::Original(at)) =
             error.as_db_error().and_then(|it| it.position())
         {

@@ -2,6 +2,7 @@ lab: labrun/v1
 name: database
 title: PostgreSQL without an agent
 lang: en
+submission: {files: [solution.sql], project: templates}   # any folder will do
 topology:
   defaults: {postgres: {agent: none}}
   nodes:

@@ -1,6 +1,9 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
+mod file;
 mod request;
+mod results;
+mod script;
 mod send;
 mod waiting;
 mod words;
@@ -10,12 +13,13 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 pub(super) use self::request::Request;
+use self::results::Results;
 use self::send::{Failure, send};
 pub(crate) use self::waiting::abandon;
 use super::evidence::mentions;
 use super::limit::Limit;
 use super::truncated::{self, Missing};
-use super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
@@ -36,38 +40,44 @@ pub(super) async fn run(
     if step.blocks {
         return waiting::block(step, shows_notices, env, limit).await;
     }
-    let (stage, (request, reply)) = if step.awaits {
+    let (stage, (request, ending)) = if step.awaits {
         (SqlStage::Awaited, waiting::finish(step, env, limit).await?)
     } else {
         let request = limit.unless_stopped(Request::of(step, env)).await??;
-        let reply = send(step, &request, env, limit).await?;
-        (SqlStage::Whole, (request, reply))
+        let ending = match &request.file {
+            None => send(step, &request, env, limit).await?,
+            Some(path) => {
+                match Box::pin(file::run(step, &request, Results::new(path, shows_notices), env, limit)).await? {
+                    Ok(results) => return Ok(results.of_step(step, asked, &request)),
+                    Err(failure) => Ending { answer: Err(failure), remarks: Remarks::default() },
+                }
+            }
+        };
+        (SqlStage::Whole, (request, ending))
     };
-    let caveat = reply.answer.as_ref().err().and_then(|failure| failure.caveat(step, &request.statement));
-    let unmet = unmet(step, asked, &reply.answer).map(|words| match &step.file {
-        Some(file) => text!("{}: {words}", place(file, &request.statement, reply.remarks.position)).into(),
-        None => Unmet::from(words),
-    });
+    let caveat = ending.answer.as_ref().err().and_then(|failure| failure.caveat(step, &request.statement));
+    let unmet = unmet(step, asked, &ending.answer).map(Unmet::from);
     if unmet.is_some() {
-        reply.admitted(&request, env)?;
+        ending.admitted(&request, env)?;
     }
-    Ok(ActionResult { answer: None, caveat, observation: reply.observation(&request, stage, shows_notices), unmet })
-}
-
-/// The file, and the line of a character in it.
-fn place(file: &str, text: &str, position: Option<u32>) -> String {
-    let Some(position) = position else { return file.to_owned() };
-    let before = text.trim_end().chars().take((position as usize).saturating_sub(1));
-    format!("{file}:{}", before.filter(|c| *c == '\n').count() + 1)
+    let mut observation = ending.observation(&request, stage, shows_notices);
+    if step.file.is_some() {
+        observation.value = Results::default().add_fields(observation.value);
+    }
+    Ok(ActionResult { answer: None, caveat, observation, unmet, reply: ending.reply() })
 }
 
 /// The end of a statement, with the server's remarks.
-struct Reply {
+struct Ending {
     answer: Result<SqlOutput, Failure>,
     remarks: Remarks,
 }
 
-impl Reply {
+impl Ending {
+    fn reply(&self) -> Reply {
+        self.answer.as_ref().err().map_or(Reply::Answer, Failure::reply)
+    }
+
     /// A login that was given to labrun says nothing about the cluster. That of a compose project or of a step does.
     fn admitted(&self, request: &Request, env: &StepEnv<'_>) -> Result<(), Trouble> {
         let is_given = env.world.deployment().has_given_logins() && request.login.user.is_none();
@@ -134,8 +144,7 @@ fn output(statement: &str, answer: &Result<SqlOutput, Failure>) -> String {
 fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
     let none = SqlOutput::default();
     let output = answer.as_ref().unwrap_or(&none);
-    let rows: Vec<Vec<Value>> =
-        output.rows.iter().map(|row| row.iter().map(|cell| typed(cell.as_deref())).collect()).collect();
+    let rows = typed_rows(output);
     let first = rows.first().and_then(|row| row.first()).cloned().unwrap_or(Value::Null);
     let (sqlstate, error) = match answer {
         Ok(_) => (Value::Null, Value::Null),
@@ -155,6 +164,10 @@ fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
     let value = truncated::note(value, "rows", Missing::Items, kept, kept + output.left_out);
     // If no row was stored, the first value is unknown too.
     if kept == 0 { truncated::note(value, "first", Missing::Items, 0, 1) } else { value }
+}
+
+fn typed_rows(output: &SqlOutput) -> Vec<Vec<Value>> {
+    output.rows.iter().map(|row| row.iter().map(|cell| typed(cell.as_deref())).collect()).collect()
 }
 
 /// A cell as a value. The simple query protocol returns only text, so an integer in its shortest form becomes a number
@@ -214,6 +227,13 @@ mod tests {
         assert!(unmet(&step(None), &BTreeSet::new(), &refused("25006")).is_some());
         assert_eq!(unmet(&step(None), &asked, &refused("25006")), None);
         assert!(unmet(&step(None), &asked, &broken()).is_some());
+    }
+
+    #[test]
+    fn a_server_that_is_not_ready_has_not_answered() {
+        let replies =
+            [refused("42601"), refused("28P01"), refused("57P03"), broken()].map(|it| it.unwrap_err().reply());
+        assert_eq!(replies, [Reply::Answer, Reply::Answer, Reply::Silence, Reply::Silence]);
     }
 
     #[test]

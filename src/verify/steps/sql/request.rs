@@ -4,17 +4,20 @@ use serde_json::Value;
 
 use super::super::target::{self, Target};
 use super::super::{StepEnv, Trouble, bounded};
+use super::script::Script;
 use crate::Observation;
 use labrun_lab::model::{Action, SqlStep};
 use labrun_lab::{expr, text};
 use labrun_observe::sql::Login;
 use labrun_record::{Source, SqlClient, SqlStage};
 
-/// The longest table in a fact, in characters.
+/// The longest table or file in a fact, in characters.
 const MAX_OUTPUT: usize = 20_000;
 
 pub(crate) struct Request {
     pub statement: String,
+    /// The student's file that it is from.
+    pub file: Option<String>,
     /// The target as it is written.
     pub on: String,
     pub target: Target,
@@ -28,14 +31,11 @@ pub(crate) struct Request {
 
 fn handed_in(path: &str, env: &StepEnv<'_>) -> Result<String, Trouble> {
     match env.world.deployment().plan.project.iter().find(|file| file.path == path) {
-        Some(file) if file.content.trim().is_empty() => {
-            Err(Trouble::NotThere(text!("файл {path} пуст", "the file {path} is empty")))
+        Some(file) if Script::new(&file.content).next().is_none() => {
+            Err(Trouble::Absent(text!("в файле {path} нет ни одного запроса", "the file {path} has no statements")))
         }
         Some(file) => Ok(file.content.clone()),
-        None => Err(Trouble::NotThere(text!(
-            "в работе нет текстового файла {path}",
-            "the submission has no text file {path}"
-        ))),
+        None => Err(Trouble::Absent(text!("в работе нет файла {path}", "the submission has no file {path}"))),
     }
 }
 
@@ -45,7 +45,8 @@ impl Request {
         let context = env.context();
         let fill = |text: &Option<String>| text.as_ref().map(|text| expr::render(text, &context)).transpose();
         env.recorder.hide(step.secrets(&|text| expr::render(text, &context).unwrap_or_default()));
-        let statement = match &step.file {
+        let file = fill(&step.file)?;
+        let statement = match &file {
             Some(path) => handed_in(path, env)?,
             None => fill(&step.run)?.unwrap_or_default(),
         };
@@ -77,19 +78,21 @@ impl Request {
             Some(proxy) => at.replacen(&proxy.name, "proxy", 1),
             None => at.clone(),
         };
-        Ok(Request { statement, on: step.on.clone(), target, at, via, session: step.session.clone(), login })
+        Ok(Request { statement, file, on: step.on.clone(), target, at, via, session: step.session.clone(), login })
     }
 
     pub(super) fn observation(&self, stage: SqlStage, output: &str, value: Value) -> Observation {
         let Login { database, user, password } = self.login.clone();
         let client =
             SqlClient { session: self.session.clone(), database, user, has_password: password.is_some(), stage };
+        // The run has the whole file among those of the project.
+        let statement = bounded(self.statement.trim(), if self.file.is_some() { MAX_OUTPUT } else { usize::MAX });
         Observation {
             output: bounded(output, MAX_OUTPUT),
             value,
             node: Some(self.target.node.clone()),
             role: self.target.role.clone(),
-            source: Source::Sql { statement: self.statement.trim().to_owned(), via: self.via.clone(), client },
+            source: Source::Sql { statement, via: self.via.clone(), client },
         }
     }
 }

@@ -6,9 +6,9 @@ use futures_util::future::join_all;
 
 use super::super::limit::{Limit, TRY_LIMIT, shown};
 use super::super::running::Outcome;
-use super::super::{Caveat, StepEnv, Trouble};
+use super::super::{Caveat, Reply, StepEnv, Trouble};
 use super::words::is_query;
-use super::{Reply, Request};
+use super::{Ending, Request};
 use crate::world::{Session, World};
 use labrun_lab::model::SqlStep;
 use labrun_lab::{Text, text};
@@ -19,7 +19,7 @@ use labrun_observe::{Room, SqlError, SqlOutput};
 /// The size limit for the rows in a result.
 pub(super) const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
 /// The most sessions of one step.
-const MAX_SESSIONS: u32 = 1_000;
+pub(super) const MAX_SESSIONS: u32 = 1_000;
 const WRONG_PASSWORD: &str = "28P01";
 /// The statements that a server is running for labrun. It shows only the beginning of a long one.
 const RUNNING: &str = "SELECT query FROM pg_stat_activity WHERE state = 'active' AND usename = session_user";
@@ -76,6 +76,20 @@ impl Failure {
         Some((sqlstate, message))
     }
 
+    /// Whether this is the server's answer to the statement or the login.
+    pub(super) fn reply(&self) -> Reply {
+        match self.error() {
+            // The server is starting or stopping, its time limit has run out, or a pooler has lost it.
+            Some(error @ SqlError::Refused { sqlstate, .. })
+                if sqlstate.starts_with("57") || (sqlstate.starts_with("08") && !error.is_about_access()) =>
+            {
+                Reply::Silence
+            }
+            Some(SqlError::Refused { .. } | SqlError::TooLarge { .. }) => Reply::Answer,
+            _ => Reply::Silence,
+        }
+    }
+
     /// What this means for a repetition of the statement.
     pub(super) fn caveat(&self, step: &SqlStep, statement: &str) -> Option<Caveat> {
         let may_have_run = match self {
@@ -100,7 +114,7 @@ pub(super) async fn send(
     request: &Request,
     env: &StepEnv<'_>,
     limit: &Limit,
-) -> Result<Reply, Trouble> {
+) -> Result<Ending, Trouble> {
     let (node, statement) = (request.at.as_str(), request.statement.as_str());
     // `RUNNING` does not show the statements of other users.
     let may_move = !step.once && step.session.is_none() && step.user.is_none() && is_query(statement);
@@ -108,7 +122,7 @@ pub(super) async fn send(
     for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
         let session = match limit.unless_stopped(open(request, env, limit)).await? {
             Ok(session) => session,
-            Err(error) => return Ok(Reply { answer: Err(Failure::NotSent(error)), remarks }),
+            Err(error) => return Ok(Ending { answer: Err(Failure::NotSent(error)), remarks }),
         };
         let mut waited = limit.time;
         let give_up = Box::pin(async {
@@ -120,21 +134,15 @@ pub(super) async fn send(
         });
         let answer = session.run_until(statement, KEPT.after(&all), give_up).await;
         let own = session.remarks();
-        own.notices.into_iter().for_each(|(severity, message)| remarks.add(&severity, message));
-        remarks.left_out += own.left_out;
-        remarks.position = own.position;
+        remarks.add_notices_of(&own);
         // With several sessions, the count in the tag is that of all.
         remarks.tag = own.tag.filter(|_| step.sessions.is_none());
-        let one = match Failure::of(answer, waited) {
-            Ok(one) => one,
-            answer => return Ok(Reply { answer, remarks }),
-        };
-        all.columns = one.columns;
-        all.rows.extend(one.rows);
-        all.count += one.count;
-        all.left_out += one.left_out;
+        match Failure::of(answer, waited) {
+            Ok(one) => all.append(one, KEPT),
+            answer => return Ok(Ending { answer, remarks }),
+        }
     }
-    Ok(Reply { answer: Ok(all), remarks })
+    Ok(Ending { answer: Ok(all), remarks })
 }
 
 pub(super) async fn open(request: &Request, env: &StepEnv<'_>, limit: &Limit) -> Result<Arc<dyn Session>, SqlError> {

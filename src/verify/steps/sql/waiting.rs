@@ -8,9 +8,9 @@ use serde_json::json;
 use super::super::limit::Limit;
 use super::super::running::{Outcome, Running, Sight, servers};
 use super::super::sessions::{KeptSessions, Waiting};
-use super::super::{ActionResult, Attempt, StepEnv, Trouble, Unmet};
+use super::super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use super::send::{Failure, KEPT, open};
-use super::{Reply, Request, add_notices};
+use super::{Ending, Request, add_notices};
 use crate::Recorder;
 use crate::world::Session;
 use labrun_lab::model::SqlStep;
@@ -30,9 +30,9 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
                 Ok(session) => session,
                 Err(error) => {
                     let reason = Text::of(&error).into();
-                    let reply = Reply { answer: Err(Failure::NotSent(error)), remarks: Remarks::default() };
-                    reply.admitted(&request, env)?;
-                    return Ok(not_blocked(&request, &reply, reason));
+                    let ending = Ending { answer: Err(Failure::NotSent(error)), remarks: Remarks::default() };
+                    ending.admitted(&request, env)?;
+                    return Ok(not_blocked(&request, &ending, reason));
                 }
             };
             let running = Running::start(Arc::clone(&session), &request.statement, KEPT).await;
@@ -42,8 +42,8 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
     let servers = servers(env.world.deployment(), &request.target.node);
     let sight = running.watch(&*env.world.dial(), &servers, limit.reached()).await;
     let Sight::Blocked(wait) = sight else {
-        let reply = reply(running.end(ready(())).await, &*session, limit);
-        return Ok(not_blocked(&request, &reply, why_not(&reply, matches!(sight, Sight::Unseen))));
+        let ending = ending(running.end(ready(())).await, &*session, limit);
+        return Ok(not_blocked(&request, &ending, why_not(&ending, matches!(sight, Sight::Unseen))));
     };
     let blocked_by = env.sessions.blockers(&wait);
     let output = format!("(waiting for {}: {})", blocked_by.join(", "), wait.event);
@@ -51,10 +51,10 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
     let (output, value) = add_notices((output, value), &session.remarks(), shows_notices);
     let observation = request.observation(SqlStage::Blocked, &output, value);
     env.sessions.leave(Waiting { step: env.scope_name.to_owned(), request, session, running, blocked_by }, wait.server);
-    Ok(ActionResult { answer: None, observation, unmet: None, caveat: None })
+    Ok(ActionResult { answer: None, observation, unmet: None, caveat: None, reply: Reply::Answer })
 }
 
-fn why_not(reply: &Reply, is_unseen: bool) -> Unmet {
+fn why_not(ending: &Ending, is_unseen: bool) -> Unmet {
     let words = match is_unseen {
         true => text!(
             "не удалось узнать у сервера, ждёт ли запрос другой сеанс",
@@ -65,29 +65,29 @@ fn why_not(reply: &Reply, is_unseen: bool) -> Unmet {
             "expected the statement to wait for another session, but the server showed no such wait"
         ),
     };
-    let end = reply.answer.as_ref().map_or_else(Text::of, |_| text!("запрос выполнен", "the statement succeeded"));
+    let end = ending.answer.as_ref().map_or_else(Text::of, |_| text!("запрос выполнен", "the statement succeeded"));
     Unmet { is_undefined: is_unseen, ..and(words, "; ", &end).into() }
 }
 
-fn not_blocked(request: &Request, reply: &Reply, unmet: Unmet) -> ActionResult {
-    let mut observation = reply.observation(request, SqlStage::Whole, true);
+fn not_blocked(request: &Request, ending: &Ending, unmet: Unmet) -> ActionResult {
+    let mut observation = ending.observation(request, SqlStage::Whole, true);
     observation.value["blocked_by"] = json!([]);
     observation.value["wait_event"] = json!(null);
-    ActionResult { answer: None, observation, unmet: Some(unmet), caveat: None }
+    ActionResult { answer: None, observation, unmet: Some(unmet), caveat: None, reply: ending.reply() }
 }
 
 /// Waits for the end of the statement in the step's session. Its target is not resolved again, because a role can have moved.
-pub(super) async fn finish(step: &SqlStep, env: &StepEnv<'_>, limit: &Limit) -> Result<(Request, Reply), Trouble> {
+pub(super) async fn finish(step: &SqlStep, env: &StepEnv<'_>, limit: &Limit) -> Result<(Request, Ending), Trouble> {
     let found = env.sessions.take(|waiting| waiting.request.session == step.session && waiting.request.on == step.on);
     let Waiting { request, session, running, .. } = found.ok_or_else(|| {
         let name = step.session.as_deref().unwrap_or_default();
         Trouble::NoValue(text!("в сеансе `{name}` нет ждущего запроса", "no statement waits in the session `{name}`"))
     })?;
-    Ok((request, reply(running.end(limit.reached()).await, &*session, limit)))
+    Ok((request, ending(running.end(limit.reached()).await, &*session, limit)))
 }
 
-fn reply(outcome: Outcome, session: &dyn Session, limit: &Limit) -> Reply {
-    Reply { answer: Failure::of(outcome, limit.elapsed().min(limit.time)), remarks: session.remarks() }
+fn ending(outcome: Outcome, session: &dyn Session, limit: &Limit) -> Ending {
+    Ending { answer: Failure::of(outcome, limit.elapsed().min(limit.time)), remarks: session.remarks() }
 }
 
 /// Cancels the statements that no step of the check `name` has awaited, and records what became of each.
@@ -97,8 +97,8 @@ pub(crate) async fn abandon(sessions: &KeptSessions, recorder: &Recorder, name: 
         let given_up = |words: &str| request.observation(SqlStage::Abandoned, words, json!({}));
         let observation = match running.end(ready(())).await {
             Ok(answer) => {
-                let reply = Reply { answer: answer.map_err(Failure::Sent), remarks: session.remarks() };
-                reply.observation(&request, SqlStage::Abandoned, false)
+                let ending = Ending { answer: answer.map_err(Failure::Sent), remarks: session.remarks() };
+                ending.observation(&request, SqlStage::Abandoned, false)
             }
             Err(GivenUp::Cancelled) => given_up("(cancelled)"),
             Err(GivenUp::Completed) => given_up("(succeeded before it could be cancelled)"),

@@ -1,0 +1,226 @@
+//! Runs a student's file one statement at a time, and continues after errors, as `psql -f` does.
+
+use std::sync::Arc;
+
+use super::super::limit::{Limit, TRY_LIMIT};
+use super::super::{StepEnv, Trouble};
+use super::Request;
+use super::results::{Lines, Results};
+use super::script::{Item, RowUse, Script, Statement};
+use super::send::{Failure, KEPT, MAX_SESSIONS, open};
+use crate::world::Session;
+use labrun_deploy::GiveUp;
+use labrun_lab::model::SqlStep;
+use labrun_lab::{Text, text};
+use labrun_observe::SqlOutput;
+use labrun_observe::sql::{GivenUp, Login, database};
+
+const UNDEFINED_FILE: &str = "58P01";
+
+/// Why the rest of a file is not run.
+enum Stop {
+    /// The results have the error.
+    Error,
+    Trouble(Trouble),
+}
+
+/// One run of a file.
+struct Execution<'a, 'limit> {
+    request: &'a Request,
+    env: &'a StepEnv<'a>,
+    limit: &'a Limit,
+    /// All statements share the step's time.
+    deadline: &'a mut GiveUp<'limit>,
+    user: &'a str,
+    session: Arc<dyn Session>,
+    script: Script<'a>,
+    results: &'a mut Results,
+}
+
+/// The results of the file, unless no session can be opened for it.
+pub(super) async fn run(
+    step: &SqlStep,
+    request: &Request,
+    mut results: Results,
+    env: &StepEnv<'_>,
+    limit: &Limit,
+) -> Result<Result<Results, Failure>, Trouble> {
+    let credentials = request.login.applied_to(env.world.deployment().credentials());
+    let user = credentials.superuser.as_str();
+    let mut deadline: GiveUp<'_> = Box::pin(limit.reached());
+    for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
+        let session = match limit.unless_stopped(open(request, env, limit)).await? {
+            Ok(session) => session,
+            Err(error) => return Ok(Err(Failure::NotSent(error))),
+        };
+        results.database = database(&credentials).to_owned();
+        let script = Script::new(&request.statement);
+        let execution =
+            Execution { request, env, limit, deadline: &mut deadline, user, session, script, results: &mut results };
+        let end = execution.run().await;
+        results.end_session();
+        match end {
+            Ok(()) => {}
+            Err(Stop::Error) => break,
+            Err(Stop::Trouble(trouble)) => return Err(trouble),
+        }
+    }
+    Ok(Ok(results))
+}
+
+impl Execution<'_, '_> {
+    async fn run(mut self) -> Result<(), Stop> {
+        self.script.variables.set("USER", Some(self.user));
+        self.begin_session();
+        while let Some(item) = self.script.next() {
+            match item {
+                Item::Statement(statement, rows) => self.statement(&statement, &rows).await?,
+                Item::Connect { database, user } => self.connect(database, user).await?,
+                Item::Mistake(why) => self.mistake(&why)?,
+                Item::Unsupported(why) => return Err(self.unsupported(&why)),
+            }
+        }
+        Ok(())
+    }
+
+    fn begin_session(&mut self) {
+        self.script.variables.set("DBNAME", Some(&self.results.database));
+        self.script.has_backslash_escapes = self.session.remarks().settings.has_backslash_escapes;
+    }
+
+    fn unsupported(&self, why: &Text) -> Stop {
+        Stop::Trouble(Trouble::Unsupported(text!("{}:{}: {why}", self.results.file, self.script.line())))
+    }
+
+    fn mistake(&mut self, why: &Text) -> Result<(), Stop> {
+        self.results.add_mistake(self.script.line(), why);
+        self.after_error()
+    }
+
+    fn after_error(&self) -> Result<(), Stop> {
+        if self.results.interruption.is_some() || self.script.variables.is_on("ON_ERROR_STOP") {
+            return Err(Stop::Error);
+        }
+        Ok(())
+    }
+
+    async fn statement(&mut self, statement: &Statement, rows: &RowUse) -> Result<(), Stop> {
+        let output = self.send(statement, rows).await?;
+        let Some(output) = output.filter(|output| !output.columns.is_empty()) else { return Ok(()) };
+        match (rows, &output.rows[..]) {
+            (RowUse::Result, _) => {}
+            _ if output.left_out > 0 => {
+                return Err(self.unsupported(&text!(
+                    "результат для \\gset или \\gexec слишком велик для labrun",
+                    "the result for \\gset or \\gexec is too large for labrun"
+                )));
+            }
+            (RowUse::Variables { prefix }, [row]) => {
+                for (column, cell) in output.columns.iter().zip(row) {
+                    self.script.variables.set(&format!("{prefix}{column}"), cell.as_deref());
+                }
+            }
+            (RowUse::Variables { .. }, _) => {
+                self.mistake(&text!("для \\gset нужна ровно одна строка", "\\gset needs exactly one row"))?;
+            }
+            (RowUse::Statements, all) => {
+                for text in Vec::from_iter(all.iter().flatten().flatten()) {
+                    let generated = Statement::generated(text, self.script.line());
+                    self.send(&generated, &RowUse::Result).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends a statement and records its end. `None` if it has failed, and the file continues.
+    async fn send(&mut self, statement: &Statement, rows: &RowUse) -> Result<Option<SqlOutput>, Stop> {
+        let line_before_data = self.script.line();
+        let data = statement.has_copy_data().then(|| self.script.take_copy_data());
+        self.session.offer_copy_data(data);
+        let mut answer = self.ask(statement.written()).await;
+        self.session.offer_copy_data(None);
+        let remarks = self.session.remarks();
+        let mut lines = Lines { place: statement.first_line(), last: line_before_data };
+        if remarks.has_asked_for_data {
+            lines.place = remarks.data_line.map_or(lines.place, |line| line_before_data.saturating_add(line));
+            lines.last = self.script.line();
+        } else if let Some(position) = remarks.position {
+            lines.place = statement.line_of(position);
+        }
+        self.script.has_backslash_escapes = remarks.settings.has_backslash_escapes;
+        // The file is already decoded, whatever it says about itself.
+        if remarks.settings.has_other_encoding && answer.is_ok() {
+            answer = self.ask("SET client_encoding = 'UTF8'").await.and(answer);
+        }
+        let refusal = answer.as_ref().err().and_then(Failure::refusal);
+        if statement.begins_with("copy") && refusal.is_some_and(|(sqlstate, _)| sqlstate == UNDEFINED_FILE) {
+            return Err(self.unsupported(&text!(
+                "для COPY нужен файл, которого нет на сервере лабораторной",
+                "COPY needs a file that the lab's server does not have"
+            )));
+        }
+        self.set_status(refusal, answer.as_ref().map_or(0, |output| output.count));
+        self.results.add_statement(statement, &answer, &remarks, *rows == RowUse::Result);
+        match answer {
+            Ok(output) => Ok(Some(output)),
+            Err(failure) => {
+                self.results.add_failure(lines, failure);
+                self.after_error().map(|()| None)
+            }
+        }
+    }
+
+    async fn ask(&mut self, statement: &str) -> Result<SqlOutput, Failure> {
+        let outcome = self.session.run_until(statement, KEPT, Box::pin(&mut *self.deadline)).await;
+        Failure::of(outcome, self.limit.elapsed().min(self.limit.time))
+    }
+
+    /// Sets the variables in which psql describes the last statement.
+    fn set_status(&mut self, refusal: Option<(&str, &str)>, count: u64) {
+        let variables = &mut self.script.variables;
+        variables.set("ERROR", Some(&refusal.is_some().to_string()));
+        variables.set("SQLSTATE", Some(refusal.map_or("00000", |(sqlstate, _)| sqlstate)));
+        variables.set("ROW_COUNT", Some(&count.to_string()));
+        if let Some((sqlstate, message)) = refusal {
+            variables.set("LAST_ERROR_SQLSTATE", Some(sqlstate));
+            variables.set("LAST_ERROR_MESSAGE", Some(message));
+        }
+    }
+
+    async fn connect(&mut self, database: Option<String>, user: Option<String>) -> Result<(), Stop> {
+        if user.is_some_and(|user| user != self.user) {
+            return Err(self.unsupported(&text!(
+                "\\connect не может сменить пользователя: файл выполняет `{}`",
+                "\\connect cannot change the user: the file runs as `{}`",
+                self.user
+            )));
+        }
+        if self.request.session.is_some() {
+            return Err(self.unsupported(&text!(
+                "\\connect не может заменить сеанс, который нужен другим шагам",
+                "\\connect cannot replace a session that other steps need"
+            )));
+        }
+        let database = database.unwrap_or_else(|| self.results.database.clone());
+        let (dial, login) =
+            (self.env.world.dial(), Login { database: Some(database.clone()), ..self.request.login.clone() });
+        let opened = tokio::select! {
+            biased;
+            () = &mut *self.deadline => Err(Failure::GivenUp(GivenUp::Cancelled, self.limit.time)),
+            opened = dial.open_as(&self.request.at, &login, TRY_LIMIT) => opened.map_err(Failure::NotSent),
+        };
+        match opened {
+            Ok(session) => {
+                (self.session, self.results.database) = (Arc::from(session), database);
+                self.begin_session();
+                Ok(())
+            }
+            // psql also stops here, so that the rest does not run in the wrong database.
+            Err(failure) => {
+                self.results.add_failure(Lines::single(self.script.line()), failure);
+                Err(Stop::Error)
+            }
+        }
+    }
+}

@@ -1,0 +1,322 @@
+//! The results of a file's statements, as conditions and students see them. Their size is limited.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::super::truncated::{self, Missing};
+use super::super::{ActionResult, Reply, Unmet, bounded};
+use super::script::Statement;
+use super::send::{Failure, KEPT};
+use super::{Request, add_notices, typed_rows, unmet, value};
+use labrun_lab::model::SqlStep;
+use labrun_lab::{Text, text};
+use labrun_observe::sql::Remarks;
+use labrun_observe::{SqlOutput, table};
+use labrun_record::SqlStage;
+use labrun_record::texts::and;
+
+/// The most items of a list.
+const MAX_ITEMS: usize = 1_000;
+/// The most bytes of the text, and of each list. Rows can take half of a list.
+const MAX_BYTES: usize = 8 << 20;
+/// The size of the output in bytes after which only errors are added.
+const MAX_OUTPUT: usize = 100_000;
+/// The most characters of an error's message.
+const MAX_MESSAGE: usize = 600;
+/// The most errors in the reason of a step.
+const MAX_NAMED: usize = 10;
+/// The error of every statement that follows the first error of a transaction.
+const ABORTED_TRANSACTION: &str = "25P02";
+const STATEMENT_TIMEOUT: &str = "57014";
+
+/// Where an error is.
+#[derive(Clone, Copy)]
+pub(super) struct Lines {
+    /// The line to which the server points, or else the first of the statement.
+    pub place: usize,
+    /// The last line of the statement.
+    pub last: usize,
+}
+
+impl Lines {
+    pub(super) fn single(line: usize) -> Lines {
+        Lines { place: line, last: line }
+    }
+}
+
+/// The first items of a list.
+#[derive(Default)]
+struct List {
+    items: Vec<Value>,
+    count: usize,
+    bytes: usize,
+}
+
+impl List {
+    fn push(&mut self, mut item: Value) {
+        self.count += 1;
+        if self.count > MAX_ITEMS || self.bytes > MAX_BYTES {
+            return;
+        }
+        if self.bytes + size(&item) > MAX_BYTES / 2
+            && let Some(fields) = item.as_object_mut()
+        {
+            fields.remove("rows");
+        }
+        self.bytes += size(&item);
+        self.items.push(item);
+    }
+
+    fn add_to(&self, mut result: Value, field: &str) -> Value {
+        result[field] = Value::Array(self.items.clone());
+        if self.items.len() == self.count {
+            return result;
+        }
+        truncated::note(result, field, Missing::Items, self.items.len() as u64, self.count as u64)
+    }
+}
+
+/// Roughly the memory that a value takes.
+fn size(value: &Value) -> usize {
+    let content = match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(size).sum(),
+        Value::Object(fields) => fields.values().map(size).sum(),
+        _ => 0,
+    };
+    size_of::<Value>() + content
+}
+
+#[derive(Default)]
+pub(super) struct Results {
+    pub file: String,
+    /// The database of the current session.
+    pub database: String,
+    /// The failure after which the file could not continue.
+    pub interruption: Option<Failure>,
+    /// Whether the connection or the time has failed any statement.
+    lacks_an_answer: bool,
+    shows_notices: bool,
+    statements: List,
+    queries: List,
+    errors: List,
+    /// The errors for the reason of the step, each with its place.
+    named_errors: Vec<Text>,
+    text: String,
+    /// The size of the whole text.
+    text_bytes: usize,
+    /// The last rows and the last count of the current session.
+    last: SqlOutput,
+    /// The same of all sessions that have ended.
+    joined: SqlOutput,
+    notices: Remarks,
+    output: String,
+}
+
+impl Results {
+    pub(super) fn new(file: &str, shows_notices: bool) -> Results {
+        Results { file: file.to_owned(), shows_notices, ..Results::default() }
+    }
+
+    /// `are_rows_shown` is false if they are only the input of a command.
+    pub(super) fn add_statement(
+        &mut self,
+        statement: &Statement,
+        answer: &Result<SqlOutput, Failure>,
+        remarks: &Remarks,
+        are_rows_shown: bool,
+    ) {
+        let item = described(statement, answer, remarks);
+        // A query that fails keeps its place in the list, so that the next one is not taken for it.
+        let is_query = match answer {
+            Ok(output) => !output.columns.is_empty(),
+            Err(_) => {
+                ["select", "with", "values", "table", "explain", "show"].iter().any(|it| statement.begins_with(it))
+            }
+        };
+        if is_query && are_rows_shown {
+            self.queries.push(item.clone());
+            self.last = answer.as_ref().cloned().unwrap_or_default();
+        }
+        self.statements.push(item);
+        self.text_bytes += statement.without_comments().len() + 1;
+        if self.text_bytes <= MAX_BYTES {
+            self.text.extend([statement.without_comments(), "\n"]);
+        }
+        self.notices.add_notices_of(remarks);
+        let (Ok(output), Some(tag), true) = (answer, &remarks.tag, are_rows_shown) else { return };
+        if tag.ends_with(|c: char| c.is_ascii_digit()) {
+            self.last.count = output.count;
+        }
+        if self.output.len() < MAX_OUTPUT {
+            self.output += &String::from_utf8_lossy(&remarks.copied);
+            self.output += &if is_query { table::result("", output) + "\n\n" } else { format!("{tag}\n") };
+            if self.output.len() >= MAX_OUTPUT {
+                self.output += "… further results omitted …\n";
+            }
+        }
+    }
+
+    pub(super) fn add_mistake(&mut self, line: usize, why: &Text) {
+        self.add_error(Lines::single(line), None, why);
+    }
+
+    pub(super) fn add_failure(&mut self, lines: Lines, failure: Failure) {
+        let is_unanswered = failure.reply() == Reply::Silence;
+        self.lacks_an_answer |= is_unanswered;
+        let ends_file = failure.refusal().is_none_or(|(sqlstate, _)| is_unanswered && sqlstate != STATEMENT_TIMEOUT);
+        if ends_file {
+            // The reason must have room for this one.
+            self.named_errors.truncate(MAX_NAMED - 1);
+        }
+        self.add_error(lines, failure.refusal(), &Text::of(&failure));
+        self.interruption = ends_file.then_some(failure);
+    }
+
+    fn add_error(&mut self, lines: Lines, refusal: Option<(&str, &str)>, why: &Text) {
+        let (sqlstate, message) = refusal.unzip();
+        let message = bounded(message.unwrap_or(why.en()), MAX_MESSAGE);
+        let place = format!("{}:{}", self.file, lines.place);
+        if self.errors.count < MAX_ITEMS {
+            let code = sqlstate.map(|code| format!("{code}: ")).unwrap_or_default();
+            self.output += &format!("{place}: ERROR:  {code}{message}\n");
+        }
+        let is_consequence = sqlstate == Some(ABORTED_TRANSACTION) && self.errors.count > 0;
+        if self.named_errors.len() < MAX_NAMED && !is_consequence {
+            self.named_errors.push(Text::each(|lang| format!("{place}: {}", bounded(why.get(lang), MAX_MESSAGE))));
+        }
+        self.errors.push(json!({"line": lines.place, "last_line": lines.last, "sqlstate": sqlstate, "error": message}));
+    }
+
+    pub(super) fn end_session(&mut self) {
+        self.joined.append(std::mem::take(&mut self.last), KEPT);
+    }
+
+    fn value(&self, node: &str) -> Value {
+        let mut result = value(node, &Ok(self.joined.clone()));
+        if let Some(first) = self.errors.items.first() {
+            result["sqlstate"] = first["sqlstate"].clone();
+            result["error"] = first["error"].clone();
+        }
+        self.add_fields(result)
+    }
+
+    /// Adds the fields that only the result of a file has.
+    pub(super) fn add_fields(&self, mut result: Value) -> Value {
+        result["database"] = json!(self.database);
+        result["text"] = json!(self.text.trim_end());
+        if self.text_bytes > MAX_BYTES {
+            result = truncated::note(result, "text", Missing::Text, self.text.len() as u64, self.text_bytes as u64);
+        }
+        result = self.statements.add_to(result, "statements");
+        result = self.queries.add_to(result, "queries");
+        self.errors.add_to(result, "errors")
+    }
+
+    fn unmet(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Option<Text> {
+        let Some(mut errors) = self.named_errors.iter().cloned().reduce(|all, next| and(all, "; ", &next)) else {
+            return unmet(step, asked, &Ok(SqlOutput::default())).map(|words| text!("{}: {words}", self.file));
+        };
+        if self.errors.count > self.named_errors.len() {
+            errors = text!("{errors}; всего ошибок: {}", "{errors}; {} errors in all", self.errors.count);
+        }
+        let is_answered = self.interruption.as_ref().is_none_or(|failure| failure.refusal().is_some());
+        let reads_errors = ["sqlstate", "error", "errors"].iter().any(|name| asked.contains(*name));
+        match &step.expect_error {
+            Some(wanted) if is_answered && self.errors.items.first()?["sqlstate"] == *wanted => None,
+            Some(wanted) => Some(text!(
+                "ожидался SQLSTATE {wanted}, получено: {errors}",
+                "expected SQLSTATE {wanted}, got: {errors}"
+            )),
+            None if self.interruption.is_none() && (step.allow_errors || reads_errors) => None,
+            None => Some(errors),
+        }
+    }
+
+    pub(super) fn of_step(&self, step: &SqlStep, asked: &BTreeSet<String>, request: &Request) -> ActionResult {
+        let shown = (self.output.trim_end().to_owned(), self.value(&request.target.node));
+        let (output, value) = add_notices(shown, &self.notices, self.shows_notices);
+        ActionResult {
+            observation: request.observation(SqlStage::Whole, &output, value),
+            unmet: self.unmet(step, asked).map(Unmet::from),
+            caveat: self.interruption.as_ref().and_then(|failure| failure.caveat(step, &request.statement)),
+            answer: None,
+            reply: if self.lacks_an_answer { Reply::Silence } else { Reply::OwnText },
+        }
+    }
+}
+
+/// An item of `statements`. It has no `rows` unless all were kept, so that no condition passes on a part of them.
+fn described(statement: &Statement, answer: &Result<SqlOutput, Failure>, remarks: &Remarks) -> Value {
+    let none = SqlOutput::default();
+    let output = answer.as_ref().unwrap_or(&none);
+    let (sqlstate, error) = answer.as_ref().err().and_then(Failure::refusal).unzip();
+    let command = remarks.tag.as_deref().map(|tag| tag.trim_end_matches(|c: char| c.is_ascii_digit() || c == ' '));
+    let mut item = json!({
+        "line": statement.first_line(), "text": statement.without_comments(), "command": command.unwrap_or_default(),
+        "columns": output.columns, "count": output.count.max(output.rows.len() as u64 + output.left_out),
+        "sqlstate": sqlstate, "error": error.map(|message| bounded(message, MAX_MESSAGE)),
+    });
+    if output.left_out == 0 {
+        item["rows"] = json!(typed_rows(output));
+    }
+    item
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use labrun_observe::SqlError;
+    use labrun_observe::sql::GivenUp;
+
+    fn refused(sqlstate: &str) -> Failure {
+        Failure::Sent(SqlError::Refused { sqlstate: sqlstate.into(), message: "no".into() })
+    }
+
+    fn add(results: &mut Results, tag: &str, answer: Result<SqlOutput, Failure>) {
+        let mut remarks = Remarks::default();
+        remarks.tag = Some(tag.to_owned());
+        results.add_statement(&Statement::generated(tag, 1), &answer, &remarks, true);
+    }
+
+    fn one_row(cell: &str) -> SqlOutput {
+        SqlOutput { columns: vec!["n".into()], rows: vec![vec![Some(cell.into())]], count: 1, left_out: 0 }
+    }
+
+    #[test]
+    fn each_query_keeps_its_place_and_the_last_one_gives_the_rows() {
+        let mut results = Results::new("a.sql", false);
+        add(&mut results, "SELECT x", Err(refused("42703")));
+        add(&mut results, "SELECT 9", Ok(SqlOutput { left_out: 8, ..one_row("1") }));
+        add(&mut results, "SELECT 1", Ok(one_row("7")));
+        add(&mut results, "COMMIT", Ok(SqlOutput::default()));
+        results.end_session();
+        let value = results.value("db");
+        assert_eq!(json!([value["rows"], value["count"], value["queries"][2]["rows"]]), json!([[[7]], 1, [[7]]]));
+        assert!(value["queries"][1].get("rows").is_none() && value["queries"][1]["count"] == 9);
+        assert_eq!(value["statements"][3]["command"], "COMMIT");
+    }
+
+    #[test]
+    fn a_long_list_is_marked_as_truncated() {
+        let mut results = Results::new("a.sql", false);
+        (0..=MAX_ITEMS).for_each(|_| add(&mut results, "INSERT 0 1", Ok(SqlOutput::default())));
+        assert!(truncated::judged("statements[-1].command == 'INSERT'", &results.value("db")).is_err());
+    }
+
+    #[test]
+    fn errors_can_be_allowed_but_an_unfinished_file_cannot() {
+        let (strict, tolerant) = (SqlStep::default(), SqlStep { allow_errors: true, ..SqlStep::default() });
+        let (mut results, nothing) = (Results::new("a.sql", false), BTreeSet::new());
+        for (line, sqlstate) in [(2, "23505"), (3, ABORTED_TRANSACTION), (7, "42601")] {
+            results.add_failure(Lines::single(line), refused(sqlstate));
+        }
+        let reason = results.unmet(&strict, &nothing).unwrap();
+        assert_eq!(reason.en(), "a.sql:2: no (SQLSTATE 23505); a.sql:7: no (SQLSTATE 42601); 3 errors in all");
+        assert_eq!(results.unmet(&tolerant, &nothing), None);
+        assert_eq!(results.unmet(&strict, &BTreeSet::from(["errors".to_owned()])), None);
+        results.add_failure(Lines::single(9), Failure::GivenUp(GivenUp::Cancelled, std::time::Duration::from_secs(5)));
+        assert!(results.unmet(&tolerant, &nothing).unwrap().en().contains("a.sql:9: the statement did not end"));
+    }
+}

@@ -1,0 +1,13 @@
+CREATE TEMP TABLE t (n int PRIMARY KEY);
+INSERT INTO t VALUES (1), (1);
+SELECT n,
+  m
+FROM t;
+COPY t FROM stdin;
+1
+two
+\.
+SELECT count(*) FROM t; -- no LIMIT
+\set ON_ERROR_STOP on
+SELECT 1 / 0;
+SELECT 2;

@@ -1,0 +1,6 @@
+CREATE TEMP TABLE account AS SELECT 2 AS n;
+BEGIN;
+DELETE FROM account;
+ROLLBACK;
+VACUUM account;
+TABLE account

@@ -1,0 +1,3 @@
+SET standard_conforming_strings = off;
+SELECT length('\';') AS n \gset
+SELECT 'SELECT ' || :'n' \gexec
