@@ -84,17 +84,15 @@ fn with_files_of_lab(
     let (found, dir) = (supplied.find(parts), folder.assembled());
     outcome.project = found.dir.strip_prefix(folder.files()).ok().map(|dir| dir.display().to_string());
     outcome.notes.extend_from_slice(&found.notes);
-    if found.is_unclear {
-        let names = supplied.wanted.join(", ");
-        let why = text!(
-            "непонятно, какие из файлов работы — это {names}",
-            "it is not clear which files of the submission are {names}"
-        );
-        return Prepared::Done(Box::new(outcome.open(why)));
+    let mut doubts = found.doubts.clone();
+    doubts.extend(course.sql_files().iter().filter_map(|path| found.unreadable(path)));
+    if !doubts.is_empty() {
+        return Prepared::Done(Box::new(doubts.into_iter().rfold(outcome, Outcome::open)));
     }
     let missing = found.missing.iter().map(|path| text!("в работе нет {path}", "the submission lacks {path}"));
     outcome.notes.extend(missing);
     if found.files.is_empty() {
+        outcome.notes.push(text!("не найден ни один из нужных файлов", "none of the wanted files was found"));
         return Prepared::Done(Box::new(outcome.graded(course.nothing())));
     }
     if let Err(error) = supplied.assemble(&found, &dir) {

@@ -1,17 +1,20 @@
 //! Puts a project together from the lab's files and those that a student hands in.
 
-use std::fs;
+use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use labrun_lab::model::Text;
-use labrun_lab::{encoding, text};
+use labrun_lab::text;
 use labrun_topology::ConfigFile;
 
+use super::content::{Content, Handout, LARGEST_TEXT, Origin, text_of};
+use super::likeness::{Name, Unused, assign};
 use super::unpack::folder::{Budget, copy_file};
 use super::unpack::{UnpackError, files};
 
-/// The largest file that a step can run, in bytes.
-const LARGEST_TEXT: u64 = 256 << 10;
+/// The most files that a doubt names.
+const MAX_NAMED: usize = 5;
 const ANSWERS: &str = "answers.yaml";
 
 /// The lab's part of a project.
@@ -34,30 +37,139 @@ pub struct HandedIn {
     pub missing: Vec<String>,
     /// What was taken under another name.
     pub notes: Vec<Text>,
-    /// Whether another folder has as many of them, or several files can be the missing one.
-    pub is_unclear: bool,
+    /// Why a person must decide which files are meant.
+    pub doubts: Vec<Text>,
+}
+
+/// The files of a submission.
+struct Contents(HashMap<PathBuf, Content>);
+
+impl Contents {
+    fn digest(&self, file: &Path) -> Option<u64> {
+        self.0.get(file).map(|content| content.digest)
+    }
+
+    fn is_work(&self, file: &Path) -> bool {
+        self.0.get(file).is_some_and(|content| content.origin != Origin::NoWork)
+    }
+
+    /// A doubt if both have different work for one path. Files are named relative to `root`.
+    fn conflict(&self, one: &HandedIn, other: &HandedIn, root: &Path) -> Option<Text> {
+        other.files.iter().find_map(|(path, second)| {
+            let first = one.file(path)?;
+            let differs = self.is_work(first) && self.is_work(second) && self.digest(first) != self.digest(second);
+            differs.then(|| doubt(path, &[first, second.as_path()].map(|file| file.strip_prefix(root).unwrap_or(file))))
+        })
+    }
+}
+
+fn doubt(wanted: &str, candidates: &[&Path]) -> Text {
+    let mut names = Vec::from_iter(candidates.iter().take(MAX_NAMED).map(|path| path.display().to_string()));
+    names.extend((candidates.len() > MAX_NAMED).then(|| "…".to_owned()));
+    let names = names.join(", ");
+    text!(
+        "непонятно, какой файл считать {wanted}; в работе есть {names}",
+        "it is not clear which file is {wanted}; the submission has {names}"
+    )
+}
+
+impl HandedIn {
+    fn file(&self, path: &str) -> Option<&Path> {
+        self.files.iter().find(|(own, _)| own == path).map(|(_, file)| file.as_path())
+    }
+
+    /// Why a step cannot run the file that was handed in for this path.
+    pub fn unreadable(&self, path: &str) -> Option<Text> {
+        text_of(self.file(path)?).is_none().then(|| {
+            text!(
+                "labrun не может выполнить {path}: это не текст, или файл больше {} МиБ",
+                "labrun cannot run {path}: it is not a text, or is larger than {} MiB",
+                LARGEST_TEXT >> 20
+            )
+        })
+    }
 }
 
 impl Supplied {
-    /// Looks in the folder that has most of the wanted files. `parts` are those of the submission; the last one counts.
+    /// Looks for the wanted files. `parts` are those of the submission; the last one that can have any counts.
     pub fn find(&self, parts: &[(PathBuf, u64)]) -> HandedIn {
-        let mut found = Vec::new();
-        for (part, order) in parts {
-            let all = files(part);
-            let mut folders =
-                Vec::from_iter(all.iter().flat_map(|file| file.ancestors().skip(1)).filter(|it| it.starts_with(part)));
-            folders.sort();
-            folders.dedup();
-            found.extend(folders.into_iter().map(|dir| (*order, self.in_folder(dir, &all))));
-        }
-        let rank = |(order, it): &(u64, HandedIn)| {
-            let count = self.wanted.len() - it.missing.len();
-            (count > 0, *order, count, it.notes.is_empty(), std::cmp::Reverse(it.dir.components().count()))
+        let handout = Handout::read(&self.folder);
+        let all = parts.iter().flat_map(|(part, _)| files(part));
+        let contents = Contents(all.map(|file| (file.clone(), handout.compare(&file))).collect());
+        let mut found = Vec::from_iter(parts.iter().map(|(part, order)| (*order, self.in_part(part, &contents))));
+        found.sort_by_key(|(order, it)| (!it.files.is_empty() || !it.doubts.is_empty(), *order, it.files.len()));
+        let Some((last, mut best)) = found.pop() else {
+            return HandedIn { missing: self.wanted.clone(), ..HandedIn::default() };
         };
-        found.sort_by_key(rank);
-        let Some(best) = found.pop() else { return HandedIn { missing: self.wanted.clone(), ..HandedIn::default() } };
-        let has_rival = !best.1.files.is_empty() && found.last().is_some_and(|other| rank(other) == rank(&best));
-        HandedIn { is_unclear: best.1.is_unclear || has_rival, ..best.1 }
+        let root = parts[0].0.ancestors().find(|dir| parts.iter().all(|(part, _)| part.starts_with(dir)));
+        let root = root.unwrap_or(Path::new(""));
+        for (order, other) in &found {
+            if *order == last {
+                let conflict = contents.conflict(&best, other, root);
+                best.doubts.extend(conflict);
+            }
+            // A later archive can replace an earlier one, or add to it.
+            let elsewhere = other.files.iter().filter(|(path, _)| best.missing.contains(path));
+            best.doubts.extend(elsewhere.map(|(path, file)| doubt(path, &[file.strip_prefix(root).unwrap_or(file)])));
+        }
+        best
+    }
+
+    /// Takes the files at the wanted paths, and looks for the rest in the whole part.
+    fn in_part(&self, part: &Path, contents: &Contents) -> HandedIn {
+        let all = files(part);
+        let mut found = self.in_best_folder(part, &all, contents);
+        let is_unused = |file: &&PathBuf| {
+            contents.is_work(file) && !file.ends_with(ANSWERS) && !found.files.iter().any(|(_, used)| used == *file)
+        };
+        let mut unused = Vec::from_iter(all.iter().filter(is_unused).filter_map(|file| {
+            let path = file.strip_prefix(part).ok()?;
+            Some(Unused { path, name: Name::of(path), content: *contents.0.get(file)? })
+        }));
+        // The work can be beside a blank form that has the wanted name.
+        let blank = self.wanted.iter().filter(|path| found.file(path).is_some_and(|file| !contents.is_work(file)));
+        let mut open = Vec::from_iter(found.missing.iter().chain(blank).cloned());
+        if let ([wanted], true) = (&self.wanted[..], open.is_empty()) {
+            let above = renamed_above(&found, wanted, part, &unused);
+            found.doubts.extend(above);
+        }
+        for (wanted, path) in assign(&self.wanted, &open, &mut unused) {
+            let (file, shown) = (part.join(path), path.display());
+            found.notes.push(text!("файл {shown} принят за {wanted}", "the file {shown} was taken for {wanted}"));
+            if !found.dir.join(ANSWERS).is_file()
+                && let Some(dir) = path.ancestors().find(|dir| part.join(dir).join(ANSWERS).is_file())
+            {
+                found.dir = part.join(dir);
+            }
+            open.retain(|other| *other != wanted);
+            found.files.retain(|(other, _)| *other != wanted);
+            found.files.push((wanted, file));
+        }
+        found.missing.retain(|wanted| open.contains(wanted));
+        let is_any_found = open.len() < self.wanted.len();
+        for wanted in &open {
+            let name = Name::of(Path::new(wanted));
+            let possible =
+                Vec::from_iter(unused.iter().filter(|file| file.could_be(&name, is_any_found)).map(|file| file.path));
+            found.doubts.extend((!possible.is_empty()).then(|| doubt(wanted, &possible)));
+        }
+        found
+    }
+
+    /// Of the folders with the most wanted paths, the one nearest to the top.
+    fn in_best_folder(&self, part: &Path, all: &[PathBuf], contents: &Contents) -> HandedIn {
+        let mut folders =
+            Vec::from_iter(all.iter().flat_map(|file| file.ancestors().skip(1)).filter(|it| it.starts_with(part)));
+        folders.sort();
+        folders.dedup();
+        let mut found = Vec::from_iter(folders.into_iter().map(|dir| self.in_folder(dir, all)));
+        let depth = |it: &HandedIn| it.dir.components().count();
+        found.sort_by_key(|it| Reverse((it.missing.len(), depth(it))));
+        let mut best = found.pop().unwrap_or_else(|| self.in_folder(part, all));
+        let mut rivals = found.iter().filter(|other| depth(other) <= depth(&best));
+        let conflict = rivals.find_map(|other| contents.conflict(&best, other, part));
+        best.doubts.extend(conflict);
+        best
     }
 
     fn in_folder(&self, dir: &Path, all: &[PathBuf]) -> HandedIn {
@@ -84,20 +196,6 @@ impl Supplied {
             found.missing.extend(own.is_empty().then(|| wanted.clone()));
             found.files.extend(own);
         }
-        // Canvas numbers a file that is handed in again, and students add their names.
-        if let ([wanted], true) = (&self.wanted[..], found.files.is_empty()) {
-            let extension = Path::new(wanted).extension();
-            let alike = below.iter().filter(|(path, _)| extension.is_some() && path.extension() == extension);
-            match Vec::from_iter(alike)[..] {
-                [(path, file)] => {
-                    let path = path.display();
-                    found.notes.push(text!("файл {path} принят за {wanted}", "the file {path} was taken for {wanted}"));
-                    (found.files, found.missing) = (vec![(wanted.clone(), (*file).clone())], Vec::new());
-                }
-                [] => {}
-                _ => found.is_unclear = true,
-            }
-        }
         found
     }
 
@@ -122,16 +220,26 @@ impl Supplied {
     }
 }
 
-/// A text file of the project for a step, in any encoding and with any line ends.
+/// A doubt if the only wanted file is in a folder such as `old`, and a file above that can be the solution under another name.
+fn renamed_above(found: &HandedIn, wanted: &str, part: &Path, unused: &[Unused<'_>]) -> Option<Text> {
+    Path::new(wanted).extension()?;
+    let (name, above) = (Name::of(Path::new(wanted)), found.dir.strip_prefix(part).ok()?.parent()?);
+    let other = unused
+        .iter()
+        .find(|file| file.is_like(&name) && file.path.parent().is_some_and(|dir| above.starts_with(dir)))?;
+    Some(doubt(wanted, &[other.path, found.file(wanted)?.strip_prefix(part).ok()?]))
+}
+
+/// A text file of the project for a step.
 pub fn text_file(project: &Path, path: &str) -> Option<ConfigFile> {
     let file = files(project).into_iter().find(|file| file.strip_prefix(project) == Ok(Path::new(path)))?;
-    file.metadata().ok().filter(|found| found.len() <= LARGEST_TEXT)?;
-    let content = encoding::decode(&fs::read(file).ok()?).replace("\r\n", "\n");
-    (!content.contains('\0')).then(|| ConfigFile { path: path.to_owned(), content, secret: true })
+    Some(ConfigFile { path: path.to_owned(), content: text_of(&file)?, secret: true })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     /// The files of the project, each with the path that it came from.
@@ -154,15 +262,67 @@ mod tests {
         let all = ["hw/dockerfile", "hw/compose.yaml", "hw/.env", "hw/src/app.py", "hw/src/test.py"];
         let (project, found) = assembled(&["Dockerfile", "src", "a.sql"], &all);
         assert_eq!(project, ["student/hw/dockerfile", "lab/compose.yaml", "student/hw/src/app.py", "lab/src/test.py"]);
-        assert_eq!((found.missing, found.is_unclear), (vec!["a.sql".to_owned()], false));
+        assert_eq!((found.missing, found.doubts), (vec!["a.sql".to_owned()], Vec::new()));
+    }
+
+    /// The file for each wanted path, `-` if it is absent, or only `?` if a person decides. A file's text can follow a `=`.
+    fn taken(wanted: &str, handed_in: &str) -> String {
+        let dir = tempfile::tempdir().unwrap();
+        let (student, folder) = (dir.path().join("student"), dir.path().join("lab"));
+        let own = handed_in.split(", ").map(|file| file.split_once('=').unwrap_or((file, file)));
+        for (file, text) in
+            own.map(|(path, text)| (student.join(path), text)).chain([(folder.join("init.sql"), "A\nB\nC\n")])
+        {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, text).unwrap();
+        }
+        let found =
+            Supplied { folder, wanted: wanted.split(", ").map(str::to_owned).collect() }.find(&[(student.clone(), 0)]);
+        let shown = |path| found.file(path).map_or("-", |file| file.strip_prefix(&student).unwrap().to_str().unwrap());
+        if found.doubts.is_empty() { Vec::from_iter(wanted.split(", ").map(shown)).join(", ") } else { "?".to_owned() }
     }
 
     #[test]
-    fn a_single_file_can_have_another_name_unless_that_is_a_guess() {
-        let (project, found) = assembled(&["a.sql"], &["ivanov.sql"]);
-        assert!(project.contains(&"student/ivanov.sql".to_owned()) && found.notes.len() == 1 && !found.is_unclear);
-        assert!(assembled(&["a.sql"], &["b.sql", "c.sql"]).1.is_unclear);
-        assert!(assembled(&["a.sql"], &["old/a.sql", "new/a.sql"]).1.is_unclear);
-        assert!(!assembled(&["a.sql"], &["old/a.sql", "a.sql", "b.sql"]).1.is_unclear);
+    fn a_file_is_taken_if_only_one_can_be_meant() {
+        for (wanted, handed_in) in [
+            ("a.sql", "Ivanov.SQL"),
+            ("a.sql", "hw/a.sql.txt"),
+            ("schema.sql, queries.sql", "schema-1.sql, Ivanov queries.sql"),
+            ("t1.sql, t2.sql", "t1-2.sql, t2 (1).sql"),
+            ("src/t1.sql, src/t10.sql", "T_01.sql, other/t-10.sql"),
+            ("t1.sql, t2.sql", "one/t1.sql, two/t2.sql"),
+            ("ex1/q.sql, ex2/q.sql", "ex 1/q.sql, ex 2/q.sql"),
+            ("ex1/day1.sql, ex2/day2.sql", "ex1/day1.sql, ex2/dya2.sql"),
+        ] {
+            assert_eq!(taken(wanted, handed_in), handed_in);
+        }
+        assert_eq!(taken("a.sql", "old/a.sql, a.sql, b.sql"), "a.sql");
+    }
+
+    #[test]
+    fn a_person_decides_if_a_file_that_could_be_meant_is_left() {
+        for (wanted, handed_in) in [
+            ("a.sql", "b.sql, old/c.sql"),
+            ("a.sql", "old/a.sql, new/a.sql"),
+            ("a.sql", "old/a.sql, final.sql"),
+            ("a.sql", "homework.txt=select 1"),
+            ("a.sql", "homework.docx=\0"),
+            ("a.sql", "init.sql=A\nB\nC\nSELECT 1"),
+            ("t1.sql, t2.sql", "t1.sql, second.sql"),
+            ("t1.sql, t2.sql", "t1_and_2.sql"),
+            ("t1.sql, t2.sql", "t1.sql, old/t1.sql, old/t2.sql"),
+            ("Dockerfile, src", "Dockerfile, app/main.py"),
+        ] {
+            assert_eq!(taken(wanted, handed_in), "?", "{handed_in}");
+        }
+        assert_eq!(taken("t1.sql, t2.sql", "t1.sql, README.md=select 1, plan.png=\0, notes.txt"), "t1.sql, -");
+    }
+
+    #[test]
+    fn a_copy_of_the_handout_is_not_the_solution() {
+        assert_eq!(taken("a.sql", "materials/model.sql=-- given\r\nA\r\n  B"), "-");
+        for other in ["materials/model.sql=A\nB\nC\n", "init.sql=A\nD", "a.sql=-- write here"] {
+            assert_eq!(taken("a.sql", &format!("homework.sql, {other}")), "homework.sql");
+        }
     }
 }

@@ -1,7 +1,9 @@
 //! Finds the submissions in a folder that was downloaded from a learning management system, and unpacks them.
 
 pub mod assemble;
+mod content;
 pub mod identity;
+mod likeness;
 mod metadata;
 pub mod project;
 pub mod slug;

@@ -63,8 +63,8 @@ fn of_checks(outcome: &Outcome, points: Points) -> String {
     let of = points.of.saturating_sub(sum(outcome.answers.iter().map(|answer| answer.points)).1);
     match outcome.attempts.is_empty() && outcome.errors().next().is_none() {
         true => localized!(
-            "лабораторная не изменена, поэтому баллы за проверки: 0 из {of}",
-            "the lab was not changed, so the checks give 0 of {of} points"
+            "в работе нет решения, поэтому баллы за проверки: 0 из {of}",
+            "the submission has no solution, so the checks give 0 of {of} points"
         ),
         false => localized!(
             "проект не запускается, поэтому баллы за проверки: 0 из {of}",
