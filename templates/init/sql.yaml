@@ -13,15 +13,22 @@ parts:
   - id: result
     title: The query returns the right rows
     steps:
+      # The model's rows stay in labrun. The database has no answer that a student's file could read or change.
+      - sql: &model
+          on: db
+          run: SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC
+        capture: {wanted: rows}
       - sql: &solution {on: db, file: solution.sql, user: student, once: true}
         within: 5s
-        expect: ["rows == [['Omsk', 70], ['Perm', 50]]"]
+        expect: [rows | sort == wanted | sort]   # in any order
   - id: other-data
     title: It is also right for other data
     needs: [result]
     steps:
       - sql: {on: db, run: "INSERT INTO orders VALUES (5, '{{ run.random }}', 60, true), (6, 'Perm', 50, true)"}
+      - sql: *model
+        capture: {wanted: rows}
       - sql: *solution
         within: 5s
-        expect: ["rows == [['Perm', 100], ['Omsk', 70], [run.random, 60]]"]
-        hint: The query must compute its result from the table
+        expect: [rows == wanted]                 # in the model's order
+        hint: The query must compute its result from the table, and put the largest sum first
