@@ -8,6 +8,7 @@ pub mod clusters;
 pub mod declared;
 pub mod design;
 pub mod diagnostic;
+pub mod dockerfile;
 pub mod encoding;
 pub mod expr;
 mod extend;

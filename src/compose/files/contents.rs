@@ -1,6 +1,7 @@
 //! Recognises the files whose names do not say what they are, such as `bin/start`, `node.docker` or `env/db`.
 
 use crate::folder::TEMPLATES;
+use crate::lab::dockerfile::instructions;
 use crate::{haproxy, member};
 
 /// What a file is read as.
@@ -40,7 +41,9 @@ pub(crate) fn starts_with_variable(text: &str) -> bool {
 }
 
 fn is_dockerfile(text: &str) -> bool {
-    statements(text).find(|line| !line.starts_with("ARG ")).is_some_and(|line| line.starts_with("FROM "))
+    // A Python file can begin with `from`, too.
+    let first = instructions(text).into_iter().find(|it| it.keyword != "ARG");
+    first.is_some_and(|it| it.keyword == "FROM" && !it.arguments.contains(" import"))
 }
 
 fn statements(text: &str) -> impl Iterator<Item = &str> {

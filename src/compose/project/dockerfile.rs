@@ -1,8 +1,7 @@
-//! Parses the parts of a Dockerfile that are relevant for a cluster and for the control questions: what the last stage
+//! Interprets the parts of a Dockerfile that are relevant for a cluster and for the control questions: what the last stage
 //! is based on, copies, installs and starts.
 
-use std::collections::{HashMap, VecDeque};
-use std::ops::Range;
+use std::collections::HashMap;
 
 use crate::shell::{self, Command};
 use indexmap::IndexMap;
@@ -11,6 +10,7 @@ use serde::Serialize;
 use super::FilePosition;
 use super::variables::{self, words};
 use crate::lab::diagnostic::File;
+use crate::lab::dockerfile::{Instruction, base_and_name, copy_arguments, instructions};
 
 /// A Dockerfile.
 #[derive(Debug, Clone, Serialize)]
@@ -86,8 +86,6 @@ const KEYWORDS: &str = "ADD ARG CMD COPY ENTRYPOINT ENV EXPOSE FROM HEALTHCHECK 
 /// The longest value of a variable that is inserted, because values that contain each other grow exponentially.
 const LONGEST_VALUE: usize = 300;
 
-/// The most here-documents of one instruction.
-const MAX_DOCUMENTS: usize = 20;
 /// The most stages that get a copy of an earlier one. For later ones, it counts as an unknown image.
 const MAX_STAGES: usize = 50;
 
@@ -173,13 +171,12 @@ pub fn read(file: &File, given: &IndexMap<String, String>, target: Option<&str>)
     let (mut current, mut stages) = (empty(), HashMap::<String, Dockerfile>::new());
     let (mut name, mut count) = (None::<String>, 0);
     let (mut values, mut invalid) = (HashMap::<String, String>::new(), Vec::new());
-    for (span, instruction) in instructions(&file.text) {
-        let (word, rest) = instruction.split_once(char::is_whitespace).unwrap_or((&instruction, ""));
+    for Instruction { keyword, arguments, first_line, .. } in instructions(&file.text) {
         let known = |name: &str| values.get(name).filter(|value| value.len() <= LONGEST_VALUE).cloned();
-        let (keyword, rest) = (word.to_ascii_uppercase(), rest.trim());
+        let rest = arguments.as_str();
         let text = variables::expand(rest, &known);
 
-        let step = Step { keyword, text, at: FilePosition::of(file, &span) };
+        let step = Step { keyword, text, at: FilePosition::of(file, &first_line) };
         let text = step.text.as_str();
         match step.keyword.as_str() {
             "ARG" => {
@@ -202,14 +199,13 @@ pub fn read(file: &File, given: &IndexMap<String, String>, target: Option<&str>)
             "FROM" => {
                 let done = std::mem::replace(&mut current, empty());
                 stages.extend(name.take().map(|name| (name, done)));
-                let mut from = text.split_whitespace().filter(|word| !word.starts_with("--"));
-                let base = from.next().unwrap_or_default().to_owned();
-                name = from.nth(1).map(str::to_lowercase);
+                let (base, own_name) = base_and_name(text);
+                name = own_name.map(str::to_lowercase);
                 // A stage can be based on an earlier one, and then has everything of it.
                 count += 1;
                 match stages.get(&base.to_lowercase()).filter(|_| count <= MAX_STAGES) {
                     Some(earlier) => current = earlier.clone(),
-                    None => current.base = Some(base).filter(|base| !base.is_empty()),
+                    None => current.base = Some(base.to_owned()).filter(|base| !base.is_empty()),
                 }
             }
             "COPY" | "ADD" => {
@@ -290,89 +286,10 @@ fn within(folder: &str, path: &str) -> String {
     if path.starts_with('/') { path.to_owned() } else { format!("{folder}/{path}") }
 }
 
-/// The instructions with the locations of their first lines. Continued lines are joined, comments and empty lines are
-/// left out.
-fn instructions(content: &str) -> Vec<(Range<usize>, String)> {
-    let mut all: Vec<(Range<usize>, String)> = Vec::new();
-    let mut open: Option<(Range<usize>, String)> = None;
-    let mut next = 0;
-    // The words that end the here-documents of the last instruction.
-    let mut ends = VecDeque::<String>::new();
-    let last_lines: HashMap<_, _> = content.lines().map(|line| line.trim_start_matches('\t')).zip(0..).collect();
-    for (number, written) in content.split_inclusive('\n').enumerate() {
-        let begin = next + (written.len() - written.trim_start().len());
-        next += written.len();
-        let line = written.trim();
-        let later = |word: &str| last_lines.get(word).is_some_and(|last| *last > number);
-        if let Some(word) = ends.front() {
-            // An indented word belongs to the text, unless no other line can end the document.
-            let is_end = line == word && !(written.starts_with(' ') && later(word));
-            match (is_end, all.last_mut()) {
-                (false, Some((_, text))) if text.starts_with("RUN <<") && text.ends_with('\\') => {
-                    text.pop();
-                    *text += &format!(" {line}");
-                }
-                (false, Some((_, text))) => *text += &format!("\n{line}"),
-                _ => _ = ends.pop_front(),
-            }
-            continue;
-        }
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let (text, goes_on) = line.strip_suffix('\\').map_or((line, false), |text| (text.trim_end(), true));
-        let (_, joined) = open.get_or_insert_with(|| (begin..begin + line.len(), String::new()));
-        if !joined.is_empty() {
-            joined.push(' ');
-        }
-        joined.push_str(text);
-        if !goes_on {
-            ends = here_documents(joined, later);
-            all.extend(open.take());
-        }
-    }
-    all.extend(open);
-    all
-}
-
-/// The words that end the here-documents which an instruction starts. `is_later` tells whether a later line has this text.
-fn here_documents(instruction: &str, is_later: impl Fn(&str) -> bool) -> VecDeque<String> {
-    let (mut ends, mut quote) = (VecDeque::new(), None);
-    let parts: Vec<_> = instruction.split("<<").take(MAX_DOCUMENTS + 1).collect();
-    for (before, after) in parts.iter().zip(&parts[1..]) {
-        for c in before.chars().filter(|c| ['"', '\''].contains(c)) {
-            quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
-        }
-        let word = after.trim_start_matches(['-', ' ', '"', '\'', '\\']);
-        let word = word.split(|c: char| !c.is_alphanumeric() && !"_-.".contains(c)).next().unwrap_or_default();
-        // In `echo 'cat <<EOF\n…'`, the document ends within the instruction.
-        let is_open = word.starts_with(|c: char| !c.is_ascii_digit()) && instruction.matches(word).count() == 1;
-        if !word.is_empty() && (is_open || (quote.is_none() && is_later(word))) {
-            ends.push_back(word.to_owned());
-        }
-    }
-    ends
-}
-
 fn copies(arguments: &str, folder: &str, at: &FilePosition) -> Vec<Copy> {
-    let mut words: Vec<String> = Vec::new();
-    let mut rest = arguments;
-    if arguments.contains("<<") {
+    let (options, mut words) = copy_arguments(arguments);
+    if arguments.contains("<<") || options.iter().any(|option| option.starts_with("--from=")) {
         return Vec::new();
-    }
-    while let Some(flag) = rest.strip_prefix("--") {
-        let (flag, after) = flag.split_once(char::is_whitespace).unwrap_or((flag, ""));
-        if flag.starts_with("from=") {
-            return Vec::new();
-        }
-        rest = after.trim_start();
-    }
-    match serde_json::from_str::<Vec<String>>(rest) {
-        Ok(list) => words.extend(list),
-        Err(_) => words.extend(rest.split_whitespace().map(|word| match rest.starts_with('[') {
-            true => word.to_owned(),
-            false => word.replace(['"', '\''], ""),
-        })),
     }
     let Some(destination) = words.pop() else { return Vec::new() };
     let target = within(folder, &destination);

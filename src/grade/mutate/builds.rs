@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 
 use labrun_compose::project::Project;
+use labrun_lab::dockerfile::{Instruction, copy_arguments, instructions};
 
 /// Programs that do not use the network.
 const LOCAL: [&str; 13] =
@@ -30,17 +31,11 @@ impl BuildInputs {
                 continue;
             };
             let steps = instructions(&text);
-            let online = &steps[..steps.iter().rposition(|(_, step)| may_download(step)).map_or(0, |last| last + 1)];
-            inputs.lines.insert(path.clone(), online.last().map_or(0, |(end, _)| *end));
-            for words in online.iter().map(|(_, step)| Vec::from_iter(step.split_whitespace())) {
-                let sources = match words.first().map(|word| word.to_uppercase()).as_deref() {
-                    Some("COPY" | "ADD") => words[1..].split_last().map_or(&[][..], |(_, sources)| sources),
-                    _ if words.iter().any(|word| word.starts_with("--mount")) => &["."],
-                    _ => &[],
-                };
-                for source in sources.iter().filter(|word| !word.starts_with("--")) {
-                    let fixed =
-                        source.trim_matches(['[', '"', ',']).split(['*', '?', '[', '$']).next().unwrap_or_default();
+            let online = &steps[..steps.iter().rposition(may_download).map_or(0, |last| last + 1)];
+            inputs.lines.insert(path.clone(), online.last().map_or(0, |last| text[..last.end].lines().count()));
+            for step in online {
+                for source in sources(step) {
+                    let fixed = source.split(['*', '?', '[', '$']).next().unwrap_or_default();
                     let start = service.copied_path(fixed.trim_start_matches('/'));
                     inputs.paths.push(if start == "." { String::new() } else { start });
                 }
@@ -65,28 +60,29 @@ impl BuildInputs {
     }
 }
 
-/// Each instruction with the number of its last line.
-fn instructions(text: &str) -> Vec<(usize, String)> {
-    let (mut all, mut is_continued) = (Vec::<(usize, String)>::new(), false);
-    for (index, line) in
-        text.lines().map(str::trim).enumerate().filter(|(_, it)| !it.is_empty() && !it.starts_with('#'))
-    {
-        let start = if is_continued { all.pop().map(|(_, start)| start + " ") } else { None };
-        all.push((index + 1, start.unwrap_or_default() + line.trim_end_matches('\\')));
-        is_continued = line.ends_with('\\');
+/// The paths of the build's context that an instruction reads.
+fn sources(instruction: &Instruction) -> Vec<String> {
+    match instruction.keyword.as_str() {
+        "COPY" | "ADD" => {
+            let (_, mut paths) = copy_arguments(&instruction.arguments);
+            paths.pop();
+            paths
+        }
+        _ if instruction.arguments.contains("--mount") => vec![".".to_owned()],
+        _ => Vec::new(),
     }
-    all
 }
 
-/// Anything unknown may, such as a line of a here-document.
-fn may_download(instruction: &str) -> bool {
-    let (keyword, rest) = instruction.split_once(char::is_whitespace).unwrap_or((instruction, ""));
-    match keyword.to_uppercase().as_str() {
+/// Anything unknown may, such as a here-document.
+fn may_download(instruction: &Instruction) -> bool {
+    let rest = &instruction.arguments;
+    match instruction.keyword.as_str() {
+        _ if rest.contains("<<") => true,
         "RUN" => {
             let is_local = |command: &str| command.split_whitespace().next().is_none_or(|word| LOCAL.contains(&word));
             rest.contains(['`', '(', '<']) || !rest.split(['&', ';', '|']).all(is_local)
         }
-        "COPY" => rest.contains("--from") || rest.contains("<<"),
+        "COPY" => rest.contains("--from"),
         "ARG" | "CMD" | "ENTRYPOINT" | "ENV" | "EXPOSE" | "HEALTHCHECK" | "LABEL" | "STOPSIGNAL" | "USER"
         | "VOLUME" | "WORKDIR" => false,
         _ => true,

@@ -9,6 +9,7 @@ use super::portable::{self, PortableProgram};
 use crate::DeployError;
 use labrun_images::host::{HandedIn, Host};
 use labrun_images::{STAND_IN, name_in_engine};
+use labrun_lab::dockerfile::stages;
 use labrun_lab::model::AgentKind;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, ImagePlan};
@@ -71,14 +72,16 @@ fn add(archive: &mut tar::Builder<Vec<u8>>, path: &str, content: &[u8], mode: u3
 
 /// Gives the base of each stage its name in the engine, and copies the libraries of labrun-agent into it.
 fn adapted(dockerfile: &str, has_libraries: bool) -> String {
-    let adapt = |line: &str| {
-        if !line.trim_start().to_ascii_uppercase().starts_with("FROM ") || line.trim_end().ends_with('\\') {
-            return line.to_owned();
+    let mut adapted = dockerfile.to_owned();
+    for stage in stages(dockerfile).into_iter().rev() {
+        let mut from =
+            format!("FROM {}", Vec::from_iter(stage.arguments.split_whitespace().map(name_in_engine)).join(" "));
+        if has_libraries {
+            from += &format!("\nCOPY {LIBRARIES}/ {}/", portable::FOLDER);
         }
-        let from = Vec::from_iter(line.split(' ').map(name_in_engine)).join(" ");
-        if has_libraries { format!("{from}\nCOPY {LIBRARIES}/ {}/", portable::FOLDER) } else { from }
-    };
-    Vec::from_iter(dockerfile.split('\n').map(adapt)).join("\n")
+        adapted.replace_range(stage.first_line.start..stage.end, &from);
+    }
+    adapted
 }
 
 /// Inserts the copy of this machine's settings after the first `FROM` of the Dockerfile.
@@ -86,12 +89,10 @@ fn with_handed_in(dockerfile: &str, handed_in: &HandedIn) -> String {
     if handed_in.files.is_empty() {
         return dockerfile.to_owned();
     }
-    let lines: Vec<_> = dockerfile.split('\n').collect();
-    let from = lines.iter().position(|line| line.trim_start().to_ascii_uppercase().starts_with("FROM ")).unwrap_or(0);
-    let (first, rest) = (lines[..=from].join("\n"), lines[from + 1..].join("\n"));
+    let (first, rest) = dockerfile.split_at(stages(dockerfile).first().map_or(0, |stage| stage.end));
     let trusts = handed_in.files.iter().any(|(path, _)| path.ends_with(".crt"));
-    let trust = if trusts { format!("{TRUST}\n") } else { String::new() };
-    format!("{first}\nCOPY {HANDED_IN}/ /\n{trust}{rest}")
+    let trust = if trusts { format!("\n{TRUST}") } else { String::new() };
+    format!("{first}\nCOPY {HANDED_IN}/ /{trust}{rest}")
 }
 
 #[cfg(test)]

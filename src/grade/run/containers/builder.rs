@@ -1,6 +1,7 @@
 //! Selects Docker's builder for a Dockerfile. Students build with BuildKit, but only the legacy builder has limits for
 //! memory and processors. So that one is used unless its image could be different.
 
+use labrun_lab::dockerfile::instructions;
 use labrun_lab::model::Text;
 use labrun_lab::text;
 
@@ -24,11 +25,10 @@ pub enum BuildKit {
 
 impl BuildKit {
     pub fn of(dockerfile: &str) -> BuildKit {
-        let lines = || dockerfile.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-        let has = |parts: &[&str]| lines().any(|line| parts.iter().any(|part| line.contains(part)));
-        let mut instructions = lines().filter_map(|line| line.split_whitespace().next());
-        let runs_after_volume =
-            ["VOLUME", "RUN"].iter().all(|name| instructions.any(|one| one.eq_ignore_ascii_case(name)));
+        let all = instructions(dockerfile);
+        let lines = Vec::from_iter(all.iter().map(|it| format!("{} {}", it.keyword, it.arguments)));
+        let has = |parts: &[&str]| lines.iter().any(|line| parts.iter().any(|part| line.contains(part)));
+        let runs_after_volume = all.iter().skip_while(|it| it.keyword != "VOLUME").any(|it| it.keyword == "RUN");
         if has(&NEW_SYNTAX) {
             BuildKit::Required
         } else if runs_after_volume || has(&POSTGRES_VOLUME) || has(&AUTOMATIC_ARGUMENTS) {
@@ -57,6 +57,7 @@ mod tests {
             ("RUN mkdir /data\nVOLUME /data\n# <<< $PGDATA", BuildKit::Optional),
             ("volume /data\nRUN chown postgres /data", BuildKit::Preferred),
             ("RUN true && \\\n chmod 700 /var/lib/postgresql/data", BuildKit::Preferred),
+            ("run \\\n --network=none true", BuildKit::Required),
             ("ARG TARGETARCH", BuildKit::Preferred),
             ("COPY --chmod=755 start.sh /var/lib/postgresql", BuildKit::Required),
         ] {

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use labrun_lab::dockerfile::instructions;
 use tokio::sync::OnceCell;
 
 /// The first build for each start of a Dockerfile.
@@ -23,17 +24,11 @@ impl FirstBuilds {
     }
 }
 
-/// The lines up to the end of the first `RUN`, without comments.
+/// The instructions up to the first `RUN`.
 fn start(dockerfile: &str) -> Vec<String> {
-    let (mut lines, mut has_run) = (Vec::new(), false);
-    for line in dockerfile.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        lines.push(line.to_owned());
-        has_run |= line.starts_with("RUN");
-        if has_run && !line.ends_with('\\') {
-            break;
-        }
-    }
-    lines
+    let all = instructions(dockerfile);
+    let first_run = all.iter().position(|it| it.keyword == "RUN").unwrap_or(all.len());
+    all.iter().take(first_run + 1).map(|it| format!("{} {}", it.keyword, it.arguments)).collect()
 }
 
 #[cfg(test)]
@@ -51,7 +46,7 @@ mod tests {
         let dockerfiles = [
             "FROM a\nRUN x \\\n y\nCOPY 1 /",
             "# mine\r\nFROM a\r\nRUN x \\\r\n y\r\nCOPY 2 /",
-            "FROM a\nRUN x \\\n y\n",
+            "from a\nrun x y\n",
             "FROM a\nRUN x \\\n z\n",
         ];
         let build = || async {

@@ -277,9 +277,9 @@ fn own_image(site: &Site<'_>, name: &str, folder: &str) -> Result<Build, crate::
         let message = text!("в папке `{folder}` нет файла Dockerfile", "the folder `{folder}` has no Dockerfile");
         crate::Diagnostic::error(crate::Code::MissingFile, message)
     })?;
-    let mut instructions = dockerfile.content.lines().map(str::split_whitespace);
-    let from = instructions.find_map(|mut words| words.next()?.eq_ignore_ascii_case("FROM").then(|| words.next())?);
-    let base = from.filter(|base| !base.contains('$') && !base.starts_with('-') && *base != "scratch");
+    let stages = crate::dockerfile::stages(&dockerfile.content);
+    let from = stages.first().map(|stage| crate::dockerfile::base_and_name(&stage.arguments).0);
+    let base = from.filter(|base| !base.contains('$') && *base != "scratch");
     Ok(Build { base: base.unwrap_or_default().to_owned(), agent: None, context: Some(context), dockerfile, files })
 }
 
