@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 
 use super::FilePosition;
 use super::merge::{Tags, Written};
-use super::service::{Extended, Need, Port, PortDirective, Service, Volume};
+use super::service::{Extended, MountKind, Need, Port, PortDirective, Service, Volume};
 use super::variables::{is_name, words};
 use crate::kind::Kind;
 use crate::lab::diagnostic::File;
@@ -79,10 +79,7 @@ fn service(
         kind: Kind::Other,
         user: text("user"),
         working_dir: text("working_dir"),
-        restart: text("restart").or_else(|| {
-            let policy = node.find(&["deploy", "restart_policy"])?;
-            Some(policy.get("condition").and_then(Node::scalar).unwrap_or_else(|| "any".to_owned()))
-        }),
+        restart: text("restart").or_else(|| node.find(&["deploy", "restart_policy"]).map(restart_policy)),
         build_target: node.find(&["build", "target"]).and_then(Node::scalar),
         healthcheck: node.get("healthcheck").and_then(|check| healthcheck(file, check)),
         unread_env_files: Vec::new(),
@@ -91,6 +88,17 @@ fn service(
         location: String::new(),
         startup: Startup::default(),
         written,
+    }
+}
+
+/// `deploy.restart_policy` as a value of `restart`.
+fn restart_policy(policy: &Node) -> String {
+    let field = |name: &str| policy.get(name).and_then(Node::scalar);
+    match (field("condition").as_deref(), field("max_attempts")) {
+        (None | Some("any"), _) => "always".to_owned(),
+        (Some("none"), _) => "no".to_owned(),
+        (Some("on-failure"), Some(attempts)) => format!("on-failure:{attempts}"),
+        (Some(other), _) => other.to_owned(),
     }
 }
 
@@ -149,6 +157,7 @@ fn given_files(file: &Arc<File>, tree: &Node, service: &Node, kind: &str) -> Vec
         Some(Volume {
             is_path: source.is_some(),
             is_read_only: true,
+            kind: MountKind::Given(tree.find(&[kind, name, "environment"]).and_then(Node::scalar)),
             source,
             target,
             at: FilePosition::of(file, &item.span),
@@ -200,11 +209,12 @@ fn volume(volume: &Node, at: FilePosition) -> Option<Volume> {
     if matches!(volume.data, Data::Map(_)) {
         let field = |name: &str| volume.get(name).and_then(Node::text);
         let is_path = field("type") == Some("bind");
-        let (source, target) = (field("source").map(within_project), in_container(field("target")?));
+        let (source, target) = (field("source").map(on_host), in_container(field("target")?));
         let is_read_only = volume.get("read_only").is_some_and(|flag| flag.data == Data::Bool(true));
-        return Some(Volume { source, target, is_path, is_read_only, at });
+        let kind = if field("type") == Some("tmpfs") { MountKind::Memory } else { MountKind::Stored };
+        return Some(Volume { source, target, is_path, is_read_only, kind, at });
     }
-    let text = volume.text()?;
+    let (text, kind) = (volume.text()?, MountKind::Stored);
     // The colons after a Windows drive and in `${NAME:?}` separate nothing.
     let has_drive = text.get(1..3).is_some_and(|after| after == ":\\" || after == ":/")
         && text.matches(":/").count() + text.matches(":\\").count() > 1;
@@ -214,12 +224,15 @@ fn volume(volume: &Node, at: FilePosition) -> Option<Volume> {
     Some(match parts.next() {
         Some(target) => {
             let is_path = has_drive || first.starts_with(['.', '/', '~', '$']);
-            let first = first.strip_prefix("${PWD}/").or(first.strip_prefix("$PWD/")).unwrap_or(first);
             let is_read_only = parts.next().is_some_and(|modes| modes.split(',').any(|mode| mode == "ro"));
-            Volume { source: Some(within_project(first)), target: in_container(target), is_path, is_read_only, at }
+            Volume { source: Some(on_host(first)), target: in_container(target), is_path, is_read_only, kind, at }
         }
-        None => Volume { source: None, target: first.to_owned(), is_path: false, is_read_only: false, at },
+        None => Volume { source: None, target: first.to_owned(), is_path: false, is_read_only: false, kind, at },
     })
+}
+
+fn on_host(source: &str) -> String {
+    within_project(source.strip_prefix("${PWD}/").or(source.strip_prefix("$PWD/")).unwrap_or(source))
 }
 
 /// The engine ignores a doubled slash, with which users keep Git Bash from converting a path.
@@ -256,7 +269,8 @@ fn environment(node: &Node) -> IndexMap<String, String> {
 /// The locations of the variables in `environment`.
 fn variables(file: &Arc<File>, node: &Node) -> IndexMap<String, FilePosition> {
     let listed = node.items().iter().filter_map(|item| {
-        let (name, _) = item.text()?.split_once('=')?;
+        let text = item.text()?;
+        let name = text.split_once('=').map(|(name, _)| name).or(is_name(text).then_some(text))?;
         Some((name.to_owned(), FilePosition::of(file, &item.span)))
     });
     let mapped = node.entries().iter().map(|entry| (entry.key.clone(), FilePosition::of(file, &entry.key_span)));

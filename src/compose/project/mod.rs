@@ -7,10 +7,12 @@ mod compose;
 mod dockerfile;
 pub(crate) mod inline;
 mod merge;
+mod passwords;
 mod patroni;
 mod profiles;
 mod service;
 mod sources;
+mod text_files;
 mod variables;
 mod written;
 
@@ -24,8 +26,9 @@ pub use compose::within_project;
 pub use dockerfile::{Copy, Dockerfile, Stage, Step};
 pub use dockerfile::{matches, read as read_dockerfile};
 pub use patroni::Patroni;
-pub use service::{Label, Need, Port, PortDirective, Service, Volume};
+pub use service::{Label, MountKind, Need, Port, PortDirective, Service, Volume};
 pub use sources::OVERRIDE_NAMES;
+pub use text_files::TextFiles;
 pub use variables::{assignments, environment, expand, is_name, is_open, words};
 pub use written::as_written;
 
@@ -172,6 +175,12 @@ impl Project {
         let by_name = by_name(&services);
         let parts = sources.used();
         Project { compose: Some(compose), services, dockerfiles, files: others, parts, inactive, profiles, by_name }
+    }
+
+    /// Whether a service starts only after this one has ended.
+    pub fn awaits_end_of(&self, name: &str) -> bool {
+        let mut needs = self.services.iter().flat_map(|service| &service.depends_on);
+        needs.any(|need| need.service == name && need.condition.as_deref() == Some("service_completed_successfully"))
     }
 
     /// Includes a service that was started with another profile.

@@ -94,7 +94,7 @@ pub struct Service {
     /// `working_dir`.
     #[serde(skip)]
     pub working_dir: Option<String>,
-    /// `restart`, or the condition of `deploy.restart_policy`.
+    /// `restart`, or its value that means the same as `deploy.restart_policy`.
     #[serde(skip)]
     pub restart: Option<String>,
     /// The stage of its Dockerfile in `build.target`.
@@ -180,6 +180,17 @@ pub enum PortDirective {
     Expose,
 }
 
+/// What a mount is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MountKind {
+    /// A volume or a path of the host.
+    Stored,
+    /// A `tmpfs`.
+    Memory,
+    /// One of `configs` or `secrets`, with the variable that has its text, if any.
+    Given(Option<String>),
+}
+
 /// A mount.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Volume {
@@ -193,6 +204,9 @@ pub struct Volume {
     /// Whether the container may only read it.
     #[serde(skip)]
     pub is_read_only: bool,
+    /// What it is.
+    #[serde(skip)]
+    pub kind: MountKind,
     /// Its location.
     pub at: FilePosition,
 }

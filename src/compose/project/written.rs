@@ -3,31 +3,38 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use indexmap::IndexSet;
 use serde_json::{Map, Value, json};
 
-use super::{FilePosition, Need, PortDirective, Project, Service};
+use super::passwords::lines_with_passwords;
+use super::{Dockerfile, FilePosition, MountKind, Need, Port, PortDirective, Project, Service, TextFiles, Volume};
 use crate::lab::diagnostic::{File, passwords};
 use crate::lab::yaml::{self, Node};
 use crate::topology::ConfigFile;
 
-/// The length from which a password is taken for itself wherever it stands, unless it is a plain word.
-const UNMISTAKABLE: usize = 8;
+/// The most ports of a range that are listed.
+const LONGEST_RANGE: usize = 100;
 const LONGEST_LINE: usize = 160;
 
 /// The fields of the step `container` that come from the files. `node_of` gives the lab's name for a service.
-pub fn as_written(files: &[ConfigFile], name: &str, node_of: impl Fn(&str) -> String) -> Option<Value> {
+/// Passwords are also looked for in `folder`.
+pub fn as_written(
+    files: &[ConfigFile],
+    folder: Option<TextFiles<'_>>,
+    name: &str,
+    node_of: impl Fn(&str) -> String,
+) -> Option<Value> {
     let project = Project::read(files);
     let service = project.services.iter().chain(&project.inactive).find(|service| service.name == name)?;
     let texts = Texts(files);
-    let ports = Vec::from_iter(service.ports.iter().filter(|port| port.directive == PortDirective::Ports));
-    let number = |text: &str| text.split('-').next()?.parse::<u16>().ok();
+    let ports = service.ports.iter().filter(|port| port.directive == PortDirective::Ports);
     let needs = |condition: Option<&str>| {
         let has_it = |need: &&Need| condition.is_none() || need.condition.as_deref() == condition;
         Vec::from_iter(service.depends_on.iter().filter(has_it).map(|need| node_of(&need.service)))
     };
     let (mut own, mut env_files) = (Map::new(), BTreeSet::new());
     for (variable, at) in &service.variables {
-        match texts.variable(at) {
+        match texts.variable(variable, at) {
             Some(value) => drop(own.insert(variable.clone(), json!(masked_value(variable, &value)))),
             None => env_files.extend(project.parts.iter().find(|part| **part == at.file)),
         }
@@ -35,24 +42,19 @@ pub fn as_written(files: &[ConfigFile], name: &str, node_of: impl Fn(&str) -> St
     let built = service.built_from(&project.dockerfiles);
     let test =
         service.healthcheck.as_ref().and_then(|(test, _)| test.split_first()).filter(|(kind, _)| *kind != "NONE");
-    let volumes = service.volumes.iter().map(|volume| {
-        let kind = match volume.source {
-            Some(_) if volume.is_path => "path",
-            Some(_) => "named",
-            None => "anonymous",
-        };
-        json!({"kind": kind, "source": volume.source, "target": volume.target, "read_only": volume.is_read_only})
-    });
-    let passwords = texts.lines_with_passwords(service);
+    // The key `tmpfs` is no volume either.
+    let volumes = service.volumes.iter().filter(|volume| volume.kind != MountKind::Memory).map(volume);
+    let written_value = |name: &str| texts.variable(name, service.variables.get(name)?);
+    let passwords = lines_with_passwords(service, written_value, files, folder);
     let networks = match &service.network_mode {
-        None if service.networks.is_empty() => vec!["default".to_owned()],
-        _ => service.networks.clone(),
+        None if service.networks.is_empty() => IndexSet::from(["default"]),
+        _ => service.networks.iter().map(String::as_str).collect(),
     };
+    let base =
+        if service.dockerfile.is_some() { built.and_then(|it| it.base.as_ref()) } else { service.image.as_ref() };
     Some(json!({
         "service": name,
-        "ports": Vec::from_iter(ports.iter().map(|port| json!({
-            "container": number(&port.container), "host": port.host.as_deref().and_then(number), "host_ip": port.host_ip,
-        }))),
+        "ports": Vec::from_iter(ports.flat_map(single_ports)),
         "volumes": Vec::from_iter(volumes),
         "networks": networks,
         "depends_on": needs(None),
@@ -66,10 +68,32 @@ pub fn as_written(files: &[ConfigFile], name: &str, node_of: impl Fn(&str) -> St
         "password_files": BTreeSet::from_iter(passwords.iter().map(|(file, _)| file)),
         "image": {
             "is_built": service.dockerfile.is_some(),
-            "base": if service.dockerfile.is_some() { built.and_then(|it| it.base.as_ref()) } else { service.image.as_ref() },
+            "base": base.map(|name| name.trim_start_matches("docker.io/").trim_start_matches("library/")),
         },
-        "written": texts.lines_of(service, &passwords),
+        "written": texts.lines_of(service, built, &passwords),
     }))
+}
+
+/// An entry of `ports` with a range is one entry for each port.
+fn single_ports(port: &Port) -> Vec<Value> {
+    let range = |text: &str| {
+        let (first, last) = text.split_once('-').unwrap_or((text, text));
+        Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
+    };
+    let mut hosts = port.host.as_deref().and_then(range).into_iter().flatten().filter(|host| *host != 0);
+    let host_ip = port.host_ip.as_deref().filter(|address| !["", "0.0.0.0"].contains(address));
+    let containers = range(&port.container).map_or(vec![None], |all| all.take(LONGEST_RANGE).map(Some).collect());
+    containers.into_iter().map(|own| json!({"container": own, "host": hosts.next(), "host_ip": host_ip})).collect()
+}
+
+fn volume(volume: &Volume) -> Value {
+    let kind = match volume.source {
+        _ if volume.is_path || matches!(volume.kind, MountKind::Given(_)) => "path",
+        Some(_) => "named",
+        None => "anonymous",
+    };
+    let target = super::within_project(&volume.target);
+    json!({"kind": kind, "source": volume.source, "target": target, "read_only": volume.is_read_only})
 }
 
 fn masked_value(variable: &str, value: &str) -> String {
@@ -90,13 +114,19 @@ impl Texts<'_> {
     }
 
     /// The value of the variable at this place of a compose file, before `${…}` is replaced.
-    fn variable(&self, at: &FilePosition) -> Option<String> {
+    fn variable(&self, name: &str, at: &FilePosition) -> Option<String> {
         let tree = self.tree(&at.file)?;
         let mut sets = tree.get("services")?.entries().iter().filter_map(|service| service.value.get("environment"));
-        sets.find_map(|set| match set.entries().iter().find(|entry| entry.key_span == at.span) {
-            Some(entry) => Some(entry.value.scalar().unwrap_or_else(|| format!("${{{}}}", entry.key))),
-            None => Some(set.items().iter().find(|item| item.span == at.span)?.text()?.split_once('=')?.1.to_owned()),
-        })
+        // All variables from an anchor have the place of its alias, so the name matters, too.
+        let value = sets.find_map(|set| {
+            if let Some(entry) = set.entry(name).filter(|entry| entry.key_span == at.span) {
+                return Some(entry.value.scalar());
+            }
+            let mut items = set.items().iter().filter(|item| item.span == at.span).filter_map(Node::text);
+            let item = items.find(|item| item.split('=').next() == Some(name))?;
+            Some(item.split_once('=').map(|(_, value)| value.to_owned()))
+        })?;
+        Some(value.unwrap_or_else(|| format!("${{{name}}}")))
     }
 
     fn line(&self, file: &str, number: usize) -> Option<String> {
@@ -104,45 +134,13 @@ impl Texts<'_> {
         Some(format!("{file}:{number}: `{}`", String::from_iter(line.trim().chars().take(LONGEST_LINE))))
     }
 
-    /// The file and the number of each line with the value of a secret variable of the service.
-    fn lines_with_passwords(&self, service: &Service) -> Vec<(String, usize)> {
-        let is_secret = |(name, value): &(&String, &String)| {
-            let line = format!("{name}: {value}");
-            !value.is_empty() && passwords::masked(&line) == format!("{name}: {}", "*".repeat(value.len()))
-        };
-        let secrets = Vec::from_iter(service.environment.iter().filter(is_secret).map(|(_, value)| value.as_str()));
-        let written = Vec::from_iter(
-            service
-                .environment
-                .iter()
-                .filter(is_secret)
-                .filter_map(|(name, _)| self.variable(service.variables.get(name)?)),
-        );
-        let is_passed_on = |name: &str| {
-            written.iter().any(|value| value.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == name))
-        };
-        // A password such as `postgres` is also a name, so it counts only in the place of a password.
-        let has = |path: &str, line: &str, secret: &str| {
-            if path.ends_with(".env") && super::assignments(line).iter().any(|it| is_passed_on(&it.name)) {
-                return true;
-            }
-            let is_unmistakable = secret.len() >= UNMISTAKABLE && !secret.chars().all(|c| c.is_ascii_lowercase());
-            let left = if is_unmistakable { 0 } else { passwords::masked(line).matches(secret).count() };
-            line.matches(secret).count() > left
-        };
-        let mut found = Vec::new();
-        for file in self.0.iter().filter(|file| !super::ENV_TEMPLATES.contains(&file.path.as_str())) {
-            for (index, line) in file.content.lines().enumerate() {
-                if secrets.iter().any(|secret| line.contains(secret) && has(&file.path, line, secret)) {
-                    found.push((file.path.clone(), index + 1));
-                }
-            }
-        }
-        found
-    }
-
     /// The lines for each field. One that is not set has the line of the service.
-    fn lines_of(&self, service: &Service, passwords: &[(String, usize)]) -> Map<String, Value> {
+    fn lines_of(
+        &self,
+        service: &Service,
+        built: Option<&Dockerfile>,
+        passwords: &[(String, usize)],
+    ) -> Map<String, Value> {
         let place = |at: &FilePosition| (at.file.clone(), at.line);
         let tree = self.tree(&service.at.file);
         let file = File::new(service.at.file.clone(), self.text(&service.at.file).unwrap_or_default());
@@ -152,14 +150,10 @@ impl Texts<'_> {
         };
         let needs = Vec::from_iter(service.depends_on.iter().map(|need| place(&need.at)));
         let ports = service.ports.iter().filter(|port| port.directive == PortDirective::Ports);
-        let image = match service.dockerfile.as_ref().and_then(|path| Some((path, self.text(path)?))) {
-            Some((path, text)) => {
-                let last = |keyword: &str| {
-                    let lines =
-                        text.lines().enumerate().filter(|(_, line)| line.trim().to_uppercase().starts_with(keyword));
-                    lines.last().map(|(index, _)| (path.clone(), index + 1))
-                };
-                Vec::from_iter(["FROM ", "USER "].into_iter().filter_map(last))
+        let image = match built {
+            Some(Dockerfile { stage, .. }) => {
+                let from = stage.steps.iter().find(|step| step.keyword == "FROM").map(|step| &step.at);
+                Vec::from_iter(from.into_iter().chain(stage.user.as_ref().map(|(_, at)| at)).map(place))
             }
             None => key("image"),
         };
@@ -172,7 +166,7 @@ impl Texts<'_> {
             ("depends_on_completed", needs),
             ("healthcheck", service.healthcheck.iter().map(|(_, at)| place(at)).collect()),
             ("health", service.healthcheck.iter().map(|(_, at)| place(at)).collect()),
-            ("restart", key("restart")),
+            ("restart", [key("restart"), key("deploy")].concat()),
             ("environment", key("environment")),
             ("env_files", key("env_file")),
             ("variables", [key("environment"), key("env_file")].concat()),
@@ -221,7 +215,7 @@ mod tests {
             ("Dockerfile", "FROM debian:12\nUSER root\n".to_owned()),
         ];
         let files = files.map(|(path, text)| ConfigFile::plain(path.to_owned(), text));
-        as_written(&files, service, |name| name.replace("base", "db")).unwrap()
+        as_written(&files, None, service, |name| name.replace("base", "db")).unwrap()
     }
 
     #[test]
@@ -246,6 +240,51 @@ mod tests {
         for word in ["Plum-4711", "postgres"] {
             assert_eq!(written("base", word, "${WORD}")["password_files"], json!([".env"]), "{word}");
             assert_eq!(written("base", word, word)["password_files"], json!([".env", "compose.yaml"]), "{word}");
+        }
+    }
+
+    #[test]
+    fn equivalent_forms_give_equal_fields() {
+        let fields = |settings: &str| {
+            let compose = format!("x-a: &map {{A: a, B: b}}\nx-b: &list [A=a, B=b]\nservices:\n  a:\n    {settings}\n");
+            let mut all = as_written(&[ConfigFile::plain("compose.yaml", compose)], None, "a", str::to_owned).unwrap();
+            all["written"].take();
+            all
+        };
+        for (short, long) in [
+            ("restart: always", "deploy: {restart_policy: {condition: any}}"),
+            ("restart: no", "deploy: {restart_policy: {condition: none}}"),
+            ("restart: on-failure:3", "deploy: {restart_policy: {condition: on-failure, max_attempts: 3}}"),
+            ("tmpfs: /tmp", "volumes: [{type: tmpfs, target: /tmp}]"),
+            ("volumes: ['./a:/a/:ro']", "volumes: [{type: bind, source: $PWD/a, target: /a, read_only: true}]"),
+            ("ports: ['80-81:90-91']", "ports: ['0.0.0.0:80:90', {published: 81, target: 91}]"),
+            ("environment: [A]", "environment: {A: null}"),
+            ("environment: *map", "environment: [A=a, B=b]"),
+            ("environment: *list", "environment: {A: a, B: b}"),
+            ("image: nginx:1", "image: docker.io/library/nginx:1"),
+        ] {
+            assert_eq!(fields(short), fields(long), "{long}");
+        }
+    }
+
+    #[test]
+    fn the_password_of_a_secret_is_looked_for_in_all_of_the_authors_files() {
+        let dir = tempfile::tempdir().unwrap();
+        for path in ["src/server.js", "word.txt", "app/.env.example", "node_modules/a.js", "output/a.json"] {
+            let path = dir.path().join(path);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, "Plum-4711\n").unwrap();
+        }
+        std::os::unix::fs::symlink("word.txt", dir.path().join("link")).unwrap();
+        let output = dir.path().join("output");
+        for source in ["environment: WORD", "file: word.txt"] {
+            let compose = format!(
+                "services:\n  a: {{environment: [A_PASSWORD_FILE=/run/secrets/s], secrets: [s]}}\nsecrets:\n  s: {{{source}}}"
+            );
+            let files =
+                [ConfigFile::plain("compose.yaml", compose), ConfigFile::plain(".env", "WORD=Plum-4711".to_owned())];
+            let found = as_written(&files, Some(TextFiles { root: dir.path(), output: &output }), "a", str::to_owned);
+            assert_eq!(found.unwrap()["password_files"], json!([".env", "src/server.js", "word.txt"]), "{source}");
         }
     }
 }

@@ -22,9 +22,9 @@ impl Action for ContainerStep {
     fn result_type() -> Type {
         let texts = || Type::list(Type::Text);
         let port = Type::record([
-            or_none("container", Type::Number, "the container's port; the first one of a range"),
+            or_none("container", Type::Number, "the container's port; a range gives each of its first 100 ports"),
             or_none("host", Type::Number, "the host's port; `none` if the engine chooses it"),
-            or_none("host_ip", Type::Text, "the host's address"),
+            or_none("host_ip", Type::Text, "the host's address; `none` for all addresses"),
         ]);
         let volume = Type::record([
             field("kind", Type::Word(&["named", "anonymous", "path"]), "what is mounted"),
@@ -36,19 +36,19 @@ impl Action for ContainerStep {
             field("is_built", Type::Bool, "whether the project builds it"),
             or_none("base", Type::Text, "the image of the last `FROM` if it is built, otherwise its name"),
             field("user", Type::Text, "its user without the group; `root` if it names none, or 0"),
-            field("size_mb", Type::Number, "its size in MB, as the engine reports it"),
+            field("size_mb", Type::Number, "the size of its unpacked layers in MB"),
         ]);
         Type::record([
             field("node", Type::Text, "the node"),
             field("service", Type::Text, "its name in the compose file"),
             field("ports", Type::list(port), "the published ports"),
-            field("volumes", Type::list(volume), "`volumes`, `configs` and `secrets`"),
+            field("volumes", Type::list(volume), "`volumes`, `configs` and `secrets`, without a `tmpfs`"),
             field("networks", texts(), "its networks; `default` if it names none"),
             field("depends_on", texts(), "its dependencies; a node has the lab's name"),
             field("depends_on_healthy", texts(), "those with the condition `service_healthy`"),
             field("depends_on_completed", texts(), "those with the condition `service_completed_successfully`"),
             or_none("healthcheck", Type::Text, "the test of its `healthcheck`"),
-            field("restart", Type::Text, "`restart`; `no` if it is not set"),
+            field("restart", Type::Text, "`restart`, or the same for `deploy.restart_policy`; `no` if it is not set"),
             field(
                 "environment",
                 Type::map(Type::Text),
@@ -59,7 +59,7 @@ impl Action for ContainerStep {
             field(
                 "password_files",
                 texts(),
-                "the settings and scripts of the project that contain a password from them",
+                "the text files of the project that contain a password from them or from its secrets",
             ),
             field("image", image, "its image"),
             field("user", Type::Text, "the user with which it starts: that of `user`, or else of the image"),

@@ -19,14 +19,17 @@ pub struct ContainerFacts {
     pub user: String,
     /// The user that its image sets.
     pub image_user: String,
-    /// The size of its image.
+    /// The size of its image's unpacked layers.
     pub image_bytes: i64,
 }
 
 pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineError> {
     let found = engine.container(name).inspect().await?;
-    let image = engine.docker().inspect_image(found.image.as_deref().unwrap_or_default()).await;
-    let image = image.map_err(engine.failed(text!("проверить образ {name}", "inspect the image of {name}")))?;
+    let id = found.image.as_deref().unwrap_or_default();
+    let failed = || engine.failed(text!("проверить образ {name}", "inspect the image of {name}"));
+    let image = engine.docker().inspect_image(id).await.map_err(failed())?;
+    // With containerd's store, an image's own `Size` is the compressed one, or the sum of both.
+    let layers = engine.docker().image_history(id).await.map_err(failed())?;
     let state = found.state.unwrap_or_default();
     let health = state.health.and_then(|health| health.status);
     let has_ended =
@@ -40,6 +43,6 @@ pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineE
         restarts: found.restart_count.unwrap_or_default(),
         user: found.config.and_then(|config| config.user).unwrap_or_default(),
         image_user: image.config.and_then(|config| config.user).unwrap_or_default(),
-        image_bytes: image.size.unwrap_or_default(),
+        image_bytes: layers.iter().map(|layer| layer.size).sum(),
     })
 }
