@@ -37,16 +37,12 @@ pub async fn understand(
     let mut named = lab.nodes_to_find().map(|(name, _)| name).filter(lacks_container);
     if let Some(service) =
         named.find(|name| submission.project.services.iter().any(|it| it.name == *name && it.replicas > 0))
+        && !containers.is_copy
     {
         return Err(AttachError::NoContainer { service: service.to_owned() });
     }
     let counterparts = find::in_containers(engine, containers, &submission.project, lab).await.found?;
-    notes.extend(
-        counterparts
-            .absent
-            .iter()
-            .map(|node| text!("в проекте нет сервиса `{node}`", "the project has no service `{node}`")),
-    );
+    notes.extend(counterparts.absent.iter().map(|node| absent(node)));
     let is_counterpart = |name: &str| counterparts.nodes.iter().any(|node| node.service == name);
     let has_cluster = !lab.is_plain() && lab.service_nodes().count() < lab.nodes.len();
     // An HAProxy that is a service of the lab is not the cluster's.
@@ -153,6 +149,10 @@ fn node(engine: &Engine, found: &Found, service: Service) -> Result<Member, Atta
         container: Some(found.container.clone()),
         settings: None,
     })
+}
+
+fn absent(node: &str) -> Text {
+    text!("в проекте не найден контейнер для `{node}`", "no container for `{node}` was found in the project")
 }
 
 fn stopped(service: &str, container: &str) -> Text {

@@ -9,15 +9,13 @@ use bollard::query_parameters::ListContainersOptionsBuilder;
 use indexmap::IndexMap;
 
 use super::AttachError;
-use labrun_engine::project::{PROJECT, SERVICE};
+use labrun_engine::project::{PROJECT, REPLICA_OF, SERVICE};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::{Text, text};
 
 const FOLDER: &str = "com.docker.compose.project.working_dir";
 const ONE_OFF: &str = "com.docker.compose.oneoff";
 const NUMBER: &str = "com.docker.compose.container-number";
-/// The label of a service that stands for a further container of the named one.
-pub const REPLICA_OF: &str = "org.labrun.replica-of";
 
 /// A container.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -69,6 +67,8 @@ pub struct Containers {
     pub replicas: Vec<Found>,
     /// Which of the [orders](crate::Counterparts::orders) of equal containers to take.
     pub order: usize,
+    /// Whether labrun has started them for grading. A service without a container has then failed, and was not forgotten.
+    pub is_copy: bool,
 }
 
 impl Containers {

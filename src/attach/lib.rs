@@ -32,13 +32,13 @@ use jiff::Timestamp;
 
 pub use added_statistics::{ChangedFile, configurations_with_statistics};
 pub use compose::NOWHERE;
-pub use containers::REPLICA_OF;
 pub use endpoints::{EndpointsFile, is_endpoints_file, parse, reach_etcd, reach_rest};
 pub use error::AttachError;
 pub use find::{
     Counterpart, Counterparts, Doubt, LABEL_PREFIX, MappingProblem, Survey, check_labels, survey, with_ports,
     with_remedy,
 };
+pub use labrun_engine::project::REPLICA_OF;
 pub use leave::{Before, before, tidy};
 pub use mapping::{Interpreter, Mapping};
 pub use mismatch::Mismatch;
@@ -101,10 +101,12 @@ pub async fn attach(
     name: &str,
     command: &str,
 ) -> Result<Attachment, AttachError> {
-    attach_in_order(source, 0, loaded, output, name, command).await
+    let cluster = find(source, None, &loaded.lab.file.topology).await?;
+    attach_to(cluster, source, loaded, output, name, command).await
 }
 
-/// The same with another of the [orders](Counterparts::orders) of containers that cannot be told apart.
+/// The same for the copy of a graded project, in which services can lack their containers. `order` is one of the
+/// [orders](Counterparts::orders) of containers that cannot be told apart.
 pub async fn attach_in_order(
     source: &Source,
     order: usize,
@@ -113,7 +115,18 @@ pub async fn attach_in_order(
     name: &str,
     command: &str,
 ) -> Result<Attachment, AttachError> {
-    let mut cluster = find(source, order, &loaded.lab.file.topology).await?;
+    let cluster = find(source, Some(order), &loaded.lab.file.topology).await?;
+    attach_to(cluster, source, loaded, output, name, command).await
+}
+
+async fn attach_to(
+    mut cluster: Cluster,
+    source: &Source,
+    loaded: &Loaded,
+    output: &Path,
+    name: &str,
+    command: &str,
+) -> Result<Attachment, AttachError> {
     // In a student's project, the same findings are mistakes, which the checks report.
     let mismatch = match source {
         Source::Endpoints(_) => mismatch::check(&cluster, Some(loaded)).await.err(),
@@ -187,7 +200,7 @@ fn take_folder(output: &Path, name: &str, command: &str) -> Result<(PathBuf, Loc
     Ok((dir, lock))
 }
 
-async fn find(source: &Source, order: usize, lab: &Topology) -> Result<Cluster, AttachError> {
+async fn find(source: &Source, order_in_copy: Option<usize>, lab: &Topology) -> Result<Cluster, AttachError> {
     match source {
         Source::Endpoints(path) => endpoints::read(path, lab),
         Source::Compose(dir) => {
@@ -198,7 +211,8 @@ async fn find(source: &Source, order: usize, lab: &Topology) -> Result<Cluster, 
         }
         Source::Docker(project) => {
             let engine = Engine::connect(&Address::from_env()?).await?;
-            let found = containers::Containers { order, ..containers::of_project(&engine, project).await? };
+            let (order, is_copy) = (order_in_copy.unwrap_or(0), order_in_copy.is_some());
+            let found = containers::Containers { order, is_copy, ..containers::of_project(&engine, project).await? };
             // The project may have been started from a folder on another machine.
             let folder = found.folder.as_ref().filter(|_| engine.address().is_here()).map(PathBuf::from);
             compose::understand(&engine, &found, folder.as_deref(), lab).await

@@ -14,6 +14,8 @@ use crate::{Engine, EngineError};
 pub const PROJECT: &str = "com.docker.compose.project";
 /// The label with the name of a container's service.
 pub const SERVICE: &str = "com.docker.compose.service";
+/// The label of a service that stands for a further container of the named one.
+pub const REPLICA_OF: &str = "org.labrun.replica-of";
 
 /// A compose project in an engine.
 #[derive(Debug, Clone, Copy)]

@@ -2,12 +2,11 @@
 
 use std::cmp::Reverse;
 
-use super::candidate::Candidate;
-use super::problem::node_advice;
+use super::candidate::{Candidate, State};
+use super::doubts::{self, could_be};
 use super::wanted::{Fit, Place, Sign, Wanted};
 use super::{Counterparts, Doubt, MappingProblem, ports};
 use labrun_lab::model::Text;
-use labrun_lab::text;
 
 struct Assignment<'a> {
     wanted: &'a [Wanted],
@@ -29,7 +28,7 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Resu
         all.pairs.extend(found.map(|candidate| (node, candidate)));
     }
     let mut missing = None;
-    while let Some(&first) = all.open_nodes().first() {
+    while let Some(first) = all.next_node() {
         match all.assign_nodes_like(first) {
             Err(problem @ MappingProblem::Missing { .. }) if first.has_only_ports => {
                 all.absent.push(first.name.clone());
@@ -38,22 +37,35 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Resu
             other => other?,
         }
     }
-    // The project certainly lacks a node only if it is an attempt at the lab, and no container is left that could be meant.
-    if let Some(problem) = missing.filter(|_| all.pairs.is_empty() || all.free().next().is_some()) {
+    // Without any node, the project may not be an attempt at this lab.
+    if let Some(problem) = missing.filter(|_| all.pairs.is_empty()) {
         return Err(problem);
     }
     all.pairs.sort_by_key(|(node, _)| wanted.iter().position(|other| other.name == node.name));
-    let mut doubts =
-        Vec::from_iter(all.pairs.iter().find_map(|(node, chosen)| all.doubt(node, chosen)).map(Doubt::Choice));
+    let mut doubts = doubts::of_choices(wanted, &all.pairs, &Vec::from_iter(all.free()));
     doubts.append(&mut all.doubts);
-    let nodes = all.pairs.iter().map(|(node, candidate)| ports::map(node, candidate, &mut doubts));
-    Ok(Counterparts { nodes: nodes.collect::<Result<_, _>>()?, doubts, absent: all.absent, orders: all.orders })
+    let mut nodes = Vec::new();
+    for (node, candidate) in all.pairs {
+        if candidate.state == State::NoContainer {
+            all.absent.push(node.name.clone());
+        } else {
+            nodes.push(ports::map(node, candidate, &mut doubts)?);
+        }
+    }
+    Ok(Counterparts { nodes, doubts, absent: all.absent, orders: all.orders })
 }
 
 impl<'a> Assignment<'a> {
     fn open_nodes(&self) -> Vec<&'a Wanted> {
         let open = self.wanted.iter().filter(|node| self.pairs.iter().all(|(taken, _)| taken.name != node.name));
         open.filter(|node| !self.absent.contains(&node.name)).collect()
+    }
+
+    /// The nodes that are recognised best come first, and servers before jobs. So a guess takes only what is left over.
+    fn next_node(&self) -> Option<&'a Wanted> {
+        let best_sign = |node: &Wanted| self.free().filter_map(|it| node.fit(it)).map(|fit| fit.sign).max();
+        let rank = |node: &&Wanted| (Reverse(best_sign(node)), node.ports.is_empty());
+        self.open_nodes().into_iter().min_by_key(rank)
     }
 
     fn free(&self) -> impl Iterator<Item = &'a Candidate> {
@@ -75,20 +87,20 @@ impl<'a> Assignment<'a> {
         let with_fit = |it| Some((nodes.iter().filter_map(|node| node.fit(it)).max()?, it));
         let mut pool: Vec<(Fit, &Candidate)> = self.free().filter_map(with_fit).collect();
         pool.retain(|(fit, it)| others.iter().all(|other| other.fit(it).map(Fit::of_kind) <= Some(fit.of_kind())));
-        if pool.len() < nodes.len() {
-            // A service that has failed is the node that it was meant to be.
-            let is_unclaimed =
-                |it: &&Candidate| it.has_failed() && self.wanted.iter().all(|node| node.fit(it).is_none());
-            pool.extend(self.free().filter(is_unclaimed).take(nodes.len() - pool.len()).map(|it| (Fit::FAILED, it)));
-        }
-        if let ([node], [], [], false) = (&nodes[..], &others[..], &pool[..], first.is_postgres()) {
-            let mut listening = self.free().filter(|it| it.is_running() && !it.ports().is_empty());
-            if let (Some(last), None) = (listening.next(), listening.next()) {
-                drop(listening);
-                self.pairs.push((node, last));
+        let failed = self.failed(first, nodes.len().saturating_sub(pool.len()));
+        if nodes.len() == 1
+            && pool.is_empty()
+            && !first.is_postgres()
+            && let Some(last) = self.last_server(&others)
+        {
+            // Beside a published server, an unpublished service that has failed is the job that the lab still lacks.
+            let is_job = |it: &&Candidate| !others.is_empty() && it.published.is_empty() && !last.published.is_empty();
+            if failed.iter().all(is_job) {
+                self.pairs.push((first, last));
                 return Ok(());
             }
         }
+        pool.extend(failed.into_iter().map(|it| (Fit::FAILED, it)));
         if let Some(node) = nodes.get(pool.len()) {
             let (node, seen) = (node.name.clone(), Vec::from_iter(self.candidates.iter().map(Candidate::described)));
             let (seen, is_attempt) = (Text::join(&seen, "; "), !self.pairs.is_empty() || !pool.is_empty());
@@ -110,7 +122,7 @@ impl<'a> Assignment<'a> {
         }
         pool.truncate(nodes.len());
         let position = |it: &Candidate| self.candidates.iter().position(|other| other.service == it.service);
-        pool.sort_by_key(|it| (has_roles && !is_primary(it), it.1.has_dependencies, position(it.1)));
+        pool.sort_by_key(|it| (has_roles && !is_primary(it), !it.1.dependencies.is_empty(), position(it.1)));
         nodes.sort_by_key(|node| node.place == Place::Standby);
         let is_guessed = if first.is_postgres() { primaries > 1 } else { !is_any_right };
         let can_try_all = is_guessed && nodes.iter().all(|node| node.place == first.place);
@@ -120,57 +132,33 @@ impl<'a> Assignment<'a> {
             self.orders = self.orders.saturating_mul(choices);
         }
         if let ([node, _, ..], [(_, chosen), (_, other), ..], true) = (&nodes[..], &pool[..], is_guessed) {
-            let doubt = could_be(node, chosen, other);
-            self.doubts.push(if can_try_all { Doubt::Order(doubt) } else { Doubt::Choice(doubt) });
+            let (names, doubt) = (nodes.iter().map(|it| it.name.clone()).collect(), could_be(node, chosen, other));
+            self.doubts.push(if can_try_all { Doubt::Order(names, doubt) } else { Doubt::Choice(names, doubt) });
         }
         self.pairs.extend(nodes.into_iter().zip(pool.into_iter().map(|(_, candidate)| candidate)));
         Ok(())
     }
 
-    /// Why the checks may have missed the right container.
-    fn doubt(&self, node: &Wanted, chosen: &Candidate) -> Option<Text> {
-        let (name, service, own) = (&node.name, &chosen.service, node.fit(chosen));
-        let is_complete = own.is_some_and(Fit::is_complete);
-        let is_stated = chosen.labels.node.is_some() || (name == service && is_complete);
-        let is_rival = |fit: Fit| match fit.sign {
-            Sign::Ports => false,
-            Sign::Published => own.is_none_or(|own| own.sign <= Sign::Published),
-            Sign::Program => true,
-            Sign::Serves => fit.is_complete() || !is_complete,
-        };
-        // Nothing shows what a failed service would have run, so any other one that listens can be meant.
-        let is_other = |other: &&Candidate| {
-            node.fit(other).is_some_and(is_rival) || (own.is_none() && name != service && !other.ports().is_empty())
-        };
-        match self.free().find(is_other) {
-            // It can take over a role, whatever the others are called.
-            Some(Candidate { service: other, .. }) if node.place == Place::Interchangeable => Some(text!(
-                "в проекте больше таких узлов, как `{name}`, чем в лабораторной, и проверки не видели `{other}`",
-                "the project has more nodes like `{name}` than the lab, and the checks did not see `{other}`"
-            )),
-            _ if is_stated => None,
-            Some(other) => Some(could_be(node, chosen, other)),
-            None if name != service && own.is_none() && !chosen.ports().is_empty() => Some(text!(
-                "сервис `{service}` принят за узел `{name}` только потому, что других не осталось; {}",
-                "the service `{service}` was taken for the node `{name}` only because no other one is left; {}",
-                node_advice(name)
-            )),
-            None => (name != service && own?.sign == Sign::Ports).then(|| {
-                text!(
-                    "сервис `{service}` принят за узел `{name}` только по портам; {}",
-                    "the service `{service}` was taken for the node `{name}` only because of its ports; {}",
-                    node_advice(name)
-                )
-            }),
-        }
+    /// The containers for `count` nodes like `node` that nothing fits. A service that has failed is the node that it was
+    /// meant to be.
+    fn failed(&self, node: &Wanted, count: usize) -> Vec<&'a Candidate> {
+        let is_server = !node.ports.is_empty();
+        let is_unclaimed = |it: &&Candidate| self.wanted.iter().all(|node| node.fit(it).is_none());
+        let mut failed = Vec::from_iter(self.free().filter(is_unclaimed));
+        failed.retain(|it| it.has_failed() && !(is_server && it.is_job()));
+        failed.sort_by_key(|it| it.published.is_empty() == is_server);
+        failed.truncate(count);
+        failed
     }
-}
 
-fn could_be(node: &Wanted, chosen: &Candidate, other: &Candidate) -> Text {
-    let (node, chosen, other) = (&node.name, &chosen.service, &other.service);
-    text!(
-        "за узел `{node}` принят сервис `{chosen}`, но им может быть и `{other}`; {}",
-        "the service `{chosen}` was taken for the node `{node}`, but that can also be `{other}`; {}",
-        node_advice(node)
-    )
+    /// The only container that is left for the last server: it listens, and any other one only works for it.
+    fn last_server(&self, others: &[&Wanted]) -> Option<&'a Candidate> {
+        if others.iter().any(|node| !node.ports.is_empty()) {
+            return None;
+        }
+        let listening = Vec::from_iter(self.free().filter(|it| it.is_running() && !it.ports().is_empty()));
+        let is_front =
+            |it: &&Candidate| listening.iter().all(|other| other.service == it.service || other.is_behind(it));
+        listening.iter().copied().find(is_front)
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use bollard::models::ContainerState;
+use bollard::models::{ContainerState, ContainerStateStatusEnum};
 use futures_util::future::join_all;
 
 use super::labels::Labels;
@@ -35,7 +35,12 @@ pub struct Candidate {
     pub is_probed: bool,
     /// (host's, container's), as in the compose file.
     pub published: Vec<(u16, u16)>,
-    pub has_dependencies: bool,
+    /// The services in its `depends_on`.
+    pub dependencies: Vec<String>,
+    /// Whether another service waits for its end.
+    pub is_awaited_job: bool,
+    /// Whether the project builds its image.
+    pub is_built: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -46,6 +51,10 @@ pub enum State {
     Failed,
     /// It has ended without an error, like a job that creates certificates.
     Finished,
+    /// It was created but never started, for example because a dependency has failed.
+    NotStarted,
+    /// Only the files have it, for example because its image could not be built.
+    NoContainer,
 }
 
 impl Candidate {
@@ -57,6 +66,22 @@ impl Candidate {
     /// Whether it has ended with an error, or certainly serves nothing.
     pub fn has_failed(&self) -> bool {
         self.state != State::Finished && self.listening.is_empty() && !self.is_probed
+    }
+
+    /// Whether it is meant to end, so that it is no server.
+    pub fn is_job(&self) -> bool {
+        self.is_awaited_job || (self.state == State::Finished && self.published.is_empty())
+    }
+
+    /// Whether it is a ready-made program that only works for `other`, like the cache behind an application.
+    pub fn is_behind(&self, other: &Candidate) -> bool {
+        !self.is_built && self.published.is_empty() && other.is_built && !other.published.is_empty()
+    }
+
+    /// Whether it runs without a port, and is not only kept alive for `docker exec`.
+    pub fn may_be_running_job(&self) -> bool {
+        let is_idle = self.commands.iter().any(|it| ["sleep infinity", "tail -f /dev/null"].contains(&it.as_str()));
+        self.state == State::Running && self.ports().is_empty() && self.published.is_empty() && !is_idle
     }
 
     /// The ports that other containers can reach.
@@ -74,6 +99,7 @@ impl Candidate {
         let (name, ports) = (&self.service, Vec::from_iter(self.ports().iter().map(u16::to_string)).join(", "));
         match self.state {
             State::Failed | State::Finished => text!("`{name}` не работает", "`{name}` is not running"),
+            State::NotStarted | State::NoContainer => text!("`{name}` не был запущен", "`{name}` was not started"),
             State::Restarting => text!("`{name}` перезапускается", "`{name}` is restarting"),
             _ if ports.is_empty() => {
                 text!("у `{name}` не найдено открытых портов", "no open port of `{name}` was found")
@@ -108,25 +134,45 @@ pub async fn observe_all(
     let all = containers.with_replicas().filter_map(|found| Some((found, declared(project, found)?)));
     let mut all = Vec::from_iter(all.filter(|(_, service)| !is_of_cluster(service)));
     all.sort_by_key(|(found, service)| (service.at.line, found.service.clone()));
-    join_all(Vec::from_iter(all.into_iter().map(|(found, service)| observe(engine, found, service, wanted)))).await
+    let looks = all.into_iter().map(|(found, service)| observe(engine, found, of_files(project, service), wanted));
+    let mut candidates = join_all(Vec::from_iter(looks)).await;
+    if containers.is_copy {
+        for service in project.services.iter().filter(|service| service.replicas > 0 && !is_of_cluster(service)) {
+            if candidates.iter().all(|it| it.service != service.name) {
+                candidates.push(of_files(project, service));
+            }
+        }
+    }
+    candidates
 }
 
-async fn observe(engine: &Engine, found: &Found, service: &Service, wanted: &[Wanted]) -> Candidate {
+/// What the files say about a service.
+fn of_files(project: &Project, service: &Service) -> Candidate {
     let tcp = service.ports.iter().filter(|port| !port.is_udp);
     let published = tcp.filter_map(|port| Some((port.host.as_ref()?.parse().ok()?, port.container.parse().ok()?)));
-    let mut candidate = Candidate {
-        service: found.service.clone(),
+    Candidate {
+        service: service.name.clone(),
         labels: Labels::of(service),
+        state: State::NoContainer,
+        commands: service.startup.commands.iter().map(|it| it.words.join(" ")).collect(),
         published: published.collect(),
-        has_dependencies: !service.depends_on.is_empty(),
+        dependencies: service.depends_on.iter().map(|need| need.service.clone()).collect(),
+        is_awaited_job: project.awaits_end_of(&service.name),
+        is_built: service.dockerfile.is_some(),
         ..Candidate::default()
-    };
+    }
+}
+
+async fn observe(engine: &Engine, found: &Found, of_files: Candidate, wanted: &[Wanted]) -> Candidate {
+    let mut candidate = Candidate { service: found.service.clone(), ..of_files };
     candidate.labels.node.take_if(|_| found.replica_of.is_some());
     let container = engine.container(&found.container);
     let state = container.state().await.map(|(state, _)| state).unwrap_or_default();
     candidate.state = match (state.restarting, state.running, state.exit_code) {
         (Some(true), ..) => State::Restarting,
         (_, Some(true), _) => State::Running,
+        // Its exit code is 0, too.
+        _ if state.status == Some(ContainerStateStatusEnum::CREATED) => State::NotStarted,
         (_, _, Some(0)) => State::Finished,
         _ => State::Failed,
     };
@@ -145,7 +191,7 @@ async fn observe(engine: &Engine, found: &Found, service: &Service, wanted: &[Wa
     if candidate.state != State::Running {
         // An entry point usually runs its arguments.
         let own = (0..found.command.len().min(2)).map(|first| found.command[first..].join(" "));
-        candidate.commands = own.chain(service.startup.commands.iter().map(|it| it.words.join(" "))).collect();
+        candidate.commands = own.chain(candidate.commands).collect();
         return candidate;
     }
     match addresses {

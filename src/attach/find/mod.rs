@@ -3,6 +3,7 @@
 
 mod assign;
 mod candidate;
+mod doubts;
 mod labels;
 mod ports;
 mod problem;
@@ -48,7 +49,7 @@ pub fn with_ports(service: &str, ports: &IndexMap<String, u16>) -> String {
 pub struct Counterparts {
     /// In the lab's order.
     pub nodes: Vec<Counterpart>,
-    /// The services that students bring, but that this project does not have. The steps that need one fail.
+    /// The nodes for which no container was found. The steps that need one fail.
     pub absent: Vec<String>,
     /// The choices that only a pass confirms. A failure can be their result.
     pub doubts: Vec<Doubt>,
@@ -59,18 +60,26 @@ pub struct Counterparts {
 /// Why a failure may be labrun's own.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Doubt {
-    /// Another container or port can be meant. A label would decide.
-    Choice(Text),
-    /// Equal containers can be meant in another order.
-    Order(Text),
-    /// This service runs, but has no open port. It may only be slow.
+    /// Another container or port can be meant, which matters to these nodes. A label would decide.
+    Choice(Vec<String>, Text),
+    /// The equal containers of these nodes can be meant in another order.
+    Order(Vec<String>, Text),
+    /// This node runs, but has no open port. It may only be slow.
     NotListening(String, Text),
 }
 
 impl Doubt {
+    /// The lab's nodes whose failures it can explain.
+    pub fn nodes(&self) -> Vec<String> {
+        match self {
+            Doubt::Choice(nodes, _) | Doubt::Order(nodes, _) => nodes.clone(),
+            Doubt::NotListening(node, _) => vec![node.clone()],
+        }
+    }
+
     /// Its description.
     pub fn text(&self) -> &Text {
-        let (Doubt::Choice(text) | Doubt::Order(text) | Doubt::NotListening(_, text)) = self;
+        let (Doubt::Choice(_, text) | Doubt::Order(_, text) | Doubt::NotListening(_, text)) = self;
         text
     }
 }
@@ -84,20 +93,28 @@ pub struct Survey {
     pub can_change: bool,
     /// Whether a script waits, or a container that is no node runs. Either may yet supply what a node lacks.
     pub has_pending_work: bool,
+    /// Whether a container works without any port, as one does that creates a schema or loads data.
+    pub has_running_job: bool,
 }
 
-/// Looks at the running compose project `name`, whose files are `project`.
+/// Looks at the running copy `name` of the compose project whose files are `project`.
 pub async fn survey(engine: &Engine, name: &str, project: &Project, lab: &Topology) -> Result<Survey, AttachError> {
-    Ok(in_containers(engine, &containers::of_project(engine, name).await?, project, lab).await)
+    let all = Containers { is_copy: true, ..containers::of_project(engine, name).await? };
+    Ok(in_containers(engine, &all, project, lab).await)
 }
 
 pub(crate) async fn in_containers(engine: &Engine, all: &Containers, project: &Project, lab: &Topology) -> Survey {
     let wanted = wanted::of_lab(lab);
     if wanted.is_empty() {
-        return Survey { found: Ok(Counterparts::default()), can_change: false, has_pending_work: false };
+        return Survey {
+            found: Ok(Counterparts::default()),
+            can_change: false,
+            has_pending_work: false,
+            has_running_job: false,
+        };
     }
     if let Err(problem) = check_labels(project, lab) {
-        return Survey { found: Err(problem), can_change: false, has_pending_work: false };
+        return Survey { found: Err(problem), can_change: false, has_pending_work: false, has_running_job: false };
     }
     conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await, all.order)
 }
@@ -125,5 +142,9 @@ fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate], orde
         !it.ports().is_empty() && it.commands.iter().any(|command| command.starts_with("sleep "))
     };
     let has_pending_work = candidates.iter().any(|it| it.is_running() && (!is_node(it) || waits(it)));
-    Survey { found, can_change, has_pending_work }
+    let is_server = |it: &candidate::Candidate| {
+        found.iter().flat_map(|all| &all.nodes).any(|node| node.service == it.service && !node.ports.is_empty())
+    };
+    let has_running_job = candidates.iter().any(|it| it.may_be_running_job() && !is_server(it));
+    Survey { found, can_change, has_pending_work, has_running_job }
 }

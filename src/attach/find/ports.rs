@@ -39,16 +39,19 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
     };
     let is_silent = candidate.listening.is_empty() && candidate.state == State::Running && !candidate.is_probed;
     if is_silent && !node.ports.is_empty() {
-        doubts.push(Doubt::NotListening(service.clone(), candidate.described()));
+        doubts.push(Doubt::NotListening(node.name.clone(), candidate.described()));
     }
     let mut doubt = |port: &Port, number: u16| {
-        doubts.push(Doubt::Choice(text!(
-            "{}; проверки считали портом `{}` порт {number}; {}",
-            "{}; for the port `{}`, the checks used {number}; {}",
-            candidate.described(),
-            port.name,
-            port_advice(service, &port.name)
-        )));
+        doubts.push(Doubt::Choice(
+            vec![node.name.clone()],
+            text!(
+                "{}; проверки считали портом `{}` порт {number}; {}",
+                "{}; for the port `{}`, the checks used {number}; {}",
+                candidate.described(),
+                port.name,
+                port_advice(service, &port.name)
+            ),
+        ));
     };
     for port in node.ports.iter().filter(|port| !candidate.labels.ports.contains_key(&port.name)) {
         let as_in_lab = candidate.published.iter().find(|(host, _)| Some(*host) == port.publish);

@@ -114,7 +114,7 @@ fn a_wrong_label_is_reported_with_its_line() {
 fn nodes_with_one_program_are_told_apart_and_a_guessed_order_is_in_doubt() {
     let [mut data, mut watcher] = [6379, 26379].map(|port| service("redis-server", json!({"redis": port})));
     let all = |port| {
-        let replica = Candidate { has_dependencies: true, ..runs("r", "redis-server *:6379", &[6379]) };
+        let replica = Candidate { dependencies: vec!["m".into()], ..runs("r", "redis-server *:6379", &[6379]) };
         vec![runs("s", "redis-server *:1 [sentinel]", &[port]), replica, runs("m", "redis-server *:6379", &[6379])]
     };
     let usual = lab(json!({"a": data, "b": data, "c": watcher}));
@@ -151,7 +151,7 @@ fn each_order_of_equal_servers_can_be_asked_for() {
     let all = ["x", "y", "z"].map(|name| runs(name, "postgres", &[5432]));
     let in_order = |order| {
         let found = conclude(&wanted, &all, order).found.unwrap();
-        assert!(found.orders == 6 && matches!(found.doubts[..], [Doubt::Order(_)]));
+        assert!(found.orders == 6 && matches!(found.doubts[..], [Doubt::Order(..)]));
         String::from_iter(found.nodes.into_iter().map(|node| node.service))
     };
     assert_eq!([0, 1, 2, 3, 4, 5].map(in_order), ["xyz", "yxz", "zxy", "xzy", "yzx", "zyx"]);
@@ -175,7 +175,8 @@ fn such_a_service_is_absent_only_if_no_container_is_left() {
     let all = [runs("front", "haproxy -f a", &[80]), runs("other", "server", &[5000])];
     assert_eq!(conclude(&wanted::of_lab(&lab), &all[..1], 0).found.unwrap().absent, ["web"]);
     assert_eq!(found(&lab, &all[..1]), "front[80]");
-    assert!(found(&lab, &all).contains("`web` was not found") && found(&lab, &[]).contains("was not found"));
+    assert_eq!(found(&lab, &all), "other[5000] front[80]");
+    assert!(found(&lab, &[]).contains("was not found"));
 }
 
 #[test]
@@ -195,4 +196,47 @@ fn too_few_containers_are_certain_and_the_last_one_is_a_choice() {
     assert!(matches!(survey.found, Err(MappingProblem::TooFew { .. })) && !survey.can_change, "{survey:?}");
     let lab = lab(json!({"web": service("nginx", json!({"http": 8080}))}));
     assert_eq!(found(&lab, &[runs("other", "caddy", &[2015])]), "other[2015]?");
+}
+
+fn homework() -> Topology {
+    let app = json!({"kind": "service", "ports": {"http": 8080}});
+    lab(json!({"app": app, "init": {"kind": "service"}, "db": {"kind": "postgres"}}))
+}
+
+fn application(name: &str, port: u16) -> Candidate {
+    Candidate { is_built: true, published: vec![(9000, port)], ..runs(name, "python", &[port]) }
+}
+
+fn in_state(state: State, candidate: Candidate) -> Candidate {
+    Candidate { state, listening: Vec::new(), ..candidate }
+}
+
+#[test]
+fn a_service_is_taken_without_doubt_if_only_one_can_be_meant() {
+    for (port, state) in [(8000, State::Finished), (8080, State::Finished), (8000, State::Failed)] {
+        let (job, cache) = (in_state(state, runs("migrate", "psql", &[])), runs("cache", "redis", &[6379]));
+        let all = [runs("pg", "postgres", &[5432]), job, application("web", port), cache];
+        let expected = format!("web[{port}] migrate[] pg[5432]");
+        assert_eq!(found(&homework(), &all[..3]), expected);
+        assert_eq!(found(&homework(), &all), expected + if state == State::Failed { "?" } else { "" });
+    }
+}
+
+#[test]
+fn a_container_that_is_left_over_is_a_doubt_about_the_node_that_it_could_be() {
+    for (port, absent) in [(8080, 0), (8000, 1)] {
+        let job = in_state(State::Finished, runs("init", "psql", &[]));
+        let all = [runs("db", "postgres", &[5432]), job, application("web", port), application("api", 3000)];
+        let found = conclude(&wanted::of_lab(&homework()), &all, 0).found.unwrap();
+        assert_eq!(Vec::from_iter(found.doubts.iter().map(Doubt::nodes)), [["app"]]);
+        assert_eq!(found.absent.len(), absent);
+    }
+}
+
+#[test]
+fn services_that_did_not_start_are_told_apart_by_their_files() {
+    let job = Candidate { is_awaited_job: true, ..in_state(State::Failed, runs("migrate", "psql", &[])) };
+    let with = |state| [runs("db", "postgres", &[5432]), job.clone(), in_state(state, application("web", 8080))];
+    assert_eq!(found(&homework(), &with(State::NotStarted)), "web[8080] migrate[] db[5432]");
+    assert_eq!(found(&homework(), &with(State::NoContainer)), "migrate[] db[5432]");
 }

@@ -92,9 +92,10 @@ impl Wanted {
         let is_any_program = self.has_only_ports && self.process.is_none();
         let has_program = candidate.commands.iter().any(|command| self.is_its_command(command))
             || (is_any_program && candidate.service == self.name);
+        let is_its_job = is_any_program && self.ports.is_empty() && candidate.is_job();
         let sign = match candidate.state {
-            State::Finished if is_any_program && self.ports.is_empty() && has_program => Sign::Serves,
-            State::Finished if is_any_program && self.ports.is_empty() => Sign::Program,
+            _ if is_its_job && has_program => Sign::Serves,
+            _ if is_its_job => Sign::Program,
             State::Finished => return None,
             State::Running if has_program && (open > 0 || self.ports.is_empty()) => Sign::Serves,
             _ if has_program => Sign::Program,
