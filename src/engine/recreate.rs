@@ -1,6 +1,8 @@
 //! Replaces a container by a new one with the same settings.
 
-use bollard::models::{ContainerCreateBody, EndpointSettings, NetworkingConfig};
+use std::collections::HashMap;
+
+use bollard::models::{ContainerCreateBody, EndpointSettings, HostConfig, NetworkingConfig};
 use bollard::query_parameters::{CreateContainerOptionsBuilder, RemoveContainerOptionsBuilder};
 use labrun_locale::text;
 
@@ -8,8 +10,13 @@ use crate::{Engine, EngineError};
 
 impl Engine {
     /// Removes the container with its anonymous volumes, and creates it again without starting it. The files `kept`
-    /// are carried over.
-    pub async fn recreate(&self, name: &str, kept: &[&str]) -> Result<(), EngineError> {
+    /// are carried over. `replaced` has the names of other replaced containers, by their former ids.
+    pub async fn recreate(
+        &self,
+        name: &str,
+        kept: &[&str],
+        replaced: &HashMap<String, String>,
+    ) -> Result<(), EngineError> {
         let container = self.container(name);
         let old = container.inspect().await?;
         let mut archives = Vec::new();
@@ -20,7 +27,12 @@ impl Engine {
         let networks = networks.map(|(network, EndpointSettings { ipam_config, aliases, links, .. })| {
             (network, EndpointSettings { ipam_config, aliases, links, ..Default::default() })
         });
-        let config = old.config.unwrap_or_default();
+        let mut config = old.config.unwrap_or_default();
+        let host = for_creation(old.host_config.unwrap_or_default(), replaced);
+        // These belong to the owner of the network.
+        if host.network_mode.as_ref().is_some_and(|mode| mode.starts_with("container:")) {
+            (config.hostname, config.exposed_ports) = (None, None);
+        }
         let body = ContainerCreateBody {
             hostname: config.hostname,
             domainname: config.domainname,
@@ -39,7 +51,7 @@ impl Engine {
             labels: config.labels,
             stop_signal: config.stop_signal,
             stop_timeout: config.stop_timeout,
-            host_config: old.host_config,
+            host_config: Some(host),
             ..Default::default()
         };
         let failed = || self.failed(text!("заменить контейнер {name}", "replace the container {name}"));
@@ -65,6 +77,21 @@ impl Engine {
     }
 }
 
+/// The inspected settings in a form that the engine accepts for a new container.
+fn for_creation(mut host: HostConfig, replaced: &HashMap<String, String>) -> HostConfig {
+    // Podman reports a limit in both forms, but rejects them together. It also reports a swappiness that cgroups v2 lack.
+    if host.nano_cpus.is_some_and(|limit| limit > 0) {
+        (host.cpu_quota, host.cpu_period) = (None, None);
+    }
+    host.memory_swappiness.take_if(|value| *value <= 0);
+    for mode in [&mut host.network_mode, &mut host.pid_mode, &mut host.ipc_mode].into_iter().flatten() {
+        if let Some(name) = mode.strip_prefix("container:").and_then(|id| replaced.get(id)) {
+            *mode = format!("container:{name}");
+        }
+    }
+    host
+}
+
 /// The archive with its files in `folder`, which the new container may not have yet.
 fn moved(archive: &[u8], folder: &str) -> std::io::Result<Vec<u8>> {
     let mut new = tar::Builder::new(Vec::new());
@@ -74,4 +101,13 @@ fn moved(archive: &[u8], folder: &str) -> std::io::Result<Vec<u8>> {
         new.append_data(&mut entry.header().clone(), path, &mut entry)?;
     }
     new.into_inner()
+}
+
+#[cfg(test)]
+#[test]
+fn a_limit_is_sent_in_one_form_and_a_replaced_container_by_its_name() {
+    let with = |mode: &str| HostConfig { nano_cpus: Some(9), network_mode: Some(mode.into()), ..Default::default() };
+    let old =
+        HostConfig { cpu_quota: Some(1), cpu_period: Some(1), memory_swappiness: Some(0), ..with("container:1f") };
+    assert_eq!(for_creation(old, &HashMap::from([("1f".into(), "db".into())])), with("container:db"));
 }

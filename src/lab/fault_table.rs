@@ -47,7 +47,7 @@ fn english(fault: FaultKind) -> [&'static str; 4] {
         FaultKind::Start => ["starts a stopped node", "rejoin", "", ""],
         FaultKind::Restart => ["stop, then start", "rejoin", "start, if the node is down", ""],
         FaultKind::Recreate => [
-            "replaces the container (docker compose down and up)",
+            "replaces the container (on all: docker compose down and up)",
             "the data is in a named volume or a mounted folder",
             "start, if the node is down",
             "containers that labrun has created",
@@ -107,7 +107,7 @@ fn russian(fault: FaultKind) -> [&'static str; 4] {
         FaultKind::Start => ["запускает остановленный узел", "возвращение в кластер", "", ""],
         FaultKind::Restart => ["stop, затем start", "возвращение в кластер", "start, если узел не работает", ""],
         FaultKind::Recreate => [
-            "заменяет контейнер (docker compose down и up)",
+            "заменяет контейнер (для all: docker compose down и up)",
             "данные лежат в именованном томе или в подключённой папке",
             "start, если узел не работает",
             "контейнеры, которые создал labrun",

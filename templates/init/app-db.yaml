@@ -35,10 +35,10 @@ parts:
     title: The note outlives the containers
     needs: [notes]
     steps:
-      - fault: {do: recreate, on: db}
+      - fault: {do: recreate, on: all}          # docker compose down, then up
+        hint: Each service must also work when the database already has its data
       - {sql: {on: db, run: SELECT 1}, within: 60s}
-      - fault: {do: recreate, on: app}
       - http: {on: app, path: /notes}
         within: 20s
         expect: [run.random in body | string]
-        hint: Is the database's folder in a named volume?
+        hint: The note must be there after down and up. Keep the database's folder in a named volume, and do not drop the table at each start

@@ -161,6 +161,10 @@ pub trait Backend: Send + Sync {
     async fn recreate(&self, node: &str) -> Result<(), DeployError> {
         Err(no_container(node))
     }
+    /// Replaces all containers, like `docker compose down` and `up`. Returns why `up` would fail, if it would.
+    async fn down_and_up(&self) -> Result<Option<Text>, DeployError> {
+        Err(no_container("all"))
+    }
     /// What the engine says about a node's container.
     async fn container_facts(&self, node: &str) -> Result<containers::ContainerFacts, DeployError> {
         Err(no_container(node))

@@ -162,10 +162,15 @@ impl Deployment {
         }
     }
 
-    /// In the copy of a graded project, the files that were copied into a node instead of being mounted.
-    pub(crate) fn copied_files(&self, node: &str) -> Option<Vec<&str>> {
+    /// The folder of an attached project, if it is on this machine.
+    pub fn text_files(&self) -> Option<labrun_compose::project::TextFiles<'_>> {
         let crate::Placement::Attached(placement) = &self.placement else { return None };
-        let service = self.planned(node).and_then(|plan| plan.compose_service.as_deref()).unwrap_or(node);
+        Some(labrun_compose::project::TextFiles { root: placement.folder.as_deref()?, output: self.dir.parent()? })
+    }
+
+    /// In the copy of a graded project, the files that were copied into a service instead of being mounted.
+    pub(crate) fn copied_files(&self, service: &str) -> Option<Vec<&str>> {
+        let crate::Placement::Attached(placement) = &self.placement else { return None };
         Some(placement.copy.as_ref()?.iter().filter(|(of, _)| of == service).map(|(_, path)| path.as_str()).collect())
     }
 

@@ -26,7 +26,7 @@ pub enum FaultKind {
     Start,
     /// Stop, then start.
     Restart,
-    /// Replace the node's container, like `docker compose down` and `up`. Only named volumes and mounted files stay.
+    /// Replace the node's container. Only named volumes and mounted files stay. On `all`, it is `docker compose down` and `up`.
     Recreate,
     /// Send SIGKILL to the postmaster. The agent keeps running.
     Crash,
@@ -122,8 +122,8 @@ pub struct FaultStep {
     /// The fault.
     #[serde(rename = "do")]
     pub kind: FaultKind,
-    /// A node, or a role that is resolved when the fault is injected. `dcs` means every ZooKeeper server. `heal` also
-    /// accepts `all`. `all@CLUSTER` means every PostgreSQL node of a cluster. `host:NAME` and `zone:NAME` mean all nodes
+    /// A node, or a role that is resolved when the fault is injected. `dcs` means every ZooKeeper server. `heal` and
+    /// `recreate` also accept `all`. `all@CLUSTER` means every PostgreSQL node of a cluster. `host:NAME` and `zone:NAME` mean all nodes
     /// there; the name can also be that of a node or a role, as in `host:leader`. A list means all of its targets.
     #[serde(deserialize_with = "joined")]
     #[schemars(with = "Targets")]
@@ -163,6 +163,11 @@ impl FaultStep {
     /// A fault without options.
     pub fn on_nodes(kind: FaultKind, nodes: &[String]) -> FaultStep {
         FaultStep { kind, on: nodes.join(", "), to: None, one_way: false, delay: None, loss: None }
+    }
+
+    /// Whether it replaces all containers of the project, also those that are no nodes.
+    pub fn is_down_and_up(&self) -> bool {
+        self.kind == FaultKind::Recreate && FaultStep::each_target(&self.on).contains(&ALL)
     }
 
     /// The single targets in `on`. A template stays whole.
@@ -250,8 +255,14 @@ impl Action for FaultStep {
                 text!("задержка не может быть больше {LONGEST_DELAY_S} с", "the maximum delay is {LONGEST_DELAY_S} s"),
             ));
         }
-        if FaultStep::each_target(on).contains(&ALL) && *kind != FaultKind::Heal {
-            wrong.push(("on", text!("`{ALL}` можно указать только для `heal`", "only `heal` supports `{ALL}`")));
+        if FaultStep::each_target(on).contains(&ALL) && *kind != FaultKind::Heal && !self.is_down_and_up() {
+            wrong.push((
+                "on",
+                text!(
+                    "`{ALL}` можно указать только для `heal` и `recreate`",
+                    "only `heal` and `recreate` support `{ALL}`"
+                ),
+            ));
         }
         if to.as_ref() == Some(on) {
             wrong.push(("to", text!("в `on` и `to` указан один и тот же узел", "`on` and `to` are the same node")));

@@ -21,6 +21,13 @@ pub struct Active {
 
 impl Writer<'_> {
     pub(super) fn fault_step(&mut self, step: &FaultStep, done: &Done<'_>) -> Option<()> {
+        if step.is_down_and_up() {
+            self.roles.may_have_changed();
+            // `down` cannot remove the network while the client is in it.
+            self.script.run("docker compose rm --stop --force --volumes".to_owned());
+            self.script.run("docker compose up -d".to_owned());
+            return Some(());
+        }
         let value = &done.fact.value;
         let nodes = Some(texts(&value["nodes"])).filter(|nodes| !nodes.is_empty());
         let nodes = nodes.or_else(|| Some(vec![done.fact.node.clone()?]))?;

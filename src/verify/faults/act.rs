@@ -33,6 +33,13 @@ pub async fn inject(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Re
     }
 }
 
+/// Replaces all containers. Not every node runs afterwards, because jobs end.
+pub async fn down_and_up(others: &[Entry], world: &dyn World) -> Result<(), Failed> {
+    let failure = world.down_and_up().await?;
+    keep_shape(others, world).await?;
+    failure.map_or(Ok(()), |why| Err(Failed::NotSeen(why)))
+}
+
 /// A started node can have a new network, in which the active network faults must be injected again.
 async fn keep_shape(others: &[Entry], world: &dyn World) -> Result<(), Failed> {
     match others.iter().any(|entry| entry.spec.kind.is_of_network()) {

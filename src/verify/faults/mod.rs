@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use self::act::Failed;
 use self::journal::{Entry, FaultSpec, Journal, State};
 use super::steps::target::Target;
-use super::steps::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet};
+use super::steps::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet};
 use super::workload::Workloads;
 use super::world::World;
 use labrun_deploy::NodeStatus;
@@ -89,7 +89,13 @@ impl Faults {
         if let Some(why) = futile::why(&spec, &others, &self.injected(), env.world).await {
             let observation = shown::left_out(&spec, &target, &why, at_us);
             let unmet = Some(Unmet { is_undefined: true, ..why.into() });
-            return Ok(ActionResult { answer: None, caveat: Some(Caveat::NoEffect), observation, unmet });
+            return Ok(ActionResult {
+                reply: Reply::Answer,
+                answer: None,
+                caveat: Some(Caveat::NoEffect),
+                observation,
+                unmet,
+            });
         }
         let is_running = |status: &NodeStatus| matches!(status, NodeStatus::Running { .. });
         let was_running = step.kind == FaultKind::Start && futile::all_have(&spec, is_running, env.world).await;
@@ -99,7 +105,11 @@ impl Faults {
                 "the fault was not injected, because it could not be recorded in the journal: {error}"
             ))
         })?;
-        let done = act::inject(fault.spec(), &others, env.world).await;
+        let done = if step.is_down_and_up() {
+            act::down_and_up(&others, env.world).await
+        } else {
+            act::inject(fault.spec(), &others, env.world).await
+        };
         self.settle(&fault).map_err(|error| Trouble::Infra(text!("{words}: {error}")))?;
         let unmet = match done {
             Ok(()) => None,
@@ -115,7 +125,7 @@ impl Faults {
             took_ms,
             unmet.as_ref().map(Text::en).or(was_running.then_some("it was already running")),
         );
-        Ok(ActionResult { answer: None, caveat: None, observation, unmet: unmet.map(Into::into) })
+        Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: unmet.map(Into::into) })
     }
 
     /// Undoes all active faults that affect one of the nodes.
@@ -149,7 +159,7 @@ impl Faults {
         }
         let took_ms = (env.recorder.now_us() - at_us) / 1000;
         let observation = shown::healed(spec, &target, &undone, at_us, took_ms);
-        Ok(ActionResult { answer: None, caveat: None, observation, unmet: None })
+        Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
     }
 
     fn plan(&self, spec: FaultSpec, target: Target, env: &StepEnv<'_>) -> io::Result<Injected> {

@@ -197,6 +197,10 @@ impl World for Live<'_> {
         self.backend.start(node).await
     }
 
+    async fn down_and_up(&self) -> Result<Option<Text>, DeployError> {
+        self.backend.down_and_up().await
+    }
+
     async fn recreate(&self, node: &str) -> Result<(), DeployError> {
         self.backend.recreate(node).await
     }
@@ -322,6 +326,10 @@ impl Session for Sql {
         give_up: GiveUp<'_>,
     ) -> Result<Result<SqlOutput, SqlError>, GivenUp> {
         Sql::run_until(self, statements, room, give_up).await
+    }
+
+    fn offer_copy_data(&self, data: Option<&str>) {
+        Sql::offer_copy_data(self, data);
     }
 
     fn remarks(&self) -> Remarks {

@@ -46,6 +46,8 @@ pub trait Session: Send + Sync {
             answer = self.run_within(statements, room) => Ok(answer),
         }
     }
+    /// Sets the data for the next `COPY … FROM STDIN`.
+    fn offer_copy_data(&self, _data: Option<&str>) {}
     /// What the server has said about the last statements so far.
     fn remarks(&self) -> Remarks {
         Remarks::default()
@@ -124,6 +126,10 @@ pub trait World: Send + Sync {
     /// Replaces a node's container.
     async fn recreate(&self, node: &str) -> Result<(), DeployError> {
         Err(labrun_deploy::no_container(node))
+    }
+    /// Replaces all containers, like `docker compose down` and `up`. Returns why `up` would fail, if it would.
+    async fn down_and_up(&self) -> Result<Option<Text>, DeployError> {
+        Err(labrun_deploy::no_container("all"))
     }
     /// What the engine says about a node's container.
     async fn container_facts(&self, node: &str) -> Result<labrun_deploy::ContainerFacts, DeployError> {

@@ -14,8 +14,10 @@ mod lifecycle;
 pub mod names;
 pub mod portable;
 mod processes;
+mod recreate;
 pub mod remains;
 mod routes;
+pub mod start_order;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -43,6 +45,7 @@ use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::text;
 use labrun_topology::{ConfigFile, Service};
 pub use lifecycle::{base_images, lost, remove_lost, remove_visitors};
+pub use recreate::{LISTEN_LIMIT, START_LIMIT};
 
 /// The containers of a deployment.
 #[derive(Debug)]
@@ -134,22 +137,11 @@ impl Backend for Containers {
     }
 
     async fn recreate(&self, node: &str) -> Result<(), DeployError> {
-        if let Some(why) = self.lacks(FaultKind::Recreate) {
-            return Err(DeployError::process(
-                text!("заменить контейнер {node}", "replace the container of {node}"),
-                why,
-            ));
-        }
-        self.stop(node).await?;
-        let (engine, name) = (self.engine().await?, name(self.deployment.known(node)?)?);
-        match self.deployment.copied_files(node) {
-            Some(kept) => engine.recreate(name, &kept).await?,
-            None => {
-                create::remove(engine, name).await?;
-                lifecycle::create_all(self, &client::Quiet).await?;
-            }
-        }
-        self.start(node).await
+        recreate::one(self, node).await
+    }
+
+    async fn down_and_up(&self) -> Result<Option<Text>, DeployError> {
+        recreate::all(self).await
     }
 
     async fn container_facts(&self, node: &str) -> Result<ContainerFacts, DeployError> {

@@ -13,3 +13,7 @@ parts:
       - fault: {do: recreate, on: db}
       - {sql: {on: db, run: SELECT n FROM notes}, within: 60s, expect: [first == 7]}
       - {exec: {on: db, argv: [test, -e, /tmp/note]}, expect: [code == 1]}
+      - exec: {on: db, argv: [touch, /tmp/note]}
+      - fault: {do: recreate, on: all}
+      - {sql: {on: db, run: SELECT n FROM notes}, within: 60s, expect: [first == 7]}
+      - {exec: {on: db, argv: [test, -e, /tmp/note]}, expect: [code == 1]}
