@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::limit::{Limit, TRY_LIMIT};
 use super::target::{self, Target};
-use super::{ActionResult, Attempt, Caveat, StepEnv, Trouble, Unmet, bounded};
+use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bounded};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::Text;
@@ -60,6 +60,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     let missing = pattern.filter(|pattern| response.is_some_and(|answer| !pattern.is_match(&answer.body)));
     let missing = missing.map(|pattern| text!("в ответе нет `{pattern}`", "the body does not match `{pattern}`"));
     Ok(ActionResult {
+        reply: reply(response),
         answer: counted,
         caveat,
         unmet: unmet(step.expect_status, asked, &answer).filter(|_| !is_error_expected).or(missing).map(Unmet::from),
@@ -72,6 +73,14 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
             source: Source::Http { method: call.method.clone(), url: call.url(), curl },
         },
     })
+}
+
+/// With 502, 503 and 504, a gateway says that the server behind it has not answered.
+fn reply(response: Option<&Answer>) -> Reply {
+    match response.map(|answer| answer.status) {
+        None | Some(502..=504) => Reply::Silence,
+        Some(_) => Reply::Answer,
+    }
 }
 
 /// Sends the request. A slow server cannot be told from a frozen one behind a load balancer, so a request that only reads is
@@ -112,6 +121,14 @@ pub(crate) async fn prepare(step: &HttpStep, env: &StepEnv<'_>) -> Result<Prepar
         None if is_side => Transport::Detected,
         None => Transport::Plain,
     };
+    // The author of a project has tried it at `localhost`, and frameworks such as Django refuse any other name.
+    let is_in_project = env.world.deployment().planned(&target.node).is_some_and(|it| it.compose_service.is_some());
+    let has_host = headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("host"));
+    if is_in_project && !has_host && request.tls.is_none() {
+        let host = format!("localhost:{}", address.port());
+        curl.extend(["-H".to_owned(), format!("Host: {host}")]);
+        headers.push(("Host".to_owned(), host));
+    }
     let (method, path, shown_path) =
         (request.method.word().to_owned(), request.path_and_query(), shown.path_and_query());
     let call = Call { method, address, path, shown_path, headers, body: request.payload(), transport };
@@ -241,5 +258,11 @@ mod tests {
         assert!(unmet(None, &BTreeSet::new(), &answer(503)).is_some());
         assert_eq!(unmet(None, &BTreeSet::from(["status".to_owned()]), &answer(503)), None);
         assert_eq!(value("b", &answer(200))["body"]["role"], "replica");
+    }
+
+    #[test]
+    fn the_error_of_a_gateway_is_no_answer() {
+        let of = |status| reply(answer(status).as_ref().ok());
+        assert_eq!([of(500), of(502), reply(None)], [Reply::Answer, Reply::Silence, Reply::Silence]);
     }
 }
