@@ -1,13 +1,16 @@
 //! `labrun mutate LAB --project SOLUTION`.
 
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, output};
 use labrun_grade::course::Course;
 use labrun_grade::mark::Outcome;
-use labrun_grade::mutate::{Change, ChangeKind, Effect, Experiment, Findings, SOLUTION, mutate};
+use labrun_grade::mutate::{
+    Change, ChangeKind, Effect, Experiment, Findings, LeftOut, Mutating, Omission, SOLUTION, mutate,
+};
 use labrun_grade::run::Place;
 use labrun_grade::run::admission::Jobs;
 use labrun_grade::{Grading, Options, Partition};
@@ -18,6 +21,8 @@ use labrun_verify::cancellation;
 
 /// The time limit of a run, as in `labrun grade`.
 const LIMIT: Duration = Duration::from_secs(15 * 60);
+/// The most files that are named for one reason. `--json` has all.
+const MOST_NAMED: usize = 20;
 
 /// The options for a project.
 #[derive(Debug, clap::Args)]
@@ -58,7 +63,7 @@ impl Args {
         };
         let (canceller, cancel) = cancellation();
         let listening = cancel_on_request(canceller);
-        let shown = Printer { is_silent: globals.json, lang: locale::lang() };
+        let shown = Printer { is_silent: globals.json, lang: locale::lang(), changes: OnceLock::new() };
         let findings = Box::pin(mutate(&experiment, &options, &course, &shown, &cancel)).await;
         listening.abort();
         let findings = findings?;
@@ -82,10 +87,12 @@ fn described(findings: &Findings, lab: &str, dir: &Path) -> String {
     let with = |effect| Vec::from_iter(findings.changes.iter().filter(|tried| tried.effect == effect));
     let changes =
         |effect| Vec::from_iter(with(effect).iter().map(|it| format!("{} ({})", change(&it.change), it.name)));
-    let conditions = findings.never_false.iter().map(|it| {
-        let place = it.line.map(|line| format!("{lab}:{line}: ")).unwrap_or_default();
-        format!("{place}{}/{}: {}", it.check, it.step, labrun_lab::expr::brief(&it.condition))
-    });
+    let conditions = |is_reached: bool| {
+        Vec::from_iter(findings.never_false.iter().filter(|it| it.is_reached == is_reached).map(|it| {
+            let place = it.line.map(|line| format!("{lab}:{line}: ")).unwrap_or_default();
+            format!("{place}{}/{}: {}", it.check, it.step, labrun_lab::expr::brief(&it.condition))
+        }))
+    };
     let mut text = String::new();
     for (title, lines) in [
         (
@@ -98,11 +105,19 @@ fn described(findings: &Findings, lab: &str, dir: &Path) -> String {
         (localized!("Эти изменения остались без оценки:", "These changes got no mark:"), changes(Effect::Undecided)),
         (
             localized!(
-                "Эти условия ни разу не были ложными, так что их работа не показана:",
-                "These conditions were never false, so they are not shown to work:"
+                "Эти условия остались истинными, хотя их значения менялись. Проверьте, могут ли они быть ложными:",
+                "These conditions stayed true although their values changed. Check that they can be false:"
             ),
-            conditions.collect(),
+            conditions(true),
         ),
+        (
+            localized!(
+                "Эти условия ещё не испытаны: изменения их не затронули. Увеличьте --runs или внесите ошибку вручную:",
+                "These conditions are not tested yet, because no change reached them. Raise --runs, or make the mistake by hand:"
+            ),
+            conditions(false),
+        ),
+        (localized!("Эти файлы не изменяются:", "These files are left out:"), left_out(&findings.left_out)),
     ] {
         if !lines.is_empty() {
             text += &format!("\n{title}\n  {}\n", lines.join("\n  "));
@@ -115,6 +130,37 @@ fn described(findings: &Findings, lab: &str, dir: &Path) -> String {
         "\n{lost} of {all} changes lost points; {shown} of {conditions} conditions were false at least once\n{}\n",
         output::path(&page)
     )
+}
+
+/// A line for each reason.
+fn left_out(all: &[LeftOut]) -> Vec<String> {
+    let name = |one: &LeftOut| match one.up_to_line {
+        Some(line) => localized!("{} до строки {line}", "{} up to line {line}", one.file),
+        None => one.file.clone(),
+    };
+    let mut lines = Vec::new();
+    for (reason, why) in [
+        (
+            Omission::BeforeDownload,
+            localized!("могут повлиять на то, что скачивает сборка", "could change what a build downloads"),
+        ),
+        (
+            Omission::Document,
+            localized!("документы, примеры, ключи и lock-файлы", "documents, examples, keys and lock files"),
+        ),
+        (Omission::NoSmallText, localized!("слишком велики или не в UTF-8", "too large, or not in UTF-8")),
+        (Omission::TooMany, localized!("сверх предела числа файлов", "beyond the limit on files")),
+    ] {
+        let mut names = Vec::from_iter(all.iter().filter(|one| one.reason == reason).map(name));
+        if names.len() > MOST_NAMED {
+            let more = names.split_off(MOST_NAMED).len();
+            names.push(localized!("и ещё {more}", "and {more} more"));
+        }
+        if !names.is_empty() {
+            lines.push(format!("{why}: {}", names.join(", ")));
+        }
+    }
+    lines
 }
 
 fn change(Change { kind, file, line, before, after, .. }: &Change) -> String {
@@ -130,26 +176,52 @@ struct Printer {
     is_silent: bool,
     /// A running verification selects English for everything else.
     lang: Lang,
+    /// With the names of their folders.
+    changes: OnceLock<Vec<(String, Change)>>,
+}
+
+impl Printer {
+    fn say(&self, line: impl FnOnce() -> String) {
+        if !self.is_silent {
+            output::message!("{}", locale::within(self.lang, line));
+        }
+    }
+}
+
+impl Mutating for Printer {
+    fn selecting(&self, possible: usize) {
+        self.say(|| {
+            localized!(
+                "решение получает все баллы; идёт выбор изменений (всего возможно: {possible})",
+                "the solution gets all points; selecting from {possible} possible changes"
+            )
+        });
+    }
+
+    fn selected(&self, changes: &[(String, Change)]) {
+        let count = self.changes.get_or_init(|| changes.to_vec()).len();
+        self.say(|| {
+            localized!(
+                "оцениваются копии, по одному изменению в каждой: {count}",
+                "grading copies with one change each: {count}"
+            )
+        });
+    }
 }
 
 impl Grading for Printer {
     fn place(&self, _: &Place) {}
 
     fn started(&self, name: &str) {
-        if !self.is_silent && name == SOLUTION {
-            output::message!(
-                "{}",
-                locale::within(self.lang, || localized!("проверяется решение", "checking the solution"))
-            );
+        if name == SOLUTION {
+            self.say(|| localized!("проверяется решение", "checking the solution"));
         }
     }
 
     fn finished(&self, outcome: &Outcome, left: usize) {
-        if !self.is_silent && outcome.folder != SOLUTION {
-            let (name, mark) =
-                (&outcome.folder, outcome.points.map_or("—".to_owned(), |it| format!("{}/{}", it.reached, it.of)));
-            let line = || localized!("{name}: {mark} (осталось: {left})", "{name}: {mark} ({left} left)");
-            output::message!("{}", locale::within(self.lang, line));
+        if let Some((_, made)) = self.changes.get().into_iter().flatten().find(|(name, _)| *name == outcome.folder) {
+            let mark = outcome.points.map_or("—".to_owned(), |it| format!("{}/{}", it.reached, it.of));
+            self.say(|| localized!("{mark}  {} (осталось: {left})", "{mark}  {} ({left} left)", change(made)));
         }
     }
 }

@@ -13,7 +13,7 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/projects/homewo
 const QUERY: &str = "SELECT city, sum(amount)\nFROM orders\nWHERE is_paid\nGROUP BY city\nORDER BY 2 DESC;\n";
 
 /// A folder with the lab `lab`.
-fn with_lab(from: &str) -> (Project, PathBuf) {
+pub(super) fn with_lab(from: &str) -> (Project, PathBuf) {
     with_base_images();
     let project = Project::new(None);
     project.labrun(&["init", "lab", "--from", from]).ends(0);
@@ -87,6 +87,28 @@ pub fn two_designs_get_all_points_and_each_flaw_loses_its_part() {
     }
 }
 
+pub fn a_project_is_started_again_and_asked_as_by_its_author() {
+    let (project, root) = with_lab("app-db");
+    replace(&root.join("lab/lab.yaml"), "within: 20s", "within: 3s");
+    let edit =
+        |name: &str, file: &str, old: &str, new: &str| replace(&root.join("all").join(name).join(file), old, new);
+    ["right", "drops", "once"].into_iter().for_each(|name| copy_design("shell", &root.join("all").join(name)));
+    // It starts slowly, answers only as `localhost`, and shares its network with a container that is no node.
+    edit("right", "notes.pl", "my $server", "sleep 8;\nmy $server");
+    edit("right", "notes.pl", "    read $client", "    $head =~ /host: localhost:8080/i or next;\n    read $client");
+    let beside =
+        "  beside: {image: 'postgres:15', command: sleep 999, stop_signal: SIGKILL, network_mode: 'service:app'}";
+    edit("right", "compose.yaml", "\nvolumes:", &format!("\n{beside}\nvolumes:"));
+    edit("drops", "compose.yaml", "CREATE TABLE IF NOT EXISTS", "DROP TABLE IF EXISTS notes; CREATE TABLE");
+    edit("drops", "notes.pl", "my $server", "my $word = 'Plum-4711-tree';\nmy $server");
+    edit("once", "compose.yaml", " IF NOT EXISTS", "");
+    let result = graded(&project, &root);
+    assert_eq!(result("right").0, 6, "{}", result("right").2);
+    assert_eq!(result("drops").1, ["password", "volume"]);
+    let (_, failed, feedback) = result("once");
+    assert!(failed == ["volume"] && feedback.contains("has ended with code 1"), "{feedback}");
+}
+
 /// This project would lose its data in a new container.
 pub fn an_attached_project_keeps_its_containers() {
     let mut project = Project::new(None);
@@ -149,15 +171,15 @@ pub fn a_lab_brings_the_compose_file_for_a_dockerfile() {
     let result = graded(&project, &root);
     assert_eq!(result("whole").0, 6);
     for (name, missing) in [("only-dockerfile", "lacks notes.pl"), ("only-notes-pl", "lacks Dockerfile")] {
-        let (reached, _, feedback) = result(name);
-        assert!(reached == 0 && feedback.contains(missing), "{feedback}");
+        let (_, failed, feedback) = result(name);
+        assert!(failed == ["notes", "image", "volume"] && feedback.contains(missing), "{failed:?} {feedback}");
     }
 }
 
 pub fn mutate_names_conditions_that_cannot_fail_and_continues() {
     let (project, root) = with_lab("sql");
     let planted = ["count >= 0", "'Omsk' not in columns", "rows | length == count"];
-    let last = "['Perm', 50]]\"";
+    let last = "wanted | sort";
     replace(&root.join("lab/lab.yaml"), last, &format!("{last}, \"{}\"", planted.join("\", \"")));
     write(&root.join("solution"), &[("solution.sql", &QUERY.replace("is_paid", "is_paid\nAND id > 0"))]);
     let before = fs::read(root.join("solution/solution.sql")).unwrap();
@@ -167,9 +189,9 @@ pub fn mutate_names_conditions_that_cannot_fail_and_continues() {
             .all()
     };
     let first = mutate(&[]);
-    let (kept, never_false) = first.split_once("These conditions were never false").expect(&first);
+    let (kept, never_false) = first.split_once("These conditions stayed true").expect(&first);
     assert!(kept.contains("solution.sql:4: "), "{first}");
-    assert!(planted.iter().all(|it| never_false.contains(it)) && !never_false.contains("[['Omsk', 70]"), "{first}");
+    assert!(planted.iter().all(|it| never_false.contains(it)) && !never_false.contains("rows == wanted"), "{first}");
     let runs = || {
         fs::read_dir(project.output().join("mutate-lab/marks"))
             .unwrap()
@@ -188,5 +210,6 @@ pub fn mutate_changes_a_project_that_builds_its_image() {
     let (project, root) = with_lab("app-db");
     copy_design("shell", &root.join("solution"));
     let output = project.labrun(&["mutate", "lab", "--project", "solution", "--runs", "2", "--lang", "en"]).all();
+    assert!(output.contains("Dockerfile up to line 1") && output.contains("no change reached them"), "{output}");
     assert!(output.contains("of 2 changes lost points") && !output.contains("Plum"), "{output}");
 }

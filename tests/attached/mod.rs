@@ -13,9 +13,11 @@ mod json;
 mod live;
 mod messages;
 mod mistakes;
+mod outcomes;
 mod own_assignment;
 pub mod project;
 mod services;
+mod sql_files;
 mod variants;
 
 use libtest_mimic::Trial;
@@ -29,7 +31,7 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 42] = [
+const LIVE: [Test; 45] = [
     (
         "homework::mutate_changes_a_project_that_builds_its_image",
         homework::mutate_changes_a_project_that_builds_its_image,
@@ -39,6 +41,7 @@ const LIVE: [Test; 42] = [
         homework::two_designs_get_all_points_and_each_flaw_loses_its_part,
     ),
     ("homework::an_attached_project_keeps_its_containers", homework::an_attached_project_keeps_its_containers),
+    ("homework::an_sql_file_runs_as_with_psql", sql_files::an_sql_file_runs_as_with_psql),
     ("homework::a_class_hands_in_only_a_query", homework::a_class_hands_in_only_a_query),
     (
         "homework::a_lab_brings_the_compose_file_for_a_dockerfile",
@@ -48,6 +51,11 @@ const LIVE: [Test; 42] = [
         "homework::mutate_names_conditions_that_cannot_fail_and_continues",
         homework::mutate_names_conditions_that_cannot_fail_and_continues,
     ),
+    (
+        "homework::a_project_is_started_again_and_asked_as_by_its_author",
+        homework::a_project_is_started_again_and_asked_as_by_its_author,
+    ),
+    ("json::of_changes_of_a_solution", json::of_changes_of_a_solution),
     ("json::of_projects_in_containers", json::of_projects_in_containers),
     (
         "own_assignment::the_commands_of_the_page_print_what_it_quotes",
@@ -140,6 +148,7 @@ const LIVE: [Test; 42] = [
 pub fn trials() -> Vec<Trial> {
     let mut trials = crate::trials("attached", None, TOLD);
     trials.extend(crate::trials("attached", project::missing(), LIVE));
+    trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
     trials.extend(assignments::trials());
     // It prints a table and checks nothing, so it runs only on request.
     trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));

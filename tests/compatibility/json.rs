@@ -108,6 +108,14 @@ fn of_the_live_page() {
 }
 
 #[test]
+fn of_exported_templates() {
+    in_both_languages("templates", |user| {
+        user.run("init mine --from minimal").ends(0);
+        user.pin(&["export template report mine", "export template none mine"]);
+    });
+}
+
+#[test]
 fn of_errors() {
     in_both_languages("errors", |user| {
         fs::write(user.sandbox.dir().join("file"), "").unwrap();

@@ -78,8 +78,33 @@ impl Change {
     }
 }
 
-/// All changes of the project in `dir`. Services can only be changed if it `has_own_services`.
-pub fn of_project(dir: &Path, has_own_services: bool) -> Vec<Change> {
+/// Why a file is not changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Omission {
+    /// A build sees it before its last download.
+    BeforeDownload,
+    /// It is a document, a certificate, a lock file or an example.
+    Document,
+    /// It is too large, or no text in UTF-8.
+    NoSmallText,
+    /// The project has too many files.
+    TooMany,
+}
+
+/// A file that is not changed.
+#[derive(Debug, Clone, Serialize)]
+pub struct LeftOut {
+    /// Its path in the project.
+    pub file: String,
+    /// Why.
+    pub reason: Omission,
+    /// The last line that is left out, if later ones are changed.
+    pub up_to_line: Option<usize>,
+}
+
+/// All changes of the project in `dir`, and what they leave out. Services can only be changed if it `has_own_services`.
+pub fn of_project(dir: &Path, has_own_services: bool) -> (Vec<Change>, Vec<LeftOut>) {
     let project = labrun_compose::read(dir).map(|read| read.project).unwrap_or_default();
     let read = |path: &str| {
         dir.join(path).metadata().ok().filter(|found| found.len() <= LARGEST_FILE)?;
@@ -87,12 +112,31 @@ pub fn of_project(dir: &Path, has_own_services: bool) -> Vec<Change> {
     };
     let (inputs, mut all) = (BuildInputs::of(&project, read), Vec::new());
     let paths = files(dir).into_iter().filter_map(|file| Some(file.strip_prefix(dir).ok()?.to_str()?.to_owned()));
-    for path in paths.filter(|path| !LEFT_ALONE.iter().any(|end| path.ends_with(end))).take(MOST_FILES) {
-        let (text, is_compose) = (read(&path).unwrap_or_default(), project.parts.contains(&path));
-        for (index, line) in text.split_inclusive('\n').enumerate() {
-            if !inputs.contains(&path, index + 1, is_compose) {
-                all.extend(of_line(&path, index + 1, line, inputs.is_dockerfile(&path)));
+    let (mut left_out, mut changed_files) = (Vec::new(), 0);
+    for path in paths {
+        let text = if LEFT_ALONE.iter().any(|end| path.ends_with(end)) {
+            Err(Omission::Document)
+        } else if changed_files >= MOST_FILES {
+            Err(Omission::TooMany)
+        } else {
+            read(&path).ok_or(Omission::NoSmallText)
+        };
+        let text = match text {
+            Ok(text) => text,
+            Err(reason) => {
+                left_out.push(LeftOut { file: path, reason, up_to_line: None });
+                continue;
             }
+        };
+        let (lines, is_compose) = (Vec::from_iter(text.split_inclusive('\n')), project.parts.contains(&path));
+        let kept = (1..=lines.len()).take_while(|number| inputs.contains(&path, *number, is_compose)).count();
+        for (index, line) in lines.iter().enumerate().skip(kept) {
+            all.extend(of_line(&path, index + 1, line, inputs.is_dockerfile(&path)));
+        }
+        changed_files += usize::from(kept < lines.len());
+        if kept > 0 {
+            let up_to_line = (kept < lines.len()).then_some(kept);
+            left_out.push(LeftOut { file: path, reason: Omission::BeforeDownload, up_to_line });
         }
     }
     let has_override = OVERRIDE_NAMES.iter().any(|name| dir.join(name).exists());
@@ -100,7 +144,7 @@ pub fn of_project(dir: &Path, has_own_services: bool) -> Vec<Change> {
         let own = project.services.iter().filter(|service| Some(&service.at.file) == project.compose.as_ref());
         all.extend(own.map(|service| idle(service, &project)));
     }
-    all
+    (all, left_out)
 }
 
 fn of_line(file: &str, number: usize, line: &str, is_dockerfile: bool) -> Vec<Change> {
@@ -137,9 +181,7 @@ fn of_line(file: &str, number: usize, line: &str, is_dockerfile: bool) -> Vec<Ch
 
 /// The service ends at once if another one waits for that. Otherwise it sleeps, and counts as healthy.
 fn idle(service: &Service, project: &Project) -> Change {
-    let mut needs =
-        project.services.iter().flat_map(|other| &other.depends_on).filter(|need| need.service == service.name);
-    let is_job = needs.any(|need| need.condition.as_deref() == Some("service_completed_successfully"));
+    let is_job = project.awaits_end_of(&service.name);
     let settings = json!({
         "entrypoint": ["sleep"], "command": [if is_job { "0" } else { "86400" }], "stop_signal": "SIGKILL",
         "healthcheck": {"test": ["CMD", "true"], "interval": "1s"},
@@ -193,7 +235,7 @@ mod tests {
     #[test]
     fn a_change_affects_one_line_and_shows_no_password() {
         let dir = project();
-        let all = of_project(dir.path(), true);
+        let (all, _) = of_project(dir.path(), true);
         let of = |file: &str| {
             Vec::from_iter(all.iter().filter(|it| it.file == file).map(|it| (it.line, it.after.as_deref())))
         };
@@ -209,10 +251,21 @@ mod tests {
 
     #[test]
     fn the_seed_gives_the_order_and_each_line_has_its_turn() {
-        let all = of_project(project().path(), false);
+        let (all, _) = of_project(project().path(), false);
         let order = |seed| in_order(all.clone(), seed);
         assert!(order(1) == order(1) && order(1) != order(2));
         let lines = std::collections::BTreeSet::from_iter(order(1).into_iter().take(5).map(|it| (it.file, it.line)));
         assert_eq!(lines.len(), 5);
+    }
+
+    #[test]
+    fn what_is_left_out_is_listed_with_its_reason() {
+        let dir = project();
+        fs::write(dir.path().join("Dockerfile"), "FROM python\ncopy . .\nRUN pip \\\n install .\nUSER web\n").unwrap();
+        let (_, left_out) = of_project(dir.path(), true);
+        let of = |file: &str| left_out.iter().find(|it| it.file == file).map(|it| (it.reason, it.up_to_line));
+        assert_eq!(of("Dockerfile"), Some((Omission::BeforeDownload, Some(4))));
+        assert_eq!(of("a.conf"), Some((Omission::BeforeDownload, None)));
+        assert_eq!((of("README.md"), of("compose.yaml")), (Some((Omission::Document, None)), None));
     }
 }

@@ -23,7 +23,7 @@ use crate::run::containers::Containers;
 use crate::store::Folder;
 use crate::{GradeError, Grading, Options, grade};
 
-pub use changes::{Change, ChangeKind};
+pub use changes::{Change, ChangeKind, LeftOut, Omission};
 pub use conditions::Condition;
 
 /// The name of the unchanged copy.
@@ -88,8 +88,20 @@ pub struct Findings {
     pub never_false: Vec<Condition>,
     /// The number of all conditions.
     pub conditions: usize,
+    /// The number of changes from which these were selected. Compose would reject some of them.
+    pub possible_changes: usize,
+    /// The files that are not changed.
+    pub left_out: Vec<LeftOut>,
     /// Whether the user interrupted it.
     pub is_interrupted: bool,
+}
+
+/// Shows the progress of an experiment.
+pub trait Mutating: Grading {
+    /// The solution has got all points, and changes are selected from this many.
+    fn selecting(&self, possible: usize);
+    /// These changes are graded next, each under the name of its folder.
+    fn selected(&self, changes: &[(String, Change)]);
 }
 
 /// Grades the solution, and then the changed copies. The folders in `options` are replaced by those of the experiment.
@@ -97,7 +109,7 @@ pub async fn mutate(
     experiment: &Experiment,
     options: &Options,
     course: &Course,
-    shown: &dyn Grading,
+    shown: &impl Mutating,
     cancel: &Cancel,
 ) -> Result<Findings, GradeError> {
     let containers = Containers::find("").await.map_err(CheckError::NoContainers)?;
@@ -128,7 +140,11 @@ pub async fn mutate(
     let project = original.join(solution.project.as_deref().unwrap_or_default());
     let workshop =
         Workshop { containers, supplied: course.supplied(), original, project, scratch: dir.join("scratch") };
-    let changes = workshop.write_copies(experiment, &copies, cancel).await?;
+    let (possible, left_out) = workshop.possible_changes()?;
+    let possible_changes = possible.len();
+    shown.selecting(possible_changes);
+    let changes = workshop.write_copies(possible, experiment, &copies, cancel).await?;
+    shown.selected(&changes);
     let report = Box::pin(grade(&options, Some(course), shown, cancel)).await?;
     let (mut tried, total) = (Vec::new(), conditions.len());
     for (name, change) in changes {
@@ -140,12 +156,19 @@ pub async fn mutate(
             Some(_) => Effect::Undecided,
         };
         if let Some(run) = outcome.and_then(run_of).filter(|_| change.kind != ChangeKind::Idle) {
-            conditions::remove_violated(&mut conditions, &run);
+            conditions::add_run(&mut conditions, &run);
         }
         tried.push(Tried { name, change, effect, points: outcome.and_then(|outcome| outcome.points) });
     }
     tried.sort_by_key(|one| (one.change.file.clone(), one.change.line));
-    Ok(Findings { changes: tried, never_false: conditions, conditions: total, is_interrupted: report.is_interrupted })
+    Ok(Findings {
+        changes: tried,
+        never_false: conditions,
+        conditions: total,
+        possible_changes,
+        left_out,
+        is_interrupted: report.is_interrupted,
+    })
 }
 
 /// Answers to questions do not count: a solution needs none.
@@ -172,18 +195,28 @@ struct Workshop {
 }
 
 impl Workshop {
+    /// The changes of the files that a student hands in, and those of the files that are left out.
+    fn possible_changes(&self) -> Result<(Vec<Change>, Vec<LeftOut>), CheckError> {
+        let is_students = |path: &str| {
+            self.supplied.as_ref().is_none_or(|supplied| supplied.is_handed_in(path))
+                && self.project.join(path).is_file()
+        };
+        let (mut all, mut left_out) = changes::of_project(&self.whole(&self.project)?, self.supplied.is_none());
+        all.retain(|change| is_students(&change.file));
+        left_out.retain(|one| is_students(&one.file));
+        Ok((all, left_out))
+    }
+
     /// Writes a copy for each selected change that Compose accepts with the same images.
     async fn write_copies(
         &self,
+        all: Vec<Change>,
         experiment: &Experiment,
         copies: &Path,
         cancel: &Cancel,
     ) -> Result<Vec<(String, Change)>, GradeError> {
         let whole = self.whole(&self.project)?;
         let images = self.containers.image_sources(&whole).await.unwrap_or_default();
-        let is_students = |path: &str| self.supplied.as_ref().is_none_or(|supplied| supplied.is_handed_in(path));
-        let mut all = changes::of_project(&whole, self.supplied.is_none());
-        all.retain(|change| is_students(&change.file) && self.project.join(&change.file).is_file());
         let mut written = Vec::new();
         for change in changes::in_order(all, experiment.seed) {
             if written.len() >= experiment.runs || cancel.is_cancelled() {
