@@ -154,10 +154,10 @@ pub fn failed_line(output: &[String], last_step: Option<usize>, dockerfile: &str
     if let Some(marked) = output.iter().find_map(|line| line.split_once("| >>>")?.0.trim().parse().ok()) {
         return Some(marked);
     }
-    let lines =
-        dockerfile.lines().map(str::trim).zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-    let mut continues = false;
-    let mut starts = lines.filter(|(line, _)| !std::mem::replace(&mut continues, line.ends_with('\\')));
+    let mut starts = labrun_lab::dockerfile::instructions(dockerfile).into_iter().filter_map(|instruction| {
+        let number = dockerfile.get(..instruction.first_line.start)?.matches('\n').count() + 1;
+        Some((dockerfile.get(instruction.first_line)?.trim(), number))
+    });
     if let Some((_, quoted)) = output.iter().rev().find_map(|line| line.strip_prefix(" > [")?.split_once("] ")) {
         let mut matching = starts.filter(|(line, _)| quoted.starts_with(line.trim_end_matches(['\\', ' '])));
         return Some(matching.next()?.1).filter(|_| matching.next().is_none());
