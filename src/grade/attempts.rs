@@ -17,9 +17,10 @@ use crate::first_leader::{chance_reason, lucky_pass_reason};
 use crate::intake::project::Chosen;
 use crate::mark::{Attempt, Mistake, Outcome, Points};
 use crate::run::admission::Admission;
+use crate::run::assess::{Doubt, Explains, assess};
 use crate::run::decide::{Decision, Ending, Load, Observed, Prediction, decide};
 use crate::run::evidence::Sources;
-use crate::run::outline::{ending, first_reason, passed_steps, sign};
+use crate::run::outline::{checked, ending, first_reason, passed_steps, sign};
 use crate::run::{MOST_ORDERS, Place, Ran, Subject, attempt};
 use crate::start_mistakes::{
     can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation, withdraw_disproved,
@@ -150,7 +151,7 @@ impl Running<'_> {
                 Ran::Interrupted => return None,
                 ran => ran,
             };
-            let load = match permit.busy_percent().is_some_and(|percent| percent > OVERLOADED) {
+            let load = match permit.was_crowded() || permit.busy_percent().is_some_and(|percent| percent > OVERLOADED) {
                 false => Load::Normal,
                 true if permit.was_alone() => Load::Overloaded,
                 true => Load::OverloadedByClusters,
@@ -175,15 +176,16 @@ impl Running<'_> {
         let cause = ran.diagnosis().map_or(Origin::Unknown, |found| found.origin);
         let run = ran.run();
         let chance = run.and_then(|run| chance_reason(run, errors)).filter(|_| !is_uncorrected);
+        let assessment = assess(&checked(ran), &[]);
         let (ending, verdict, reason) = match ran {
             Ran::Run { run, .. } if chance.is_some() => (Ending::Undecided, run.verdict, chance),
-            Ran::Run { run, .. } => (ending(run, self.course.work), run.verdict, first_reason(run)),
+            Ran::Run { run, .. } => (ending(ran, &assessment, self.course.work), run.verdict, first_reason(run)),
             Ran::Broken { diagnosis, .. } => (Ending::NothingWorks, Verdict::Fail, Some(diagnosis.brief())),
             Ran::Failed(why) | Ran::Unsuitable(why) => (Ending::Undecided, Verdict::InfraError, Some(why.clone())),
             Ran::Unmapped { why, .. } => (Ending::Undecided, Verdict::Inconclusive, Some(why.clone())),
             Ran::Interrupted => (Ending::Undecided, Verdict::Inconclusive, None),
         };
-        let predicts = |error: &&Mistake| match (run, ending) {
+        let predicts = |error: &&Mistake| match (run.filter(|_| ran.start_failure().is_none()), ending) {
             (None, _) if cause == Origin::Build => can_prevent_build(error),
             (None, _) => can_prevent_start(error),
             (Some(_), Ending::NothingWorks) => can_prevent_replication(error),
@@ -195,7 +197,8 @@ impl Running<'_> {
             false => Prediction::None,
         };
         let points = run.map_or(self.course.nothing(), |run| Points { reached: run.points.0, of: run.points.1 });
-        let (sign, passed_steps) = (sign(ran, prediction == Prediction::Error), run.map_or(0, passed_steps));
+        let (sign, passed_steps) =
+            (sign(ran, assessment.proof, prediction == Prediction::Error), run.map_or(0, passed_steps));
         let observed = Observed { ending, points, cause, sign, passed_steps, prediction, load };
         let overloaded = text!("компьютер был перегружен", "the machine was overloaded");
         let attempt = Attempt {
@@ -215,19 +218,18 @@ impl Running<'_> {
 
     /// The result of these attempts.
     fn conclude(&self, mut outcome: Outcome, Attempts { last, decision, described }: Attempts) -> Outcome {
-        outcome.diagnosis = match last.run() {
-            Some(run) => labrun_report::for_students(run).diagnosis().cloned(),
-            None => last.diagnosis().cloned(),
-        };
+        let of_check = || labrun_report::for_students(last.run()?).diagnosis().cloned();
+        outcome.diagnosis = last.start_failure().cloned().or_else(of_check);
+        let checks = checked(&last);
         let reason = described.iter().rev().find_map(|attempt| attempt.reason.clone());
         let reason =
             reason.unwrap_or_else(|| text!("результаты запусков различаются", "the runs have different results"));
         let points = Vec::from_iter(described.iter().filter_map(|attempt| attempt.points));
         outcome.notes.extend(last.run().and_then(mapping_note));
         let (mut outcome, caveats) = match last {
-            Ran::Run { run, notes, caveats, .. } => {
+            Ran::Run { run, notes, mut caveats, .. } => {
                 outcome.details.extend(notes);
-                (self.with_run(outcome, &run, caveats.has_all_started), caveats)
+                (self.with_run(outcome, &run, caveats.has_all_started, &mut caveats.doubts), caveats)
             }
             Ran::Broken { caveats, .. } if decision != Decision::Person => {
                 (outcome.graded(self.course.nothing()), caveats)
@@ -240,8 +242,14 @@ impl Running<'_> {
             Ran::Unsuitable(why) => return outcome.open(why),
             _ => return outcome.open(reason),
         };
-        outcome.notes.extend_from_slice(&caveats.choices);
-        outcome.attention.extend(caveats.choices.into_iter().chain(caveats.doubts));
+        outcome.notes.extend(caveats.notes);
+        for doubt in assess(&checks, &caveats.doubts).doubts {
+            // The student can remove it with a label.
+            if matches!(doubt.explains, Explains::Choice(_)) {
+                outcome.notes.push(doubt.text.clone());
+            }
+            outcome.attention.push(doubt.text.clone());
+        }
         if decision == Decision::Person {
             outcome.provisional =
                 outcome.points.map(|points| Points { reached: points.reached, ..self.course.nothing() });
@@ -270,7 +278,7 @@ impl Running<'_> {
         outcome
     }
 
-    fn with_run(&self, outcome: Outcome, run: &Run, has_all_started: bool) -> Outcome {
+    fn with_run(&self, outcome: Outcome, run: &Run, has_all_started: bool, doubts: &mut Vec<Doubt>) -> Outcome {
         let mut outcome = outcome.of_run(run);
         model_answers::add(&mut outcome, run, self.course);
         if self.course.work == Work::Project {
@@ -285,8 +293,9 @@ impl Running<'_> {
                     error.code
                 )
             });
-            let doubts = [hidden, doubt_reason(run, &errors), lucky_pass_reason(run, &errors)];
-            outcome.attention.extend(doubts.into_iter().flatten());
+            let of_pass = hidden.into_iter().chain(lucky_pass_reason(run, &errors));
+            doubts.extend(of_pass.map(|text| Explains::Pass.because(text)));
+            doubts.extend(doubt_reason(run, &errors).map(|text| Explains::Answers.because(text)));
             outcome.notes.extend(asynchronous_note(run));
         }
         outcome

@@ -135,10 +135,38 @@ impl Course {
     }
 
     /// The files of the submission that steps run.
-    pub fn sql_files(&self) -> impl Iterator<Item = &str> {
+    pub fn sql_files(&self) -> std::collections::BTreeSet<String> {
         let checks = self.graded.lab.parts.iter().flat_map(|part| &part.checks);
-        let steps = checks.flat_map(|check| check.check.steps.iter().chain(&check.check.finally));
-        steps.filter_map(|step| if let StepAction::Sql(sql) = &step.action { sql.file.as_deref() } else { None })
+        let files = checks.flat_map(|check| {
+            let steps = check.check.steps.iter().chain(&check.check.finally);
+            steps.filter_map(|step| if let StepAction::Sql(sql) = &step.action { sql.file_in(check) } else { None })
+        });
+        files.collect()
+    }
+
+    /// Whether students hand in only SQL files, or folders, which steps run without any fault.
+    pub fn is_sql_homework(&self) -> bool {
+        let checks = || self.graded.lab.parts.iter().flat_map(|part| &part.checks);
+        let actions = || checks().flat_map(|check| &check.check.steps).map(|step| &step.action);
+        let is_sql = |path: &String| path.to_lowercase().ends_with(".sql") || !path.contains('.');
+        self.visible.lab.file.submission.as_ref().is_some_and(|submission| submission.files.iter().all(is_sql))
+            && actions().any(|action| matches!(action, StepAction::Sql(sql) if sql.file.is_some()))
+            && actions().all(|action| matches!(action, StepAction::Sql(_) | StepAction::Exec(_)))
+    }
+
+    /// Whether a check can give points for the project's files, even if no node runs.
+    pub fn has_file_checks(&self) -> bool {
+        let independent = self.graded.lab.parts.iter().filter(|part| part.needs.is_empty());
+        let mut first_steps = independent.flat_map(|part| &part.checks).filter_map(|check| check.check.steps.first());
+        first_steps.any(|step| matches!(step.action, StepAction::Container(_)))
+    }
+
+    /// Whether the lab and all its checks come with labrun, so that a new version can change them.
+    pub fn is_included(&self) -> bool {
+        let is_included = |source: &String| {
+            labrun_lab::library::find(source).is_ok_and(|found| found.file.name.starts_with("builtin:"))
+        };
+        is_included(&self.lab) && self.checks.iter().all(is_included)
     }
 
     fn questions(&self) -> impl Iterator<Item = &Question> {

@@ -76,7 +76,7 @@ pub fn weights_and_imitations_get_final_marks() {
         ("correct", weights([2, 3, 4]), 3, 4, "points"),
         ("wrong", weights([2, 4, 3]), 3, 1, "The weights are wrong"),
         ("itself", imitated.clone(), 3, 1, "HAProxy must not answer by itself"),
-        ("alone", imitated, 0, 1, "there is no node"),
+        ("alone", imitated, 0, 1, "has no container for the node"),
     ];
     write(&root, &[("lab/lab.yaml", WEIGHTS)]);
     for (name, lines, servers, ..) in &projects {

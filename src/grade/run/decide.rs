@@ -33,7 +33,9 @@ pub struct Observed {
 pub enum Ending {
     /// The machine failed, a check could not decide, or the result depends on which node became the first leader.
     Undecided,
-    /// The project did not start, or failed without a single point for its checks.
+    /// labrun cannot run or judge a file, however often it tries.
+    Unsupported,
+    /// The project or one of its services did not start, or it failed without a single point for its checks.
     NothingWorks,
     /// A check failed before any fault.
     Failed,
@@ -50,7 +52,7 @@ pub enum Sign {
     None,
     /// A node did not work, or its answer was still wrong at the time limit.
     Symptom,
-    /// Before any fault, each failed step got a wrong answer at once.
+    /// Each failure is in the files, or is a wrong answer that came at once and before any fault.
     WrongAnswer,
 }
 
@@ -83,7 +85,7 @@ pub enum Decision {
     Run(Queue),
     /// The last attempt gives the mark.
     Mark,
-    /// The last attempt gives no points for the checks, but shows no cause in the project. A person must confirm it.
+    /// The last attempt has not started or gives no points, but shows no cause in the project. A person must confirm it.
     Proposal,
     /// There is no result.
     Person,
@@ -93,7 +95,7 @@ impl Observed {
     /// Whether its points say something about the project.
     pub fn counts(&self) -> bool {
         match (self.ending, self.load) {
-            (Ending::Undecided, _) => false,
+            (Ending::Undecided | Ending::Unsupported, _) => false,
             (Ending::Passed, _) => true,
             _ if self.cause == Origin::Machine && self.prediction != Prediction::GivenMistake => false,
             (_, Load::Normal) => true,
@@ -119,7 +121,7 @@ impl Observed {
         match self.ending {
             Ending::FailedAfterFault => !is_predicted && !self.has_cause(),
             Ending::NothingWorks => self.sign == Sign::Symptom && !self.has_cause(),
-            Ending::Undecided | Ending::Failed | Ending::Passed => false,
+            Ending::Undecided | Ending::Unsupported | Ending::Failed | Ending::Passed => false,
         }
     }
 
@@ -145,7 +147,7 @@ pub fn decide(attempts: &[Observed]) -> Decision {
             Decision::Proposal
         }
         true => Decision::Mark,
-        false if attempts.len() >= MOST => Decision::Person,
+        false if attempts.len() >= MOST || last.ending == Ending::Unsupported => Decision::Person,
         false if earlier.is_empty() && last.counts() => Decision::Run(Queue::Repeated),
         // Other clusters may be the reason: by their load, or because they use the subnet that this one asks for.
         false => Decision::Run(Queue::Exclusive),
@@ -168,6 +170,7 @@ mod tests {
         let (none, error, given) = (Prediction::None, Prediction::Error, Prediction::GivenMistake);
         for (ending, cause, prediction, load, expected) in [
             (Passed, Unknown, none, OverloadedByClusters, Mark),
+            (Unsupported, Unknown, none, Normal, Person),
             (Undecided, Node, error, Normal, ALONE),
             (NothingWorks, Node, none, Normal, Mark),
             (NothingWorks, Node, none, OverloadedByClusters, Mark),

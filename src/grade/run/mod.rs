@@ -1,6 +1,7 @@
 //! Runs the checks on the cluster of a submission, on the local backend or in isolated containers.
 
 pub mod admission;
+pub mod assess;
 mod busy;
 mod commands;
 pub mod containers;
@@ -91,9 +92,11 @@ pub const MOST_ORDERS: usize = 6;
 #[derive(Debug, Default)]
 pub struct Caveats {
     /// Why the project itself may behave differently.
-    pub doubts: Vec<Text>,
-    /// The doubts that the author can remove with a label.
-    pub choices: Vec<Text>,
+    pub doubts: Vec<assess::Doubt>,
+    /// Why a service has not started, if the checks ran nevertheless.
+    pub start_failure: Option<Box<Diagnosis>>,
+    /// What helps the student to understand a failure.
+    pub notes: Vec<Text>,
     /// The number of orders of equal containers, if a check has failed.
     pub orders: usize,
     /// Whether a container has lacked a permission for a mounted file.
@@ -156,7 +159,16 @@ impl Ran {
 
     /// The diagnosis of its first failure.
     pub fn diagnosis(&self) -> Option<&Diagnosis> {
-        if let Ran::Broken { diagnosis, .. } = self { Some(diagnosis) } else { self.run()?.diagnosis() }
+        self.start_failure().or_else(|| self.run()?.diagnosis())
+    }
+
+    /// Why the project, or one of its services, has not started.
+    pub fn start_failure(&self) -> Option<&Diagnosis> {
+        if let Ran::Broken { diagnosis, .. } = self {
+            Some(diagnosis)
+        } else {
+            self.caveats()?.start_failure.as_deref()
+        }
     }
 
     fn needs_logs(&self) -> bool {

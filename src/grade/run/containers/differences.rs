@@ -69,8 +69,12 @@ impl Differences {
             "in the copy, the external network is empty and has other addresses"
         );
         // Compose itself fails if a fixed address is outside the network.
+        let is_about_address = |found: &Diagnosis| {
+            let text = found.error().map(|error| error.lines.join(" ").to_lowercase()).unwrap_or_default();
+            found.node.is_none() && ["address", "subnet"].iter().any(|word| text.contains(word))
+        };
         let is_about_network =
-            diagnosis.is_some_and(|it| it.origin == Origin::Network || (it.node.is_none() && it.error().is_some()));
+            diagnosis.is_some_and(|it| (it.origin == Origin::Network && !it.is_refusal()) || is_about_address(it));
         let of_network = (self.has_external_network && is_about_network).then_some(of_network);
         of_node.or(of_network).or_else(|| self.lacks_buildkit.then(missing_buildkit_note))
     }
@@ -196,6 +200,19 @@ mod tests {
                 "{service}"
             );
         }
+    }
+
+    #[test]
+    fn an_external_network_explains_a_wrong_address_but_no_invalid_file() {
+        let copy = Differences { has_external_network: true, ..Default::default() };
+        let is_in_doubt = |error: &str| {
+            let quotes = vec![labrun_diagnosis::Quote { lines: vec![error.to_owned()], times: 1 }];
+            copy.of_failure(Some(&Diagnosis { quotes, ..Diagnosis::new(Text::default(), Origin::Build) })).is_some()
+        };
+        assert_eq!(
+            ["no configured subnet contains IP address 10.1.0.2", "undefined volume a"].map(is_in_doubt),
+            [true, false]
+        );
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! Why the result of a run in the isolated copy may not be that of the project.
 
-use labrun_attach::{Counterparts, Doubt};
-use labrun_compose::project::Project;
-use labrun_diagnosis::Diagnosis;
-use labrun_lab::model::Text;
+use labrun_attach::{Counterparts, Doubt as MappingDoubt};
+use labrun_compose::project::{Project, Service};
+use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_lab::text;
 use labrun_record::{Run, Verdict};
 
 use crate::run::MOST_ORDERS;
+use crate::run::assess::{Doubt, Explains};
 
 /// Programs that download something.
 const DOWNLOADERS: [&str; 12] =
@@ -15,43 +15,104 @@ const DOWNLOADERS: [&str; 12] =
 
 /// Whether a container may download something when it starts. In the copy, that can fail without any message.
 pub fn may_download(project: &Project) -> bool {
-    let mut commands = project.services.iter().flat_map(|service| service.startup.commands.iter());
-    commands.any(|command| DOWNLOADERS.contains(&command.program()))
+    project.services.iter().any(downloads)
 }
 
-/// The choices of nodes and ports that can have caused a failure, and that the author can decide with a label.
-pub fn of_choices(found: &Counterparts) -> Vec<Text> {
-    let doubts = found.doubts.iter().filter(|doubt| match doubt {
-        Doubt::Choice(_) => true,
-        Doubt::Order(_) => found.orders > MOST_ORDERS,
-        Doubt::NotListening(..) => false,
-    });
-    doubts.map(|doubt| doubt.text().clone()).collect()
+fn downloads(service: &Service) -> bool {
+    service.startup.commands.iter().any(|command| DOWNLOADERS.contains(&command.program()))
 }
 
-/// A service that may only have been slow, because it shows no error.
-pub fn of_slow_service(found: &Counterparts, diagnosis: Option<&Diagnosis>) -> Option<Text> {
+/// A service that may have failed for lack of the Internet. A server's unknown name is more likely a typing error, but a job's
+/// error often names no address.
+pub fn of_isolation(found: &Diagnosis, is_job: bool, project: &Project) -> Option<Doubt> {
+    let service = project.service(found.node.as_ref()?)?;
+    let is_inside = found.is_refusal() || (named_service(found, project).is_some() && !downloads(service));
+    let is_outside = found.may_need_internet() || is_job || downloads(service);
+    (found.origin == Origin::Network && is_outside && !is_inside).then(|| {
+        Explains::Answers.because(text!(
+            "у копии проекта нет выхода в сеть; {}",
+            "the project's copy has no external network; {}",
+            found.brief()
+        ))
+    })
+}
+
+/// The other service whose address is in an error.
+pub fn named_service<'p>(found: &Diagnosis, project: &'p Project) -> Option<&'p Service> {
+    let lines = Vec::from_iter(found.quotes.iter().flat_map(|quote| &quote.lines));
+    project.services.iter().filter(|service| Some(&service.name) != found.node.as_ref()).find(|service| {
+        let name = &service.name;
+        let forms = [
+            format!("\"{name}\""),
+            format!("'{name}'"),
+            format!("//{name}:"),
+            format!("@{name}:"),
+            format!(" to {name}:"),
+        ];
+        forms.iter().any(|form| lines.iter().any(|line| line.contains(form)))
+    })
+}
+
+/// The choices of nodes and ports that can have caused a failure, and a service that may only have been slow, because
+/// `diagnosis` shows no error.
+pub fn of_mapping(found: &Counterparts, diagnosis: Option<&Diagnosis>) -> Vec<Doubt> {
     let has_cause = diagnosis.is_some_and(|found| found.error().is_some() || found.ending.is_some());
-    found.doubts.iter().find(|doubt| matches!(doubt, Doubt::NotListening(..)) && !has_cause).map(|it| it.text().clone())
+    let doubts = found.doubts.iter().filter_map(|doubt| {
+        let explains = match doubt {
+            MappingDoubt::Order(..) if found.orders <= MOST_ORDERS => return None,
+            MappingDoubt::NotListening(..) if has_cause => return None,
+            MappingDoubt::NotListening(..) => Explains::Answers,
+            MappingDoubt::Choice(..) | MappingDoubt::Order(..) => Explains::Choice(doubt.nodes()),
+        };
+        Some(explains.because(doubt.text().clone()))
+    });
+    doubts.collect()
 }
 
 /// A command of the lab that has failed in a PostgreSQL container of the project.
-pub fn of_command(run: &Run) -> Option<Text> {
+pub fn of_command(run: &Run) -> Option<Doubt> {
     let steps = run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps);
     let mut failed = steps.filter(|step| step.action == "exec" && step.verdict == Verdict::Fail);
     let node = failed.find_map(|step| {
         let node = run.facts.iter().find(|fact| step.facts.contains(&fact.id))?.node.as_ref()?;
         run.nodes.iter().find(|it| it.name == *node && it.service.is_plain())
     })?;
-    Some(text!(
+    Some(Explains::AnswersOf(vec![node.name.clone()]).because(text!(
         "команда лабораторной не сработала на {}, но у контейнера проекта могут быть другие пользователь и папки",
         "a command of the lab failed on {}, but the project's container can have another user and other folders",
         node.name
-    ))
+    )))
 }
 
 /// A diagnosis whose node has the project's name.
 pub fn with_service(diagnosis: &Diagnosis, found: &Counterparts) -> Diagnosis {
     let own = found.nodes.iter().find(|it| Some(&it.node) == diagnosis.node.as_ref());
     Diagnosis { node: own.map(|it| &it.service).or(diagnosis.node.as_ref()).cloned(), ..diagnosis.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrun_diagnosis::{Log, Node, Observations, Process};
+    use labrun_topology::ConfigFile;
+
+    use super::*;
+
+    #[test]
+    fn an_error_about_an_own_container_has_nothing_to_do_with_the_internet() {
+        let text = "services:\n  db: {image: a}\n  init: {image: a}\n";
+        let project = Project::read(&[ConfigFile::plain("compose.yaml".to_owned(), text.to_owned())]);
+        for (error, is_job, is_in_doubt) in [
+            ("psql: error: connection to server at \"db\" (10.0.0.2) failed: Connection refused", true, false),
+            ("driver.errors.Error: cannot connect: Connection refused", true, false),
+            ("error: could not translate host name \"db\" to address", true, false),
+            ("error: host not found in upstream \"dbb\"", false, false),
+            ("error: Temporary failure in name resolution", true, true),
+            ("error: could not resolve host: example.org", false, true),
+        ] {
+            let (process, symptom) = (Process::Exited(1), Some(Default::default()));
+            let node = Node { name: "init".into(), process, symptom, log: Log::of(error), ..Node::default() };
+            let found = Observations::default().of_node(&node).unwrap();
+            assert_eq!(of_isolation(&found, is_job, &project).is_some(), is_in_doubt, "{error}");
+        }
+    }
 }

@@ -21,7 +21,9 @@ mod process;
 mod program;
 mod reach;
 mod readiness;
+mod remaining;
 mod replicas;
+mod result;
 mod services;
 mod start;
 mod upload;
@@ -39,7 +41,6 @@ use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
 use labrun_lab::model::Text;
 use labrun_lab::{Loaded, text};
-use labrun_record::{Run, Verdict};
 use labrun_verify::{Cancel, Options};
 
 use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
@@ -51,6 +52,7 @@ use failure::Failure;
 use first_builds::FirstBuilds;
 use program::Program;
 use reach::OwnContainer;
+use result::Seen;
 use services::Services;
 
 pub use upload::is_server_data;
@@ -62,7 +64,7 @@ const REPOSITORY: &str = "labrun-grade";
 /// The compose file that is started, in the folder of the runs.
 pub const COMPOSE_FILE: &str = "containers.json";
 /// How long the checks wait for the settings of the new cluster. Then they use those of the files.
-const CREATION_LIMIT: Duration = Duration::from_secs(45);
+const CREATION_LIMIT: Duration = labrun_deploy::LISTEN_LIMIT;
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the engine may still work on a request of a program that was killed.
 const PENDING_REQUESTS: Duration = Duration::from_secs(2);
@@ -164,7 +166,7 @@ impl Containers {
         };
         let mut services = Services::new(self.engine.project(subject.name), &project);
         let mut differences = Differences { has_external_network, ..Differences::default() };
-        let mut caveats = Caveats { may_download: doubts::may_download(&project), ..Caveats::default() };
+        services.has_file_checks = course.has_file_checks();
         let started = async {
             self.start(subject, course, &project, &mut services, &mut differences).await?;
             self.ready_nodes(subject, course, &project, &mut services).await
@@ -178,36 +180,35 @@ impl Containers {
         };
         let mut attached = match started {
             Ok(attached) => attached,
-            Err(failure) => return not_started(failure, subject, course, &services, &differences, caveats),
+            Err(failure) => return Seen { subject, course, project, services, differences }.not_started(failure),
         };
+        if result::has_only_containers_of_lab(subject, course, &project, &differences)
+            && let Some(silent) = attached.counterparts.nodes.iter().find(|node| !node.is_listening)
+        {
+            let why = text!("{} не открыл свой порт", "{} has not opened its port", silent.service);
+            return result::failure_of_lab(&services.any_failure().map_or(why, |found| found.brief()));
+        }
         if let Placement::Attached(placement) = &mut attached.deployment.placement {
             placement.copy = Some(std::mem::take(&mut differences.copied));
         }
         for path in course.sql_files() {
             attached.deployment.plan.project.retain(|file| file.path != path);
-            attached.deployment.plan.project.extend(text_file(subject.project, path));
+            attached.deployment.plan.project.extend(text_file(subject.project, &path));
         }
-        caveats.has_all_started = !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
+        let has_all_started = services.start_failure.is_none()
+            && !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
         let found = attached.counterparts.clone();
         let (run, dir, notes) = match self.run_checks(subject, course, attached, &mut services, cancel).await {
             Ran::Run { run, dir, notes, .. } => (run, dir, notes),
             other => return other,
         };
-        let diagnosis = run.diagnosis().map(|diagnosis| doubts::with_service(diagnosis, &found));
-        if run.verdict != Verdict::Pass && !found.nodes.is_empty() {
-            services.watch.look().await;
-            (caveats.choices, caveats.orders) = (doubts::of_choices(&found), found.orders);
-            let slow = doubts::of_slow_service(&found, diagnosis.as_ref());
-            caveats.doubts.extend([slow, services.isolation_doubt(), doubts::of_command(&run)].into_iter().flatten());
+        let mut seen = Seen { subject, course, project, services, differences };
+        if !result::has_points(&run)
+            && let Some(failure) = seen.services.start_failure.take()
+        {
+            return seen.not_started(Failure::Project(failure));
         }
-        if run.verdict != Verdict::Pass && (!has_points(&run) || diagnosis.iter().any(|found| found.node.is_some())) {
-            caveats.doubts.extend(differences.of_failure(diagnosis.as_ref()));
-            caveats.lacks_permission = diagnosis.iter().any(|found| differences.lacks_permission(found));
-        }
-        if has_points(&run) {
-            differences.allow_rewriting(&found, &project, &course.visible().lab.file.topology);
-            caveats.doubts.extend(differences.of_success(&self.engine, subject.name).await);
-        }
+        let caveats = Caveats { has_all_started, ..seen.caveats(&run, &found, &self.engine).await };
         Ran::Run { run, dir, notes, caveats }
     }
 
@@ -302,35 +303,6 @@ impl Containers {
     }
 }
 
-fn not_started(
-    failure: Failure,
-    subject: &Subject<'_>,
-    course: &Course,
-    services: &Services<'_>,
-    differences: &Differences,
-    mut caveats: Caveats,
-) -> Ran {
-    let with_lines = |mut found: Diagnosis| {
-        let service = found.node.clone();
-        // Compose names the files of the copy. Its path is not the student's, and must select no line.
-        let folders = [subject.project, subject.root, subject.runs].map(|folder| folder.display().to_string());
-        found.mask(&|text| folders.iter().for_each(|it| *text = text.replace(&format!("{it}/"), "").replace(it, ".")));
-        subject.sources.complete(&mut found, service.as_deref(), None);
-        Box::new(found)
-    };
-    match failure {
-        Failure::Project(found) => {
-            let has_services = course.visible().lab.file.topology.nodes_to_find().next().is_some();
-            let of_isolation = services.isolation_doubt().filter(|_| has_services);
-            caveats.doubts.extend(differences.of_failure(Some(&found)).or(of_isolation));
-            caveats.lacks_permission = differences.lacks_permission(&found);
-            Ran::Broken { diagnosis: with_lines(*found), caveats }
-        }
-        Failure::Unmapped(why) => Ran::Unmapped { why, diagnosis: services.any_failure().map(with_lines) },
-        Failure::Machine(why) => Ran::Failed(why),
-    }
-}
-
 /// The lab for the project's nodes, with the hidden checks and the student's answers.
 fn with_all_checks(mut known: Loaded, course: &Course, project: &Path) -> Result<Loaded, Text> {
     // A project has no certificates from the lab's authority, but steps that `when` leaves out can name it.
@@ -340,10 +312,6 @@ fn with_all_checks(mut known: Loaded, course: &Course, project: &Path) -> Result
     loaded.lab.file.topology.certificates = certificates;
     course.complete(&mut loaded, project);
     Ok(loaded)
-}
-
-fn has_points(run: &Run) -> bool {
-    run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0)
 }
 
 fn out_of_reach() -> Text {

@@ -2,8 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use bollard::models::HealthStatusEnum;
 use labrun_attach::{AttachError, Attachment, MappingProblem, NOWHERE, Source, attach_in_order, survey, with_remedy};
 use labrun_compose::project::Project;
+use labrun_deploy::START_LIMIT;
 use labrun_diagnosis::{Diagnosis, Layer, Origin, Process};
 use labrun_lab::Text;
 use labrun_lab::model::{Lang, Topology};
@@ -55,17 +57,29 @@ impl Containers {
         lab: &Topology,
         services: &mut Services<'_>,
     ) -> Result<(), Failure> {
-        let (started, mut last, mut ending_since) = (Instant::now(), None, None::<Instant>);
+        let (started, mut last, mut ending_since) = (Instant::now(), None, None::<(Instant, u32)>);
+        let has_database = !labrun_lint::Expected::of(lab).has_patroni
+            && lab.nodes.values().any(|node| node.kind().name == "postgres");
+        let mut deadline = started + CREATION_LIMIT;
         while lab.nodes_to_find().next().is_some() {
             services.look(subject, &*self.progress).await?;
             let now = survey(&self.engine, subject.name, project, lab).await;
             let now = now.map_err(|error| Failure::Machine(Text::of(error)))?;
-            let keeps_ending =
-                !now.has_pending_work && now.found.as_ref().is_ok_and(|found| services.keep_ending(found));
-            ending_since = ending_since.or(Some(Instant::now())).filter(|_| keeps_ending);
-            services.are_stuck = ending_since.is_some_and(|since| since.elapsed() >= PATIENCE);
-            let is_settled = !now.can_change && last.as_ref() == Some(&now);
-            if is_settled || services.are_stuck || started.elapsed() > CREATION_LIMIT {
+            let keeps_ending = !now.has_pending_work
+                && !now.has_running_job
+                && now.found.as_ref().is_ok_and(|found| services.keep_ending(found));
+            let restarts = now.found.as_ref().map_or(0, |found| services.restarts(found));
+            ending_since = ending_since.or(Some((Instant::now(), restarts))).filter(|_| keeps_ending);
+            // The engine waits longer before each restart. A whole one must have failed since the others began to listen.
+            services.are_stuck =
+                ending_since.is_some_and(|(since, then)| since.elapsed() >= PATIENCE && restarts >= then + 2);
+            let may_be_loading = now.has_running_job && has_database;
+            let is_settled = !now.can_change && !may_be_loading && last.as_ref() == Some(&now);
+            let is_near_limit = Instant::now() + RESTART_LIMIT > deadline && started.elapsed() < START_LIMIT;
+            if is_near_limit && self.is_initializing(subject.name).await {
+                deadline = Instant::now() + RESTART_LIMIT;
+            }
+            if is_settled || services.are_stuck || Instant::now() > deadline {
                 let found = now.found.map_err(|problem| match problem {
                     MappingProblem::TooFew { .. } => Diagnosis::new(with_remedy(&problem), Origin::Cluster).into(),
                     _ => Failure::Unmapped(with_remedy(&problem)),
@@ -77,6 +91,27 @@ impl Containers {
             tokio::time::sleep(SURVEY_INTERVAL).await;
         }
         Ok(())
+    }
+
+    /// Whether a container says that it is still starting, or PostgreSQL's image still loads its data.
+    async fn is_initializing(&self, project: &str) -> bool {
+        for (id, _) in self.engine.project(project).containers().await.unwrap_or_default() {
+            let container = self.engine.container(&id);
+            let Ok((state, 0)) = container.state().await else { continue };
+            let is_starting = state.health.and_then(|health| health.status) == Some(HealthStatusEnum::STARTING);
+            // The entry script loads it with a server that has no address.
+            let is_loading = |command: &String| {
+                command
+                    .split(' ')
+                    .any(|word| word == "listen_addresses=" || word == "initdb" || word.ends_with("/initdb"))
+            };
+            if state.running == Some(true)
+                && (is_starting || container.commands().await.unwrap_or_default().iter().any(is_loading))
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Finds the cluster in the containers. A container that has ended has no address, so its log explains more than the error.

@@ -9,9 +9,9 @@ use labrun_deploy::NodeWatch;
 use labrun_diagnosis::{Diagnosis, Layer, Node, Observations, Origin, Process, diagnose};
 use labrun_lab::model::Text;
 use labrun_lab::text;
-use labrun_record::texts::and;
 
-use super::Failure;
+use super::{Failure, doubts};
+use crate::run::assess;
 use crate::run::{RunProgress, Subject};
 
 /// The services of a project that is starting.
@@ -19,6 +19,10 @@ pub struct Services<'a> {
     pub watch: NodeWatch<'a>,
     /// Whether nodes keep ending although the others work, so that nothing needs to wait for them.
     pub are_stuck: bool,
+    /// Why a service has not started, if the checks run nevertheless.
+    pub start_failure: Option<Box<Diagnosis>>,
+    /// Whether a check reads only the project's files, so that it can pass without any node.
+    pub has_file_checks: bool,
     /// Those whose error the user has seen.
     announced: BTreeSet<String>,
 }
@@ -33,12 +37,18 @@ impl<'a> Services<'a> {
             _ => Layer::Other,
         };
         let services = project.services.iter().map(|service| (service.name.clone(), layer(service.kind)));
-        Services { watch: NodeWatch::of_project(containers, services), are_stuck: false, announced: BTreeSet::new() }
+        Services {
+            watch: NodeWatch::of_project(containers, services),
+            are_stuck: false,
+            start_failure: None,
+            has_file_checks: false,
+            announced: BTreeSet::new(),
+        }
     }
 
     /// Takes these as the members in a lab without a cluster. The end of one that is in doubt proves nothing.
     pub fn set_nodes(&mut self, found: &Counterparts) {
-        let is_in_doubt = found.doubts.iter().any(|doubt| matches!(doubt, Doubt::Choice(_)));
+        let is_in_doubt = found.doubts.iter().any(|doubt| matches!(doubt, Doubt::Choice(..)));
         if self.watch.of_layer(Layer::Member).count() == 0 && !is_in_doubt {
             // A node without ports may end when its work is done.
             let serves = |name: &str| found.nodes.iter().any(|it| it.service == name && !it.ports.is_empty());
@@ -51,7 +61,10 @@ impl<'a> Services<'a> {
     pub async fn look(&mut self, subject: &Subject<'_>, progress: &dyn RunProgress) -> Result<(), Failure> {
         self.watch.look().await;
         if let Some(found) = self.diagnose(&[]).filter(|_| self.watch.is_hopeless()) {
-            return Err(found.into());
+            if !self.has_file_checks {
+                return Err(found.into());
+            }
+            self.start_failure.get_or_insert(Box::new(found));
         }
         for (node, mut found) in failures(&self.watch) {
             // In a lab without a cluster, the nodes are known only when they listen.
@@ -96,12 +109,42 @@ impl<'a> Services<'a> {
     }
 
     /// Why the nodes can lack something that another service would have provided outside the isolated network.
-    pub fn isolation_doubt(&self) -> Option<Text> {
-        let (_, found) = failures(&self.watch).find(|(node, found)| {
-            node.layer == Layer::Other && matches!(node.process, Process::Exited(_)) && found.origin == Origin::Network
-        })?;
-        let doubt = text!("у копии проекта нет выхода в сеть", "the project's copy has no external network");
-        Some(and(doubt, "; ", &found.brief()))
+    pub fn isolation_doubt(&self, project: &Project) -> Option<assess::Doubt> {
+        failures(&self.watch).filter(|(node, _)| node.process.has_ended()).find_map(|(node, found)| {
+            let is_job = node.layer == Layer::Other && matches!(node.process, Process::Exited(_));
+            doubts::of_isolation(&found, is_job, project)
+        })
+    }
+
+    /// The advice for a service that has ended with a refused connection to one for which it does not wait.
+    pub fn early_start_advice(&self, project: &Project) -> Option<Text> {
+        let has_ended_early =
+            |(node, found): &(&Node, Diagnosis)| matches!(node.process, Process::Exited(_)) && found.is_refusal();
+        let (node, found) = failures(&self.watch).find(has_ended_early)?;
+        let (client, server) = (project.service(&node.name)?, &doubts::named_service(&found, project)?.name);
+        let need = client.depends_on.iter().find(|need| need.service == *server);
+        let waits = need.is_some_and(|need| need.condition.as_deref() == Some("service_healthy"));
+        let (name, at) = (&client.name, need.map_or(&client.at, |need| &need.at));
+        let place = format!("{}:{}", at.file, at.line);
+        (!waits).then(|| text!(
+            "`{name}` не ждёт, пока `{server}` начнёт принимать подключения ({place}); для этого нужны `healthcheck` у `{server}` и `condition: service_healthy` в `depends_on`",
+            "`{name}` does not wait until `{server}` accepts connections ({place}); that needs a `healthcheck` for `{server}`, and `condition: service_healthy` in `depends_on`"
+        ))
+    }
+
+    /// Names the services that a failed start has left out, because the checks only see that they do not answer.
+    pub fn unstarted_note(&self) -> Option<Text> {
+        let unstarted = self.watch.nodes.iter().filter(|node| node.process == Process::Stopped);
+        let names = Vec::from_iter(unstarted.map(|node| node.name.as_str())).join(", ");
+        (!names.is_empty())
+            .then(|| text!("эти сервисы не были запущены: {names}", "these services were never started: {names}"))
+    }
+
+    /// The fewest restarts of a node that does not listen.
+    pub fn restarts(&self, found: &Counterparts) -> u32 {
+        let is_silent = |node: &&Node| found.nodes.iter().any(|it| it.service == node.name && !it.is_listening);
+        let count = |node: &Node| if let Process::Restarted(count) = node.process { count } else { 0 };
+        self.watch.nodes.iter().filter(is_silent).map(count).min().unwrap_or(0)
     }
 
     /// Whether the process of any service is in such a state.

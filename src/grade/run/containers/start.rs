@@ -1,11 +1,10 @@
 //! Builds the images of a project and starts its isolated copy.
 
-use std::time::Duration;
-
 use labrun_attach::configurations_with_statistics;
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
-use labrun_diagnosis::{Diagnosis, Origin};
+use labrun_deploy::START_LIMIT;
+use labrun_diagnosis::{Diagnosis, Origin, Process};
 use labrun_lab::model::Text;
 
 use super::builder::BuildKit;
@@ -16,9 +15,6 @@ use super::{COMPOSE_FILE, Containers, Failure, Services, addresses, creation, ou
 use crate::course::Course;
 use crate::host::judge_resolved;
 use crate::run::{Stage, Subject};
-
-/// How long the containers have to start.
-const START_LIMIT: Duration = Duration::from_secs(300);
 
 impl Containers {
     /// Builds the images and starts the containers. `differences` learns how they differ from the author's.
@@ -39,7 +35,9 @@ impl Containers {
         }
         let mut isolated = isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
         let lab = &course.visible().lab.file.topology;
-        if !labrun_lint::Expected::of(lab).has_patroni {
+        // All checks of such a cluster need all of it.
+        let has_patroni = labrun_lint::Expected::of(lab).has_patroni;
+        if !has_patroni {
             replicas::add(&mut isolated);
         }
         let Isolated { mut compose, builds, files, original } = isolated;
@@ -54,7 +52,13 @@ impl Containers {
                 differences.lacks_buildkit = true;
             }
             let build = self.program.build(one, subject, self.label.as_deref(), step);
-            self.first_builds.run(&one.dockerfile_text(), build).await?;
+            match self.first_builds.run(&one.dockerfile_text(), build).await {
+                Err(Failure::Project(found)) if !has_patroni => {
+                    services.start_failure.get_or_insert(found);
+                    self.replace_image(one, &mut compose, subject).await?;
+                }
+                built => built?,
+            }
         }
         if let Some(permit) = subject.permit {
             permit.after_build().await;
@@ -90,14 +94,29 @@ impl Containers {
         if !servers.is_empty() && up(&start_servers, step).await.is_ok() {
             self.until_zookeeper_serves(subject.name, &servers, &compose, services).await;
         }
-        if let Err(failure) = up(&start, step).await {
+        if services.start_failure.is_none()
+            && let Err(failure) = up(&start, step).await
+        {
             let of_compose = match failure.of_start() {
                 Failure::Project(found) => found,
                 other => return Err(other),
             };
             services.watch.look().await;
             let named = self.named_in(subject.name, &of_compose).await;
-            return Err(services.diagnose(&named).unwrap_or(*of_compose).into());
+            let found = services.diagnose(&named).unwrap_or(*of_compose);
+            if has_patroni {
+                return Err(found.into());
+            }
+            services.start_failure = Some(Box::new(found));
+        }
+        if let Some(found) = services.start_failure.clone() {
+            self.start_remaining(subject.name, project, &compose).await.map_err(Failure::Machine)?;
+            services.watch.look().await;
+            if !services.has_file_checks
+                && !services.any(|it| !matches!(it.process, Process::Stopped | Process::Exited(_)))
+            {
+                return Err(Failure::Project(found));
+            }
         }
         self.join(subject.name).await.map_err(Failure::Machine)
     }

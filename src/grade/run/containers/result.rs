@@ -1,0 +1,128 @@
+//! Puts together what an attempt in containers has shown besides its checks: a failed start, and the doubts.
+
+use labrun_attach::Counterparts;
+use labrun_compose::project::Project;
+use labrun_diagnosis::Diagnosis;
+use labrun_engine::Engine;
+use labrun_lab::{Text, text};
+use labrun_record::{Run, Verdict};
+
+use super::{Caveats, Differences, Failure, Ran, Services, Subject, doubts};
+use crate::course::Course;
+use crate::run::assess::Explains;
+
+/// What is known about the copy of a project.
+pub struct Seen<'a> {
+    pub subject: &'a Subject<'a>,
+    pub course: &'a Course,
+    pub project: Project,
+    pub services: Services<'a>,
+    pub differences: Differences,
+}
+
+impl Seen<'_> {
+    pub fn not_started(mut self, failure: Failure) -> Ran {
+        let first = self.services.start_failure.take();
+        match failure {
+            Failure::Project(later) => {
+                let found = self.with_lines(*first.unwrap_or(later));
+                if self.has_only_containers_of_lab() {
+                    return failure_of_lab(&found.brief());
+                }
+                Ran::Broken { caveats: self.of_failures(&[Some(&found)]), diagnosis: found }
+            }
+            Failure::Unmapped(why) => {
+                let found = first.map(|found| *found).or_else(|| self.services.any_failure());
+                Ran::Unmapped { why, diagnosis: found.map(|found| self.with_lines(found)) }
+            }
+            Failure::Machine(why) => Ran::Failed(why),
+        }
+    }
+
+    /// The caveats of a run. Its containers must still exist.
+    pub async fn caveats(mut self, run: &Run, found: &Counterparts, engine: &Engine) -> Caveats {
+        let start_failure = self.services.start_failure.take().map(|found| self.with_lines(*found));
+        let mut caveats = Caveats::default();
+        if run.verdict != Verdict::Pass {
+            self.services.watch.look().await;
+            let of_checks = run.parts.iter().flat_map(|part| &part.checks).filter_map(|check| check.diagnosis.as_ref());
+            let of_checks = Vec::from_iter(of_checks.map(|diagnosis| doubts::with_service(diagnosis, found)));
+            let of_nodes = of_checks.iter().filter(|diagnosis| diagnosis.node.is_some());
+            let mut failures = Vec::from_iter(start_failure.as_deref().into_iter().chain(of_nodes).map(Some));
+            if !has_points(run) {
+                failures.push(of_checks.first());
+            }
+            caveats = Caveats { orders: found.orders, ..self.of_failures(&failures) };
+            caveats.doubts.extend(doubts::of_mapping(found, of_checks.first()));
+            // The author of the lab knows the user and the folders of its own containers.
+            let has_own_images = self.course.supplied().is_none() || has_builds(&self.project);
+            if has_own_images && !found.nodes.is_empty() {
+                caveats.doubts.extend(doubts::of_command(run));
+            }
+        }
+        if has_points(run) {
+            self.differences.allow_rewriting(found, &self.project, &self.course.visible().lab.file.topology);
+            let of_success = self.differences.of_success(engine, self.subject.name).await;
+            caveats.doubts.extend(of_success.into_iter().map(|text| Explains::Pass.because(text)));
+        }
+        caveats.notes.extend(self.services.unstarted_note().filter(|_| start_failure.is_some()));
+        Caveats { start_failure, ..caveats }
+    }
+
+    /// Each failure has its diagnosis, if one was found.
+    fn of_failures(&self, failures: &[Option<&Diagnosis>]) -> Caveats {
+        let has_services = self.course.visible().lab.file.topology.nodes_to_find().next().is_some();
+        let of_copy = failures.iter().find_map(|found| self.differences.of_failure(*found));
+        let of_isolation = self.services.isolation_doubt(&self.project).filter(|_| has_services);
+        Caveats {
+            doubts: Vec::from_iter(of_copy.map(|text| Explains::Answers.because(text)).or(of_isolation)),
+            notes: Vec::from_iter(self.services.early_start_advice(&self.project)),
+            lacks_permission: failures.iter().flatten().any(|found| self.differences.lacks_permission(found)),
+            may_download: doubts::may_download(&self.project),
+            ..Caveats::default()
+        }
+    }
+
+    fn with_lines(&self, mut found: Diagnosis) -> Box<Diagnosis> {
+        let (subject, service) = (self.subject, found.node.clone());
+        // Compose names the files of the copy. Its path is not the student's, and must select no line.
+        let folders = [subject.project, subject.root, subject.runs].map(|folder| folder.display().to_string());
+        found.mask(&|text| folders.iter().for_each(|it| *text = text.replace(&format!("{it}/"), "").replace(it, ".")));
+        subject.sources.complete(&mut found, service.as_deref(), None);
+        Box::new(found)
+    }
+
+    fn has_only_containers_of_lab(&self) -> bool {
+        has_only_containers_of_lab(self.subject, self.course, &self.project, &self.differences)
+    }
+}
+
+/// Whether no file of the student has a part in the start, because only steps run them.
+pub fn has_only_containers_of_lab(
+    subject: &Subject<'_>,
+    course: &Course,
+    project: &Project,
+    copy: &Differences,
+) -> bool {
+    let Some(submission) = &course.visible().lab.file.submission else { return false };
+    let is_mounted = |path: &String| {
+        let path = subject.project.join(path);
+        copy.files.iter().any(|file| path.starts_with(&file.source) || file.source.starts_with(&path))
+    };
+    course.is_sql_homework() && !has_builds(project) && !submission.files.iter().any(is_mounted)
+}
+
+pub fn failure_of_lab(why: &Text) -> Ran {
+    Ran::Failed(text!(
+        "не запустилась часть проекта, которая входит в лабораторную: {why}",
+        "the lab's own part of the project has not started: {why}"
+    ))
+}
+
+fn has_builds(project: &Project) -> bool {
+    project.services.iter().any(|service| service.build.is_some())
+}
+
+pub fn has_points(run: &Run) -> bool {
+    run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0)
+}
