@@ -24,6 +24,7 @@ use crate::intake::{Delivery, Found, find, slug};
 use crate::mark::{Basis, Outcome, Points, Status};
 use crate::partition::Partition;
 use crate::publish::publish;
+use crate::regrade::{METHOD, kept_from_earlier_lab, reused};
 use crate::run::Place;
 use crate::run::admission::{Admission, Jobs};
 use crate::run::containers::Containers;
@@ -31,7 +32,7 @@ use crate::sheet::Sheet;
 use crate::store::Folder;
 use crate::submission::{Prepared, prepare};
 use crate::tables::Results;
-use crate::{GradeError, answer_marks, model_answers};
+use crate::{GradeError, answer_marks};
 
 /// The name of the place if only the files are checked.
 pub const ONLY_FILES: &str = "files";
@@ -160,6 +161,7 @@ pub async fn grade(
         checks: course.map(Course::digest_of_checks).unwrap_or_default(),
         rules: course.map(Course::digest_of_rules).unwrap_or_default(),
         place: place.as_ref().map_or(ONLY_FILES, Place::name).to_owned(),
+        method: course.map_or(0, |_| METHOD),
     };
     let own: Vec<usize> = (0..deliveries.len()).filter(|place| options.partition.has(*place)).collect();
     let in_sheet =
@@ -178,7 +180,14 @@ pub async fn grade(
         if let Some(course) = course {
             answer_marks::add(&mut outcome, folder, course);
         }
-        let settled = settle(folder, outcome, options.replace, with_entries)?;
+        let settled = match course.and_then(|course| kept_from_earlier_lab(folder, &outcome, course)) {
+            Some(known) => {
+                // The next call then needs no run.
+                folder.write_next(&outcome)?;
+                (known, None)
+            }
+            None => settle(folder, outcome, options.replace, with_entries)?,
+        };
         shown.finished(&with_entries(&settled.0), left.fetch_sub(1, Ordering::Relaxed) - 1);
         Ok(settled)
     };
@@ -200,7 +209,11 @@ pub async fn grade(
         }
     }
     if let Some((course, place)) = course_and_place {
-        let admission = &Admission::new(options.jobs);
+        let admission = &if course.is_sql_homework() {
+            Admission::for_short_attempts(options.jobs)
+        } else {
+            Admission::new(options.jobs)
+        };
         let clusters = running.into_iter().map(|(number, outcome, chosen)| {
             let (folder, name) = (Folder::of(&to, &names[number]), format!("{owner}-{}", names[number]));
             let (output, limit) = (work.join("output"), options.limit);
@@ -277,36 +290,6 @@ async fn place(containers: Option<bool>, owner: &str) -> Result<Place, GradeErro
         (Err(why), Some(true)) => Err(GradeError::NoContainers(why)),
         (Err(_), _) => Ok(Place::Local),
     }
-}
-
-/// A stored result that is still valid. If only the points or accepted answers changed, they are applied to the stored run.
-fn reused(folder: &Folder, outcome: &Outcome, course: &Course) -> Option<Outcome> {
-    // Versions before 0.3.0 ran such a project with the paths as they are written.
-    let has_resolved_paths = |it: &Outcome| it.mistakes.iter().any(|one| one.rule.as_deref() == Some("path-spelling"));
-    let is_same_run = |known: &Outcome| {
-        let (old, new) = (&known.basis, &outcome.basis);
-        known.points.is_some()
-            && has_resolved_paths(known) == has_resolved_paths(outcome)
-            && (&old.files, &old.checks, &old.place) == (&new.files, &new.checks, &new.place)
-    };
-    let known = [folder.next(), folder.result()].into_iter().flatten().find(is_same_run)?;
-    // A team can get another member, and the same files can be submitted again.
-    let known = Outcome {
-        student: outcome.student.clone(),
-        identity: outcome.identity.clone(),
-        upload: outcome.upload.clone(),
-        submitted: outcome.submitted.clone(),
-        project: outcome.project.clone(),
-        ..known
-    };
-    if known.basis.rules == outcome.basis.rules {
-        return Some(known);
-    }
-    let mut run = labrun_report::read_run(&folder.runs().join(known.run.as_ref()?)).ok()?;
-    course.apply_rules(&mut run);
-    let mut outcome = Outcome { basis: outcome.basis.clone(), ..known }.of_run(&run);
-    model_answers::add(&mut outcome, &run, course);
-    Some(outcome)
 }
 
 /// Stores a result, unless it would change a mark and this is not wanted. Returns the current result. `with_entries` adds the

@@ -36,6 +36,7 @@ pub mod mutate;
 pub mod pages;
 pub mod partition;
 mod publish;
+mod regrade;
 pub mod run;
 pub mod same_answers;
 pub mod sheet;

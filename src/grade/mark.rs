@@ -150,6 +150,9 @@ pub struct Basis {
     pub rules: String,
     /// Where it ran: `files` (only the files were checked), `local` or `containers`.
     pub place: String,
+    /// The version of labrun's way to run and judge projects; 0 in earlier results, and without a run.
+    #[serde(default)]
+    pub method: u32,
 }
 
 /// A mistake in a file.
