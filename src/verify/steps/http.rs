@@ -43,7 +43,7 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     });
     let is_unanswered = answer.as_ref().is_err_and(|failure| failure.was_connected);
     let caveat = (is_unanswered && !is_safe).then_some(Caveat::UnansweredWrite);
-    let answer = answer.map_err(|failure| failure.error);
+    let answer = answer.map_err(|failure| explained(failure.error, &target.node, call.address));
     admitted(&answer)?;
     let mut value = value(&target.node, &answer);
     let response = answer.as_ref().ok();
@@ -73,6 +73,16 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
             source: Source::Http { method: call.method.clone(), url: call.url(), curl },
         },
     })
+}
+
+/// A container that was not running when labrun attached has only a made-up address, which would mislead its author.
+fn explained(error: ObserveError, node: &str, address: SocketAddr) -> ObserveError {
+    if address != labrun_attach::NOWHERE {
+        return error;
+    }
+    let why =
+        text!("его контейнер не работал к началу проверок", "its container was not running when the checks began");
+    ObserveError::Unreachable { what: node.into(), why }
 }
 
 /// With 502, 503 and 504, a gateway says that the server behind it has not answered.
@@ -264,5 +274,11 @@ mod tests {
     fn the_error_of_a_gateway_is_no_answer() {
         let of = |status| reply(answer(status).as_ref().ok());
         assert_eq!([of(500), of(502), reply(None)], [Reply::Answer, Reply::Silence, Reply::Silence]);
+    }
+
+    #[test]
+    fn a_container_without_an_address_is_named_instead() {
+        let error = explained(ObserveError::TimedOut { what: "x".into(), ms: 1 }, "app", labrun_attach::NOWHERE);
+        assert!(english(&error).starts_with("app cannot be reached: its container was not running"));
     }
 }
