@@ -175,12 +175,13 @@ fn an_error_stays_with_its_check_and_one_from_before_a_fault_does_not_explain_it
 #[test]
 fn a_failed_connection_has_its_address_which_can_be_outside_the_project() {
     let with =
-        |host: &str| of(&[node("a", Running, &format!("Connecting to {host}:6379\nError: Connection refused\n"))]);
+        |host: &str| of(&[node("a", Running, &format!("Connecting to {host}:6379\nError: Connection timed out\n"))]);
     assert_eq!(with("10.0.0.1").quotes[0].lines, ["Connecting to 10.0.0.1:6379"]);
     assert_eq!(
         ["10.0.0.1", "cache", "cache.example.org"].map(|host| with(host).may_need_internet()),
         [false, false, true]
     );
+    assert!(!of(&[node("a", Running, "Error: driver.pool: Connection refused\n")]).may_need_internet());
 }
 
 #[test]

@@ -155,10 +155,11 @@ pub(crate) async fn verify_with(
 ) -> Result<Verified, VerifyError> {
     let (loaded, deployment) = (&*lab.get(), backend.deployment());
     let only = options.only.as_deref().map(|part| place_of(part, loaded)).transpose()?;
-    match options.blocked {
-        // An incomplete deployment is then expected.
-        Some(_) => capabilities::check(loaded, backend).await?,
-        None => check(loaded, backend).await?,
+    if options.blocked.is_some() || options.partial_credit {
+        // Nodes that do not run are then expected, and the checks report them.
+        capabilities::check(loaded, backend).await?;
+    } else {
+        check(loaded, backend).await?;
     }
     let now = Timestamp::now();
     let runs = options.runs.clone().unwrap_or_else(|| deployment.dir.join("runs"));

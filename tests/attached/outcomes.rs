@@ -78,11 +78,11 @@ fn assert_final(root: &Path, name: &str, points: u32, sentence: &str) {
 pub fn a_failed_service_costs_only_the_checks_that_need_it() {
     let (project, root) = with_lab();
     let waiting = format!("{WEB}, depends_on: {{job: {{condition: service_completed_successfully}}}}");
-    hand_in(&root, "job", &waiting, "image: 'haproxy:2.4', command: cat /no-schema");
+    hand_in(&root, "job", &waiting, "image: 'debian:12-slim', command: cat /no-schema");
     hand_in(&root, "build", WEB, "build: .");
-    hand_in(&root, "profile", WEB, "image: 'haproxy:2.4', command: 'true', profiles: [setup]");
+    hand_in(&root, "profile", WEB, "image: 'debian:12-slim', command: 'true', profiles: [setup]");
     hand_in(&root, "refused", WEB, "image: 'postgres:15', command: psql -h web, depends_on: [web]");
-    hand_in(&root, "server", &format!("{WEB}, command: cat /no-server"), "image: 'haproxy:2.4', command: 'true'");
+    hand_in(&root, "server", &format!("{WEB}, command: cat /no-server"), "image: 'debian:12-slim', command: 'true'");
     grade(&project, "lab", &[]);
     assert_final(&root, "job", 1, "no-schema");
     assert_final(&root, "job", 1, "never started: web");
@@ -97,7 +97,7 @@ pub fn a_server_that_writes_to_its_mount_gets_a_second_run() {
     let (project, root) = with_lab();
     let web = "image: 'haproxy:2.4', user: '4711', volumes: ['./conf:/conf'], \
                command: sh -c 'touch /conf/started && exec haproxy -f /conf/site.cfg'";
-    hand_in(&root, "anna", web, "image: 'haproxy:2.4', command: 'true'");
+    hand_in(&root, "anna", web, "image: 'debian:12-slim', command: 'true'");
     write(&root, &[("all/anna/conf/site.cfg", SITE)]);
     grade(&project, "lab", &[]);
     assert_final(&root, "anna", 3, "made writable");
@@ -108,7 +108,7 @@ pub fn a_server_that_crashes_until_a_job_ends_gets_another_start() {
     let (project, root) = with_lab();
     let web =
         "image: 'haproxy:2.4', restart: always, volumes: ['shared:/shared'], command: haproxy -f /shared/site.cfg";
-    let job = "image: 'haproxy:2.4', user: root, volumes: ['shared:/shared', './site.cfg:/site.cfg'], \
+    let job = "image: 'debian:12-slim', volumes: ['shared:/shared', './site.cfg:/site.cfg'], \
                command: sh -c 'sleep 18; cp /site.cfg /shared/'";
     let compose = format!("services:\n  web: {{{web}}}\n  job: {{{job}}}\nvolumes: {{shared: {{}}}}\n");
     write(&root.join("all/anna"), &[("compose.yaml", &compose), ("site.cfg", SITE)]);
@@ -148,7 +148,7 @@ pub fn a_database_that_loads_its_data_is_waited_for() {
 
 pub fn regrading_runs_a_zero_again_that_had_no_run() {
     let (project, root) = with_lab();
-    hand_in(&root, "anna", WEB, "image: 'haproxy:2.4', command: 'true'");
+    hand_in(&root, "anna", WEB, "image: 'debian:12-slim', command: 'true'");
     grade(&project, "lab", &[]);
     let path = root.join("marks/anna/result.json");
     let mut stored = read(&path);
