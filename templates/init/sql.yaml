@@ -25,7 +25,8 @@ parts:
     title: It is also right for other data
     needs: [result]
     steps:
-      - sql: {on: db, run: "INSERT INTO orders VALUES (5, '{{ run.random }}', 60, true), (6, 'Perm', 50, true)"}
+      # With so many cities, the order cannot be right by chance.
+      - sql: {on: db, run: "INSERT INTO orders SELECT n, '{{ run.random }}' || n, 100 + n * 7 % 13, true FROM generate_series(5, 16) n"}
       - sql: *model
         capture: {wanted: rows}
       - sql: *solution
