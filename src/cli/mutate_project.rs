@@ -222,6 +222,9 @@ impl Grading for Printer {
         if let Some((_, made)) = self.changes.get().into_iter().flatten().find(|(name, _)| *name == outcome.folder) {
             let mark = outcome.points.map_or("—".to_owned(), |it| format!("{}/{}", it.reached, it.of));
             self.say(|| localized!("{mark}  {} (осталось: {left})", "{mark}  {} ({left} left)", change(made)));
+            if outcome.points.is_none() {
+                self.say(|| localized!("   оценки нет: {}", "   no mark: {}", outcome.why(self.lang)));
+            }
         }
     }
 }

@@ -183,6 +183,12 @@ fn first_reason(outcome: &Outcome) -> Text {
     of_attempt.or_else(of_files).or_else(other).unwrap_or_else(|| text!("оно не запускалось", "it did not run"))
 }
 
+/// Whether a file is in the folder in which `labrun check` has left its report.
+fn is_in_report(project: &Path, file: &str) -> bool {
+    let mut folders = Path::new(file).ancestors().filter(|folder| *folder != Path::new(""));
+    folders.any(|folder| project.join(folder).join(".labrun-report").exists())
+}
+
 /// Makes the changed copies.
 struct Workshop {
     containers: Containers,
@@ -200,6 +206,7 @@ impl Workshop {
         let is_students = |path: &str| {
             self.supplied.as_ref().is_none_or(|supplied| supplied.is_handed_in(path))
                 && self.project.join(path).is_file()
+                && !is_in_report(&self.project, path)
         };
         let (mut all, mut left_out) = changes::of_project(&self.whole(&self.project)?, self.supplied.is_none());
         all.retain(|change| is_students(&change.file));
@@ -244,4 +251,13 @@ impl Workshop {
         supplied.assemble(&supplied.find(&[(project.to_owned(), 0)]), &self.scratch)?;
         Ok(self.scratch.clone())
     }
+}
+
+#[cfg(test)]
+#[test]
+fn the_report_of_an_earlier_check_is_no_part_of_the_solution() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir(dir.path().join("report")).unwrap();
+    fs::write(dir.path().join("report/.labrun-report"), "").unwrap();
+    assert_eq!(["report/pictures/a.svg", "conf/a.cfg"].map(|file| is_in_report(dir.path(), file)), [true, false]);
 }
