@@ -131,11 +131,15 @@ pub(crate) fn has_address(text: &str) -> bool {
     ADDRESS.is_match(text)
 }
 
-/// Whether it has a name or an address that the Internet can have. The name of a file looks the same.
+/// Whether it has a name or an address that the Internet can have. A file without a folder looks the same.
 pub(crate) fn has_public_address(text: &str) -> bool {
     DOTTED_NAME.find_iter(text).any(|name| match name.as_str().parse::<std::net::Ipv4Addr>() {
         Ok(address) => !(address.is_private() || address.is_loopback() || address.is_unspecified()),
-        Err(_) => name.as_str().ends_with(char::is_alphabetic),
+        Err(_) => {
+            let before = &text[..name.start()];
+            let is_in_path = before.ends_with('/') && !before.ends_with("//");
+            name.as_str().ends_with(char::is_alphabetic) && !is_in_path
+        }
     })
 }
 

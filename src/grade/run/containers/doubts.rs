@@ -105,7 +105,7 @@ mod tests {
             ("psql: error: connection to server at \"db\" (10.0.0.2) failed: Connection refused", true, false),
             ("driver.errors.Error: cannot connect: Connection refused", true, false),
             ("error: could not translate host name \"db\" to address", true, false),
-            ("error: host not found in upstream \"dbb\"", false, false),
+            ("error: host not found in upstream \"dbb\" in /etc/nginx/conf.d/site.conf:3", false, false),
             ("error: Temporary failure in name resolution", true, true),
             ("error: could not resolve host: example.org", false, true),
         ] {
