@@ -43,6 +43,7 @@ fn graded(project: &Project, root: &Path) -> impl Fn(&str) -> (Value, Vec<String
         let result: Value = serde_json::from_str(&read("result.json")).unwrap();
         assert_eq!((&result["status"], &result["attention"]), (&json!("graded"), &json!([])), "{result:#}");
         let failed = result["checks"].as_array().unwrap().iter().filter(|check| check["verdict"] != "pass");
+        assert!(failed.clone().count() > 0 || result["diagnosis"].is_null() || result["run"].is_null(), "{result:#}");
         let feedback = read("feedback.html");
         assert!(!feedback.contains(marks.to_str().unwrap()) && !feedback.contains("Plum-4711"), "{feedback}");
         (

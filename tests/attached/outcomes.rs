@@ -124,7 +124,9 @@ pub fn a_job_that_loads_data_is_waited_for() {
         loader: {image: 'postgres:15', command: sh /load.sh, volumes: ['./load.sh:/load.sh']}\n";
     let script = "until psql -h db -U postgres -c 'SELECT pg_sleep(12); CREATE TABLE t AS SELECT 1'; do sleep 1; done";
     write(&root, &[("lab/lab.yaml", lab), ("all/anna/compose.yaml", compose), ("all/anna/load.sh", script)]);
-    grade(&project, "lab", &[]);
+    write(&root.join("all/slow"), &[("compose.yaml", compose), ("load.sh", &script.replace("12", "900"))]);
+    let output = grade(&project, "lab", &[]);
+    assert!(output.contains("`loader` was still running") && output.contains("1 with a mark"), "{output}");
     assert_final(&root, "anna", 1, "One");
 }
 

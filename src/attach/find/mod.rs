@@ -93,8 +93,8 @@ pub struct Survey {
     pub can_change: bool,
     /// Whether a script waits, or a container that is no node runs. Either may yet supply what a node lacks.
     pub has_pending_work: bool,
-    /// Whether a container works without any port, as one does that creates a schema or loads data.
-    pub has_running_job: bool,
+    /// The services that work without any port, as those do that create a schema or load data.
+    pub running_jobs: Vec<String>,
 }
 
 /// Looks at the running copy `name` of the compose project whose files are `project`.
@@ -110,11 +110,11 @@ pub(crate) async fn in_containers(engine: &Engine, all: &Containers, project: &P
             found: Ok(Counterparts::default()),
             can_change: false,
             has_pending_work: false,
-            has_running_job: false,
+            running_jobs: Vec::new(),
         };
     }
     if let Err(problem) = check_labels(project, lab) {
-        return Survey { found: Err(problem), can_change: false, has_pending_work: false, has_running_job: false };
+        return Survey { found: Err(problem), can_change: false, has_pending_work: false, running_jobs: Vec::new() };
     }
     conclude(&wanted, &candidate::observe_all(engine, all, project, lab, &wanted).await, all.order)
 }
@@ -145,6 +145,7 @@ fn conclude(wanted: &[wanted::Wanted], candidates: &[candidate::Candidate], orde
     let is_server = |it: &candidate::Candidate| {
         found.iter().flat_map(|all| &all.nodes).any(|node| node.service == it.service && !node.ports.is_empty())
     };
-    let has_running_job = candidates.iter().any(|it| it.may_be_running_job() && !is_server(it));
-    Survey { found, can_change, has_pending_work, has_running_job }
+    let jobs = candidates.iter().filter(|it| it.may_be_running_job() && !is_server(it));
+    let running_jobs = jobs.map(|it| it.service.clone()).collect();
+    Survey { found, can_change, has_pending_work, running_jobs }
 }

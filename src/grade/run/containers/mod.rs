@@ -251,6 +251,8 @@ impl Containers {
             Err(why) => return Ran::Unsuitable(why),
         };
         self.progress.stage(Stage::Checks);
+        // From now on, a fault can stop all nodes, which is no failed start.
+        services.has_file_checks = false;
         let options = Options { partial_credit: true, ..Options::default() };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));
         tokio::select! {

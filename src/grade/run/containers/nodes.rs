@@ -66,15 +66,16 @@ impl Containers {
             let now = survey(&self.engine, subject.name, project, lab).await;
             let now = now.map_err(|error| Failure::Machine(Text::of(error)))?;
             let keeps_ending = !now.has_pending_work
-                && !now.has_running_job
+                && now.running_jobs.is_empty()
                 && now.found.as_ref().is_ok_and(|found| services.keep_ending(found));
             let restarts = now.found.as_ref().map_or(0, |found| services.restarts(found));
             ending_since = ending_since.or(Some((Instant::now(), restarts))).filter(|_| keeps_ending);
             // The engine waits longer before each restart. A whole one must have failed since the others began to listen.
             services.are_stuck =
                 ending_since.is_some_and(|(since, then)| since.elapsed() >= PATIENCE && restarts >= then + 2);
-            let may_be_loading = now.has_running_job && has_database;
-            let is_settled = !now.can_change && !may_be_loading && last.as_ref() == Some(&now);
+            services.unfinished_job =
+                now.running_jobs.iter().find(|name| has_database && is_meant_to_end(name, project)).cloned();
+            let is_settled = !now.can_change && services.unfinished_job.is_none() && last.as_ref() == Some(&now);
             let is_near_limit = Instant::now() + RESTART_LIMIT > deadline && started.elapsed() < START_LIMIT;
             if is_near_limit && self.is_initializing(subject.name).await {
                 deadline = Instant::now() + RESTART_LIMIT;
@@ -162,6 +163,13 @@ impl Containers {
             tokio::time::sleep(ATTACH_INTERVAL).await;
         }
     }
+}
+
+/// A service that is always restarted is a worker.
+fn is_meant_to_end(name: &str, project: &Project) -> bool {
+    project
+        .service(name)
+        .is_some_and(|service| !matches!(service.restart.as_deref(), Some("always" | "unless-stopped")))
 }
 
 /// The settings in effect, which the report states, can be read only after the cluster has been created.

@@ -54,6 +54,12 @@ impl Seen<'_> {
             }
             caveats = Caveats { orders: found.orders, ..self.of_failures(&failures) };
             caveats.doubts.extend(doubts::of_mapping(found, of_checks.first()));
+            caveats.doubts.extend(self.services.unfinished_job.iter().map(|name| {
+                Explains::Answers.because(text!(
+                    "к началу проверок сервис `{name}` ещё работал и, возможно, не успел загрузить данные",
+                    "the service `{name}` was still running when the checks began, and may not have loaded its data yet"
+                ))
+            }));
             // The author of the lab knows the user and the folders of its own containers.
             let has_own_images = self.course.supplied().is_none() || has_builds(&self.project);
             if has_own_images && !found.nodes.is_empty() {

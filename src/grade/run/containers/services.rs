@@ -23,6 +23,8 @@ pub struct Services<'a> {
     pub start_failure: Option<Box<Diagnosis>>,
     /// Whether a check reads only the project's files, so that it can pass without any node.
     pub has_file_checks: bool,
+    /// A service that may still be loading data.
+    pub unfinished_job: Option<String>,
     /// Those whose error the user has seen.
     announced: BTreeSet<String>,
 }
@@ -42,6 +44,7 @@ impl<'a> Services<'a> {
             are_stuck: false,
             start_failure: None,
             has_file_checks: false,
+            unfinished_job: None,
             announced: BTreeSet::new(),
         }
     }
