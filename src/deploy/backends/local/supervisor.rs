@@ -147,7 +147,7 @@ pub async fn kill_all(dir: &Path) -> Result<(), DeployError> {
             if left.is_empty() {
                 return Answer::Done(());
             }
-            match left.iter().try_for_each(|pid| signal(*pid, Signal::SIGKILL)) {
+            match kill_together(&left) {
                 Ok(()) => {
                     Answer::NotYet(text!("ещё работают процессы {}", "processes {} are still running", listed(&left)))
                 }
@@ -159,6 +159,14 @@ pub async fn kill_all(dir: &Path) -> Result<(), DeployError> {
         labrun_operation::wait::Unmet::Never(error) => error,
         timed_out => DeployError::process(text!("убить все процессы в {}", "kill all of {}", dir.display()), timed_out),
     })
+}
+
+/// No process may see another one end: an agent's guard, for example, would shut PostgreSQL down.
+fn kill_together(pids: &[i32]) -> Result<(), DeployError> {
+    let stopped = pids.iter().try_for_each(|pid| signal(*pid, Signal::SIGSTOP));
+    // The newest come first, because the kernel resumes a stopped process group when its parent ends.
+    let results = Vec::from_iter(pids.iter().rev().map(|pid| signal(*pid, Signal::SIGKILL)));
+    results.into_iter().chain([stopped]).collect()
 }
 
 /// Stops all processes of the node with SIGSTOP. This is repeated until all are stopped, because a process can fork in
@@ -246,4 +254,23 @@ fn describe(exit: Option<&LastExit>) -> Text {
 
 fn listed(pids: &[impl ToString]) -> String {
     pids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn no_process_can_react_to_the_kill_of_another_one() {
+        let dir = tempfile::tempdir().unwrap();
+        // Each reader reports that it is ready, and then that its writer has ended.
+        let script = "for n in $(seq 50); do sleep 60 | { printf r; read line; printf e; } & done; wait";
+        let mut shell = std::process::Command::new("setsid");
+        let mut shell = shell.args(["sh", "-c", script]).current_dir(&dir).stdout(Stdio::piped()).spawn().unwrap();
+        shell.stdout.as_mut().unwrap().read_exact(&mut [0; 50]).unwrap();
+        kill_all(dir.path()).await.unwrap();
+        assert_eq!(shell.wait_with_output().unwrap().stdout, b"");
+    }
 }
