@@ -1,7 +1,7 @@
 //! Divides a program's output into lines of plain text.
 
 /// The rest of a longer line is dropped, in bytes.
-const LONGEST: usize = 2_000;
+pub(crate) const LONGEST: usize = 2_000;
 
 /// The line that is not complete yet.
 #[derive(Debug, Clone, Default)]

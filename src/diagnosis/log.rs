@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use indexmap::IndexMap;
 
-use crate::Lines;
-use crate::message::{Severity, is_routine, is_unlabelled, severity, without_prefix};
+use crate::lines::{LONGEST, Lines};
+use crate::message::{Severity, is_routine, is_unlabelled, severity, split_interrupted, without_prefix};
 
 /// Above this number of different messages, those that have not appeared for the longest time are forgotten.
 const MOST_MESSAGES: usize = 1_000;
@@ -42,6 +42,8 @@ pub struct Log {
     pub(crate) count: u64,
     different: u64,
     lines: Lines,
+    /// The start of a line that another program has interrupted.
+    interrupted: String,
     /// The lines of the last message, to which more can follow.
     current: Vec<String>,
     has_exception: bool,
@@ -82,6 +84,7 @@ impl Log {
     pub(crate) fn completed(&self) -> Log {
         let mut log = self.clone();
         log.add_line(self.lines.rest());
+        log.end_interrupted();
         log.end_message();
         log
     }
@@ -100,6 +103,30 @@ impl Log {
     }
 
     fn add_line(&mut self, line: String) {
+        if let Some((start, other)) = split_interrupted(&line) {
+            if !start.starts_with(':') || self.interrupted.len() > LONGEST {
+                self.end_interrupted();
+            }
+            self.interrupted.push_str(start);
+            self.add_whole_line(other.to_owned());
+        } else if line.starts_with(':') {
+            self.interrupted.push_str(&line);
+            self.end_interrupted();
+        } else {
+            // The other program can write several lines, each with its time.
+            if !line.starts_with(|c: char| c.is_ascii_digit()) {
+                self.end_interrupted();
+            }
+            self.add_whole_line(line);
+        }
+    }
+
+    fn end_interrupted(&mut self) {
+        let line = std::mem::take(&mut self.interrupted);
+        self.add_whole_line(line);
+    }
+
+    fn add_whole_line(&mut self, line: String) {
         let (text, is_indented) = (line.trim_start(), line.starts_with(' '));
         let is_frame = is_indented && (self.is_in_traceback || text.starts_with("at ") || text.starts_with("... "));
         // A statement can be that of a hidden check.

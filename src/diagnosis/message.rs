@@ -77,6 +77,17 @@ static PREFIX: Pattern = LazyLock::new(|| {
     pattern(r"^[\[#]?[0-9][0-9:.,/TZ+\-]*\]? +(?:(?:[\[+]?[0-9][0-9:.,]*\]?|[A-Z]{2,3}[TCK] \[[0-9]+\]:?) +)*")
 });
 
+/// The start of a line of Patroni or PostgreSQL, directly after other text.
+static INSERTED: Pattern = LazyLock::new(|| {
+    pattern(r#"[^ "=\[]([0-9]{4}-[0-9]{2}-[0-9]{2} [0-9:]{8}[,.][0-9]{3} (?:[A-Z]+: |[A-Z]+ \[[0-9]+\] ))"#)
+});
+
+/// Programs share a log, and many write an error in several pieces. Returns the pieces so far, and the line of another program
+/// that has interrupted them.
+pub(crate) fn split_interrupted(line: &str) -> Option<(&str, &str)> {
+    Some(line.split_at(INSERTED.captures(line)?.get(1)?.start()))
+}
+
 /// A line without its time. Of a line of JSON, only the level, the message and the error are left.
 pub(crate) fn without_prefix(line: &str) -> String {
     let fields =

@@ -203,3 +203,14 @@ fn a_warning_of_a_program_that_runs_does_not_prove_a_mistake_in_its_settings() {
         [Origin::Cluster, Origin::Node]
     );
 }
+
+#[test]
+fn an_error_stays_whole_if_another_program_writes_between_its_pieces() {
+    let (start, end) = ("ls: cannot access '/absent'", ": No such file or directory");
+    let other = "2027-01-02 21:19:13,123 INFO: promoted self to leader by acquiring session lock\n";
+    for (middle, last) in [(1, 0), (2, 0), (0, 1), (1, 1)] {
+        let log = format!("{start}{}{end}{}\n", other.repeat(middle), other.repeat(last)).repeat(2);
+        let found = of(&[node("a", Running, &log)]);
+        assert_eq!(found.quotes, [Quote { lines: vec![format!("{start}{end}")], times: 2 }], "{log}");
+    }
+}
