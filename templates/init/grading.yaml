@@ -8,7 +8,7 @@ topology:
     web2: *brought
 parts:
   - id: turns
-    title: Two web servers answer in turn
+    title: Two web servers share the requests
     points: 2
     steps:
       - {http: {on: lb, path: /}, repeat: 500}   # a warm-up: each worker of nginx begins with the first server
