@@ -15,8 +15,12 @@ use super::unpack::files;
 pub const LARGEST_TEXT: u64 = 4 << 20;
 
 static STATEMENT: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(r"(?im-u)^\s*(?:select\s|insert\s+into|create\s+(?:table|view|index|function|or\s)|update\s+\w+\s+set)")
-        .ok()
+    Regex::new(concat!(
+        // A statement can also begin after a number, in a string of a notebook or a program, or in HTML or RTF.
+        r#"(?im-u)(?:^|["'`>]|[0-9][.):]|[%\\]\w+ )\s*"#,
+        r"(?:select[\s\\]|insert\s+into|create\s+(?:table|view|index|function|or\s)|update\s+\w+\s+set)",
+    ))
+    .ok()
 });
 
 /// Who has written a file.
@@ -39,7 +43,7 @@ pub struct Content {
     pub digest: u64,
     /// Whether it can be read as a text.
     pub is_text: bool,
-    /// Whether a line begins like a statement of SQL.
+    /// Whether it seems to have a statement of SQL.
     pub has_sql: bool,
 }
 
