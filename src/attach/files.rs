@@ -58,8 +58,7 @@ pub async fn read(
     }
     let (mut in_force, in_folder) = (files.clone(), files.len());
     for found in &containers.all {
-        for path in configurations(found) {
-            let Some(text) = found.file(engine, &path).await else { continue };
+        for (path, text) in read_configurations(engine, found, &files[..in_folder]).await {
             // Without a cluster, the files do not have to show which of them a server reads.
             if lab.dcs().is_none() && files.iter().any(|file| file.text == text) {
                 continue;
@@ -96,6 +95,23 @@ pub async fn read(
     let mut project: Vec<_> = project.collect();
     notes.extend(folder.and_then(|root| service_files::add(&mut project, root, &on_disk.folder, lab)));
     Ok(Files { submission, project, notes, running, is_etcd_in_nodes })
+}
+
+/// The paths and texts of a container's configuration files.
+async fn read_configurations(engine: &Engine, found: &Found, of_folder: &[Arc<File>]) -> Vec<(String, String)> {
+    let (paths, mut texts) = (configurations(found), Vec::new());
+    for path in &paths {
+        texts.extend(found.file(engine, path).await.map(|text| (path.clone(), text)));
+    }
+    // HAProxy reads only one of the usual paths. The other one can have the example of a package.
+    if paths == [HAPROXY, HAPROXY_IN_ETC] {
+        texts.sort_by_key(|(_, text)| {
+            let original = text.strip_suffix(added_statistics::SECTIONS).unwrap_or(text);
+            of_folder.iter().all(|file| file.text != original)
+        });
+        texts.truncate(1);
+    }
+    texts
 }
 
 /// An image can have an example at the usual path of HAProxy's configuration, while a script starts it with another file.
