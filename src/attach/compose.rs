@@ -42,6 +42,9 @@ pub async fn understand(
         return Err(AttachError::NoContainer { service: service.to_owned() });
     }
     let counterparts = find::in_containers(engine, containers, &submission.project, lab).await.found?;
+    if let Some(problem) = counterparts.shortage.clone().filter(|_| !containers.is_copy) {
+        return Err(problem.into());
+    }
     notes.extend(counterparts.absent.iter().map(|node| absent(node)));
     let is_counterpart = |name: &str| counterparts.nodes.iter().any(|node| node.service == name);
     let has_cluster = !lab.is_plain() && lab.service_nodes().count() < lab.nodes.len();
@@ -55,12 +58,13 @@ pub async fn understand(
     let topology = if has_cluster { topology(&submission) } else { empty_topology() };
     let mut nodes = Vec::new();
     let mut page = None;
+    let may_be_down = containers.is_copy && can_replicate(&submission, containers);
     let declared = submission.project.services.iter().filter(is_created);
     for service in declared.filter(|service| has_cluster && !is_counterpart(&service.name)) {
         let Some((meant, own_page)) = meant(&submission, &service.name) else { continue };
         let found =
             container(&service.name).ok_or_else(|| AttachError::NoContainer { service: service.name.clone() })?;
-        nodes.push(node(engine, found, meant)?);
+        nodes.push(node(engine, found, meant, may_be_down)?);
         page = page.or(own_page);
     }
     let is_node = |found: &&Found| is_counterpart(&found.service) || nodes.iter().any(|it| it.name == found.service);
@@ -117,11 +121,19 @@ fn meant(submission: &Submission, service: &str) -> Option<(Service, Option<Page
     Some((Service::Haproxy { sql_port: ways.entry, stats_port: ways.stats.unwrap_or(0) }, Some(ways.page)))
 }
 
-fn node(engine: &Engine, found: &Found, service: Service) -> Result<Member, AttachError> {
+/// Whether two members run, and a server of the store if it has its own containers.
+fn can_replicate(submission: &Submission, containers: &Containers) -> bool {
+    let running = || containers.all.iter().filter(|found| found.address.is_some()).map(|found| &found.service);
+    let has_store = running().any(|name| submission.dcs().iter().any(|server| server.name == *name));
+    running().filter(|name| submission.member_of(name).is_some()).count() >= 2
+        && (has_store || submission.dcs().is_empty())
+}
+
+fn node(engine: &Engine, found: &Found, service: Service, may_be_down: bool) -> Result<Member, AttachError> {
     let way = |port: u16, what: Text| {
         let node = found.service.clone();
-        // A proxy that is not running has no address. The checks that do not need it can still run.
-        let is_down = matches!(service, Service::Haproxy { .. }) && found.address.is_none();
+        // A node that is not running has no address. The checks that do not need it can still run.
+        let is_down = (may_be_down || matches!(service, Service::Haproxy { .. })) && found.address.is_none();
         found.endpoint(engine, port).or(is_down.then_some(NOWHERE)).ok_or(AttachError::NoWay { node, port, what })
     };
     let (main, side) = match &service {

@@ -48,8 +48,8 @@ fn may_be_misjudged(known: &Outcome, course: &Course) -> bool {
     // labrun did not find the files then, or rejected them.
     let has_never_run = known.run.is_none() && known.attempts.is_empty();
     let has_failed = known.checks.is_empty() || known.checks.iter().any(|check| check.verdict != Verdict::Pass);
-    let is_affected =
-        known.basis.place == "containers" && !Expected::of(&course.visible().lab.file.topology).has_patroni;
+    let has_patroni = Expected::of(&course.visible().lab.file.topology).has_patroni;
+    let is_affected = known.basis.place == "containers" && (!has_patroni || known.run.is_none());
     has_never_run || (known.basis.method < METHOD && has_failed && is_affected)
 }
 

@@ -136,6 +136,32 @@ pub fn a_proxy_without_its_file_gets_partial_points() {
     assert!(row.starts_with("fileless,2,5,graded"), "{row}");
 }
 
+/// Grades the synchronous cluster with one replacement in its compose file.
+fn graded_with_change(student: &str, old: &str, new: &str) -> String {
+    graded_with(student, "working/etcd", &[("Dockerfile.bad", "FROM debian:12-slim\nRUN cat /no-page\n")], |text| {
+        text.replace("ttl: 20", "ttl: 20\n    synchronous_mode: true").replace(old, new)
+    })
+}
+
+pub fn a_failed_build_of_another_service_costs_nothing() {
+    let site = "\n  site: {build: {context: ., dockerfile: Dockerfile.bad}}\n  proxy:";
+    let row = graded_with_change("site", "\n  proxy:", site);
+    assert!(row.starts_with("site,5,5,graded,no") && row.contains("but another service has not"), "{row}");
+}
+
+pub fn a_proxy_that_cannot_start_gets_partial_points() {
+    let row = graded_with_change("typo", "image: haproxy:2.4", "image: haproxy:2.4\n    entrypoint: haprxy");
+    assert!(row.starts_with("typo,2,5,graded,no") && row.contains("haprxy"), "{row}");
+    assert!(!row.contains("differs from the file in the container"), "{row}");
+}
+
+pub fn a_cluster_whose_third_node_ends_is_left_to_a_person() {
+    let third = "\n  third: {build: ., command: patroni /etc/patroni.yml, depends_on: [store], \
+        environment: {PATRONI_NAME: third, PATRONI_RESTAPI_LISTEN: '192.0.2.1:8008'}}\n  proxy:";
+    let row = graded_with_change("third", "\n  proxy:", third);
+    assert!(row.starts_with("third,,") && row.contains("the cluster replicates"), "{row}");
+}
+
 pub fn a_quorum_behind_local_relays_gets_all_points() {
     // Like PgBouncer on a node, the relay connects to 127.0.0.1.
     let relay = "sh -c 'socat TCP-LISTEN:6432,fork,reuseaddr TCP:127.0.0.1:5432 & exec patroni /etc/patroni.yml'";

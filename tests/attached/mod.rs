@@ -31,7 +31,7 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 45] = [
+const LIVE: [Test; 48] = [
     (
         "homework::mutate_changes_a_project_that_builds_its_image",
         homework::mutate_changes_a_project_that_builds_its_image,
@@ -137,6 +137,15 @@ const LIVE: [Test; 45] = [
     ("graded::a_proxy_without_statistics_gets_a_page", graded::a_proxy_without_statistics_gets_a_page),
     ("graded::an_asynchronous_cluster_gets_partial_points", graded::an_asynchronous_cluster_gets_partial_points),
     ("graded::a_proxy_without_its_file_gets_partial_points", graded::a_proxy_without_its_file_gets_partial_points),
+    (
+        "graded::a_failed_build_of_another_service_costs_nothing",
+        graded::a_failed_build_of_another_service_costs_nothing,
+    ),
+    ("graded::a_proxy_that_cannot_start_gets_partial_points", graded::a_proxy_that_cannot_start_gets_partial_points),
+    (
+        "graded::a_cluster_whose_third_node_ends_is_left_to_a_person",
+        graded::a_cluster_whose_third_node_ends_is_left_to_a_person,
+    ),
     ("graded::a_quorum_behind_local_relays_gets_all_points", graded::a_quorum_behind_local_relays_gets_all_points),
     ("graded::the_nodes_start_after_zookeeper", graded::the_nodes_start_after_zookeeper),
     (

@@ -25,7 +25,11 @@ parts:
 const SITE: &str = "listen a\n  mode http\n  bind *:8080\n  http-request return status 200\n";
 const WEB: &str = "image: 'haproxy:2.4', volumes: ['./site.cfg:/usr/local/etc/haproxy/haproxy.cfg']";
 
-pub const TESTS: [super::Test; 7] = [
+pub const TESTS: [super::Test; 8] = [
+    (
+        "outcomes::a_missing_server_costs_only_the_checks_that_need_it",
+        a_missing_server_costs_only_the_checks_that_need_it,
+    ),
     ("outcomes::a_job_that_loads_data_is_waited_for", a_job_that_loads_data_is_waited_for),
     (
         "outcomes::a_server_that_crashes_until_a_job_ends_gets_another_start",
@@ -91,6 +95,25 @@ pub fn a_failed_service_costs_only_the_checks_that_need_it() {
     assert_final(&root, "refused", 2, "service_healthy");
     assert_final(&root, "refused", 2, "exit code 2:");
     assert_final(&root, "server", 2, "no-server");
+}
+
+pub fn a_missing_server_costs_only_the_checks_that_need_it() {
+    let (project, root) = with_lab();
+    let lab = "{lab: labrun/v1, name: pair, title: A pair, topology: {defaults: {postgres: {agent: none}}, \
+        nodes: {a: {kind: postgres}, b: {kind: postgres, standby_of: a, needs: [a]}}}, parts: [\
+        {id: a, title: The primary, steps: [{sql: {on: a, run: SELECT 1}, expect: [first == 1]}]}, \
+        {id: b, title: The standby, steps: [{sql: {on: b, run: SELECT 1}, expect: [first == 1]}]}]}";
+    let compose = "services: {db: {image: 'postgres:15', environment: {POSTGRES_HOST_AUTH_METHOD: trust}}}";
+    let with_role = lab.replace("on: a", "on: leader");
+    write(&root, &[("lab/lab.yaml", lab), ("roles/lab.yaml", &with_role), ("all/anna/compose.yaml", compose)]);
+    grade(&project, "lab", &["--checks", "lab"]);
+    assert_final(&root, "anna", 1, "LR0864");
+    fs::remove_dir_all(root.join("marks")).unwrap();
+    let output = grade(&project, "roles", &[]);
+    assert!(output.contains("only because the project lacks these nodes: b"), "{output}");
+    fs::remove_dir_all(root.join("marks")).unwrap();
+    grade(&project, "streaming-replication", &[]);
+    assert_final(&root, "anna", 0, "LR0864");
 }
 
 pub fn a_server_that_writes_to_its_mount_gets_a_second_run() {

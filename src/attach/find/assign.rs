@@ -27,12 +27,16 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Resu
         let found = candidates.iter().find(has_label).or_else(|| all.namesake(node));
         all.pairs.extend(found.map(|candidate| (node, candidate)));
     }
-    let mut missing = None;
+    let (mut missing, mut shortage) = (None, None);
     while let Some(first) = all.next_node() {
         match all.assign_nodes_like(first) {
             Err(problem @ MappingProblem::Missing { .. }) if first.has_only_ports => {
                 all.absent.push(first.name.clone());
                 missing.get_or_insert(problem);
+            }
+            Err(MappingProblem::TooFew { node, seen }) => {
+                all.absent.push(node.clone());
+                shortage.get_or_insert(MappingProblem::TooFew { node, seen });
             }
             other => other?,
         }
@@ -52,7 +56,7 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Resu
             nodes.push(ports::map(node, candidate, &mut doubts)?);
         }
     }
-    Ok(Counterparts { nodes, doubts, absent: all.absent, orders: all.orders })
+    Ok(Counterparts { nodes, doubts, absent: all.absent, shortage, orders: all.orders })
 }
 
 impl<'a> Assignment<'a> {
@@ -101,11 +105,13 @@ impl<'a> Assignment<'a> {
             }
         }
         pool.extend(failed.into_iter().map(|it| (Fit::FAILED, it)));
+        nodes.sort_by_key(|node| node.place == Place::Standby);
         if let Some(node) = nodes.get(pool.len()) {
+            // Otherwise the project can have this node, and lack another one like it.
+            let is_the_missing_one = pool.is_empty() || matches!(node.place, Place::Standby | Place::Interchangeable);
             let (node, seen) = (node.name.clone(), Vec::from_iter(self.candidates.iter().map(Candidate::described)));
             let (seen, is_attempt) = (Text::join(&seen, "; "), !self.pairs.is_empty() || !pool.is_empty());
-            // The steps that need a service with only ports fail without it, and the others still run.
-            if is_attempt && self.free().count() == pool.len() && !first.has_only_ports {
+            if is_attempt && is_the_missing_one && self.free().count() == pool.len() && !first.has_only_ports {
                 return Err(MappingProblem::TooFew { node, seen });
             }
             return Err(MappingProblem::Missing { node, seen });
@@ -123,7 +129,6 @@ impl<'a> Assignment<'a> {
         pool.truncate(nodes.len());
         let position = |it: &Candidate| self.candidates.iter().position(|other| other.service == it.service);
         pool.sort_by_key(|it| (has_roles && !is_primary(it), !it.1.dependencies.is_empty(), position(it.1)));
-        nodes.sort_by_key(|node| node.place == Place::Standby);
         let is_guessed = if first.is_postgres() { primaries > 1 } else { !is_any_right };
         let can_try_all = is_guessed && nodes.iter().all(|node| node.place == first.place);
         for at in (0..pool.len()).filter(|_| can_try_all) {

@@ -51,6 +51,8 @@ pub struct Counterparts {
     pub nodes: Vec<Counterpart>,
     /// The nodes for which no container was found. The steps that need one fail.
     pub absent: Vec<String>,
+    /// The problem if one of them has a known program. Only grading goes on without such a node.
+    pub shortage: Option<MappingProblem>,
     /// The choices that only a pass confirms. A failure can be their result.
     pub doubts: Vec<Doubt>,
     /// In how many ways the containers of a [`Doubt::Order`] can be paired with their nodes.

@@ -193,7 +193,11 @@ fn a_node_without_ports_can_be_a_job_that_has_ended() {
 fn too_few_containers_are_certain_and_the_last_one_is_a_choice() {
     let two = lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres", "standby_of": "a"}}));
     let survey = conclude(&wanted::of_lab(&two), &[runs("one", "postgres", &[5432])], 0);
-    assert!(matches!(survey.found, Err(MappingProblem::TooFew { .. })) && !survey.can_change, "{survey:?}");
+    let one = survey.found.unwrap();
+    assert!(one.shortage.is_some() && one.absent == ["b"] && one.doubts.is_empty() && !survey.can_change, "{one:?}");
+    let equal = lab(json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres"}}));
+    assert!(found(&equal, &[runs("one", "postgres", &[5432])]).contains("labrun.node"));
+    assert_eq!(found(&equal, &[runs("b", "postgres", &[5432])]), "b[5432]");
     let lab = lab(json!({"web": service("nginx", json!({"http": 8080}))}));
     assert_eq!(found(&lab, &[runs("other", "caddy", &[2015])]), "other[2015]?");
 }

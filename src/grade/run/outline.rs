@@ -79,6 +79,12 @@ fn nodes_of(run: &Run, step: &StepResult) -> Option<Vec<String>> {
     is_known.then(|| words.map(str::to_owned).collect())
 }
 
+/// Whether each step that has given points names its node. One about all standbys, for example, also passes without any.
+pub fn passes_name_their_nodes(run: &Run) -> bool {
+    let passed = run.parts.iter().flat_map(|part| &part.checks).filter(|check| check.points.0 > 0);
+    passed.flat_map(|check| &check.steps).all(|step| nodes_of(run, step).is_some())
+}
+
 /// `is_predicted`: an error in the files can cause this failure.
 pub fn sign(ran: &Ran, proof: Proof, is_predicted: bool) -> Sign {
     let (found, caveats) = (ran.diagnosis(), ran.caveats());

@@ -198,14 +198,13 @@ impl Containers {
         let has_all_started = services.start_failure.is_none()
             && !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
         let found = attached.counterparts.clone();
+        services.separate_other_failure(&found);
         let (run, dir, notes) = match self.run_checks(subject, course, attached, &mut services, cancel).await {
             Ran::Run { run, dir, notes, .. } => (run, dir, notes),
             other => return other,
         };
-        let mut seen = Seen { subject, course, project, services, differences };
-        if !result::has_points(&run)
-            && let Some(failure) = seen.services.start_failure.take()
-        {
+        let seen = Seen { subject, course, project, services, differences };
+        if let Some(failure) = seen.cause_of_zero(&run, &found) {
             return seen.not_started(Failure::Project(failure));
         }
         let caveats = Caveats { has_all_started, ..seen.caveats(&run, &found, &self.engine).await };
@@ -244,8 +243,8 @@ impl Containers {
         services: &mut Services<'_>,
         cancel: &Cancel,
     ) -> Ran {
-        let Attachment { loaded, deployment, notes, lock: _lock, .. } = attached;
-        let loaded = match with_all_checks(loaded, course, subject.project) {
+        let Attachment { loaded, deployment, notes, counterparts, lock: _lock, .. } = attached;
+        let loaded = match with_all_checks(loaded, &counterparts.absent, course, subject.project) {
             Ok(loaded) => loaded,
             // For example a check for a node that the project does not have.
             Err(why) => return Ran::Unsuitable(why),
@@ -306,12 +305,15 @@ impl Containers {
 }
 
 /// The lab for the project's nodes, with the hidden checks and the student's answers.
-fn with_all_checks(mut known: Loaded, course: &Course, project: &Path) -> Result<Loaded, Text> {
+fn with_all_checks(mut known: Loaded, absent: &[String], course: &Course, project: &Path) -> Result<Loaded, Text> {
     // A project has no certificates from the lab's authority, but steps that `when` leaves out can name it.
-    let of_lab = course.visible().lab.file.topology.certificates.clone();
-    let certificates = std::mem::replace(&mut known.lab.file.topology.certificates, of_lab);
+    let of_lab = course.visible().lab.file.topology.clone();
+    let certificates = std::mem::replace(&mut known.lab.file.topology.certificates, of_lab.certificates);
+    // A hidden step on a missing node fails like any other.
+    known.lab.file.topology.nodes.extend(of_lab.nodes.into_iter().filter(|(name, _)| absent.contains(name)));
     let mut loaded = course.with_hidden_checks(known).map_err(Text::of)?;
     loaded.lab.file.topology.certificates = certificates;
+    loaded.lab.file.topology.nodes.retain(|name, _| !absent.contains(name));
     course.complete(&mut loaded, project);
     Ok(loaded)
 }

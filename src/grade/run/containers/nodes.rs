@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bollard::models::HealthStatusEnum;
-use labrun_attach::{AttachError, Attachment, MappingProblem, NOWHERE, Source, attach_in_order, survey, with_remedy};
+use labrun_attach::{AttachError, Attachment, NOWHERE, Source, attach_in_order, survey, with_remedy};
 use labrun_compose::project::Project;
 use labrun_deploy::START_LIMIT;
 use labrun_diagnosis::{Diagnosis, Layer, Origin, Process};
@@ -81,10 +81,7 @@ impl Containers {
                 deadline = Instant::now() + RESTART_LIMIT;
             }
             if is_settled || services.are_stuck || Instant::now() > deadline {
-                let found = now.found.map_err(|problem| match problem {
-                    MappingProblem::TooFew { .. } => Diagnosis::new(with_remedy(&problem), Origin::Cluster).into(),
-                    _ => Failure::Unmapped(with_remedy(&problem)),
-                })?;
+                let found = now.found.map_err(|problem| Failure::Unmapped(with_remedy(&problem)))?;
                 services.set_nodes(&found);
                 break;
             }

@@ -1,8 +1,8 @@
 //! Puts together what an attempt in containers has shown besides its checks: a failed start, and the doubts.
 
-use labrun_attach::Counterparts;
+use labrun_attach::{Counterparts, with_remedy};
 use labrun_compose::project::Project;
-use labrun_diagnosis::Diagnosis;
+use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_engine::Engine;
 use labrun_lab::{Text, text};
 use labrun_record::{Run, Verdict};
@@ -10,6 +10,7 @@ use labrun_record::{Run, Verdict};
 use super::{Caveats, Differences, Failure, Ran, Services, Subject, doubts};
 use crate::course::Course;
 use crate::run::assess::Explains;
+use crate::run::outline::passes_name_their_nodes;
 
 /// What is known about the copy of a project.
 pub struct Seen<'a> {
@@ -39,16 +40,28 @@ impl Seen<'_> {
         }
     }
 
+    /// The failed start or the missing node, if no check has given points without it. The checks then add nothing.
+    pub fn cause_of_zero(&self, run: &Run, found: &Counterparts) -> Option<Box<Diagnosis>> {
+        let mut checks = run.parts.iter().flat_map(|part| &part.checks);
+        if has_points(run) || checks.any(|check| check.verdict == Verdict::InfraError) {
+            return None;
+        }
+        let shortage = found.shortage.as_ref().map(|problem| Diagnosis::new(with_remedy(problem), Origin::Cluster));
+        self.services.start_failure.clone().or(shortage.map(Box::new))
+    }
+
     /// The caveats of a run. Its containers must still exist.
     pub async fn caveats(mut self, run: &Run, found: &Counterparts, engine: &Engine) -> Caveats {
         let start_failure = self.services.start_failure.take().map(|found| self.with_lines(*found));
+        let other_failure = self.services.other_failure.take().map(|found| self.with_lines(*found));
+        let any_failure = start_failure.as_deref().or(other_failure.as_deref());
         let mut caveats = Caveats::default();
         if run.verdict != Verdict::Pass {
             self.services.watch.look().await;
             let of_checks = run.parts.iter().flat_map(|part| &part.checks).filter_map(|check| check.diagnosis.as_ref());
             let of_checks = Vec::from_iter(of_checks.map(|diagnosis| doubts::with_service(diagnosis, found)));
             let of_nodes = of_checks.iter().filter(|diagnosis| diagnosis.node.is_some());
-            let mut failures = Vec::from_iter(start_failure.as_deref().into_iter().chain(of_nodes).map(Some));
+            let mut failures = Vec::from_iter(any_failure.into_iter().chain(of_nodes).map(Some));
             if !has_points(run) {
                 failures.push(of_checks.first());
             }
@@ -71,7 +84,29 @@ impl Seen<'_> {
             let of_success = self.differences.of_success(engine, self.subject.name).await;
             caveats.doubts.extend(of_success.into_iter().map(|text| Explains::Pass.because(text)));
         }
-        caveats.notes.extend(self.services.unstarted_note().filter(|_| start_failure.is_some()));
+        if let Some(problem) = &found.shortage {
+            caveats.notes.push(with_remedy(problem));
+            if !passes_name_their_nodes(run) {
+                caveats.doubts.push(Explains::Pass.because(text!(
+                    "проверка могла пройти только потому, что в проекте нет этих узлов: {}",
+                    "a check may have passed only because the project lacks these nodes: {}",
+                    found.absent.join(", ")
+                )));
+            }
+        }
+        if let Some(failure) = &other_failure {
+            let note = text!(
+                "узлы лабораторной запустились, а другой сервис — нет: {}",
+                "the lab's nodes have started, but another service has not: {}",
+                failure.brief()
+            );
+            // A node can need that service, whose build or download may work on the author's computer.
+            if failure.origin > Origin::Cluster {
+                caveats.doubts.push(Explains::Answers.because(note.clone()));
+            }
+            caveats.notes.push(note);
+        }
+        caveats.notes.extend(self.services.unstarted_note().filter(|_| any_failure.is_some()));
         Caveats { start_failure, ..caveats }
     }
 
@@ -129,6 +164,6 @@ fn has_builds(project: &Project) -> bool {
     project.services.iter().any(|service| service.build.is_some())
 }
 
-pub fn has_points(run: &Run) -> bool {
+fn has_points(run: &Run) -> bool {
     run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0)
 }

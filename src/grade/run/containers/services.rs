@@ -21,6 +21,8 @@ pub struct Services<'a> {
     pub are_stuck: bool,
     /// Why a service has not started, if the checks run nevertheless.
     pub start_failure: Option<Box<Diagnosis>>,
+    /// The same if all nodes of the lab have started. It then does not explain why a check fails.
+    pub other_failure: Option<Box<Diagnosis>>,
     /// Whether a check reads only the project's files, so that it can pass without any node.
     pub has_file_checks: bool,
     /// A service that may still be loading data.
@@ -43,6 +45,7 @@ impl<'a> Services<'a> {
             watch: NodeWatch::of_project(containers, services),
             are_stuck: false,
             start_failure: None,
+            other_failure: None,
             has_file_checks: false,
             unfinished_job: None,
             announced: BTreeSet::new(),
@@ -79,6 +82,18 @@ impl<'a> Services<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Moves a failed start to `other_failure` if it has affected no node of the lab.
+    pub fn separate_other_failure(&mut self, found: &Counterparts) {
+        let is_down = |node: &Node| {
+            let own = found.nodes.iter().find(|it| it.service == node.name);
+            let is_done = node.process == Process::Exited(0) && own.is_some_and(|it| it.ports.is_empty());
+            (own.is_some() || node.layer != Layer::Other) && node.process != Process::Running && !is_done
+        };
+        if found.absent.is_empty() && !self.any(is_down) {
+            self.other_failure = self.start_failure.take();
+        }
     }
 
     /// Whether some nodes end with an error of their own at each start, and all others listen.

@@ -6,12 +6,15 @@ use labrun_compose::project::Project;
 use labrun_deploy::START_LIMIT;
 use labrun_diagnosis::{Diagnosis, Origin, Process};
 use labrun_lab::model::Text;
+use serde_json::Value;
 
 use super::builder::BuildKit;
 use super::differences::Differences;
 use super::isolate::{self, Isolated};
 use super::program::Step;
-use super::{COMPOSE_FILE, Containers, Failure, Services, addresses, creation, out_of_reach, reach, replicas, upload};
+use super::{
+    COMPOSE_FILE, Containers, Failure, Services, addresses, creation, image, out_of_reach, reach, replicas, upload,
+};
 use crate::course::Course;
 use crate::host::judge_resolved;
 use crate::run::{Stage, Subject};
@@ -35,7 +38,6 @@ impl Containers {
         }
         let mut isolated = isolate::isolate(&resolved, subject.name, &inactive).map_err(Failure::of_files)?;
         let lab = &course.visible().lab.file.topology;
-        // All checks of such a cluster need all of it.
         let has_patroni = labrun_lint::Expected::of(lab).has_patroni;
         if !has_patroni {
             replicas::add(&mut isolated);
@@ -53,7 +55,9 @@ impl Containers {
             }
             let build = self.program.build(one, subject, self.label.as_deref(), step);
             match self.first_builds.run(&one.dockerfile_text(), build).await {
-                Err(Failure::Project(found)) if !has_patroni => {
+                Err(Failure::Project(found))
+                    if !(has_patroni && is_image_of_all_members(&image(subject.name, one), project, &compose)) =>
+                {
                     services.start_failure.get_or_insert(found);
                     self.replace_image(one, &mut compose, subject).await?;
                 }
@@ -104,9 +108,6 @@ impl Containers {
             services.watch.look().await;
             let named = self.named_in(subject.name, &of_compose).await;
             let found = services.diagnose(&named).unwrap_or(*of_compose);
-            if has_patroni {
-                return Err(found.into());
-            }
             services.start_failure = Some(Box::new(found));
         }
         if let Some(found) = services.start_failure.clone() {
@@ -151,4 +152,10 @@ impl Containers {
         });
         containers.into_iter().map(|(_, service)| service).collect()
     }
+}
+
+/// Without such an image no check can pass, so the student need not wait for the other services.
+fn is_image_of_all_members(image: &str, project: &Project, compose: &Value) -> bool {
+    let mut members = project.services.iter().filter(|service| service.kind == Kind::Patroni).peekable();
+    members.peek().is_some() && members.all(|member| compose["services"][&member.name]["image"] == image)
 }
