@@ -80,7 +80,7 @@ pub fn a_project_without_patroni_is_attached_graded_and_imported() {
     );
     write(&root.join("other"), &[("checks/served.yaml", CHECK)]);
     let refused = project.labrun(&["verify", "other", "--attach", &project.source(), "--lang", "en"]);
-    assert!(refused.err.contains("LR0864") && refused.err.contains("service `app`"), "{}", refused.all());
+    assert!(refused.err.contains("LR0864") && refused.err.contains("node `app`"), "{}", refused.all());
 
     write_project(&root.join("submissions/site-a"), COMPOSE, WEB);
     write_project(&root.join("submissions/site-b"), COMPOSE, &WEB.replace("string page", "string other"));
