@@ -7,6 +7,7 @@ use futures_util::future::{join, join_all};
 use serde_json::Value;
 
 use super::cluster::Cluster;
+use labrun_formats::config::{StandbyNames, SyncMode};
 use labrun_lab::declared::Declared;
 use labrun_lab::model::{LabFile, ReplicationMode};
 use labrun_lab::{Loaded, localized};
@@ -103,12 +104,8 @@ fn section(node: &str, written: Option<&str>, found: &BTreeSet<String>) -> Optio
 }
 
 fn is_asynchronous(config: &Value) -> bool {
-    let is_off = match &config["synchronous_mode"] {
-        Value::String(word) => ["off", "false", "no", "0"].contains(&word.to_lowercase().as_str()),
-        other => other.is_null() || *other == false || *other == 0,
-    };
-    let by_hand = config["postgresql"]["parameters"]["synchronous_standby_names"].as_str();
-    config.is_object() && is_off && by_hand.is_none_or(str::is_empty)
+    let is_off = config.as_object().is_some_and(|config| !SyncMode::written_in(config).is_on());
+    is_off && StandbyNames::written_in(&Value::Null, config).is_none()
 }
 
 #[cfg(test)]

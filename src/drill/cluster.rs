@@ -1,6 +1,6 @@
 //! A cluster as its REST API describes it, and whether a drill on it is safe. No I/O.
 
-use labrun_formats::config::{bytes, flag, seconds};
+use labrun_formats::config::{ClusterSettings, SyncMode, bytes, flag, seconds};
 use labrun_record::drill::ReplicationMode;
 use serde::Serialize;
 use serde_json::Value;
@@ -107,10 +107,10 @@ impl Cluster {
     /// Reads the answers to `GET /cluster` and `GET /config`; `None` if they are not Patroni's.
     pub fn of(cluster: &Value, config: Value) -> Option<Cluster> {
         let members = cluster["members"].as_array()?.iter().map(Member::of).collect::<Option<_>>()?;
-        let mode = match config.get("synchronous_mode") {
-            Some(Value::String(mode)) if mode.eq_ignore_ascii_case("quorum") => ReplicationMode::Quorum,
-            mode if flag(mode) == Some(true) => ReplicationMode::Synchronous,
-            _ => ReplicationMode::Asynchronous,
+        let mode = match ClusterSettings::from_document(&config).sync_mode {
+            SyncMode::Quorum { .. } => ReplicationMode::Quorum,
+            SyncMode::On { .. } => ReplicationMode::Synchronous,
+            SyncMode::Off => ReplicationMode::Asynchronous,
         };
         Some(Cluster {
             scope: cluster["scope"].as_str().unwrap_or_default().to_owned(),

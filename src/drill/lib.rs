@@ -21,7 +21,6 @@ mod rest;
 mod restore;
 mod slots;
 mod source;
-mod standby_names;
 
 pub use cluster::{Cluster, Member};
 pub use discover::{Discovery, discover};

@@ -6,6 +6,7 @@ use std::path::Path;
 use futures_util::future::{join_all, try_join_all};
 use labrun_attach::{Attachment, attach_endpoints};
 use labrun_deploy::{Deployment, NodeAction, SshProblem, check_ssh};
+use labrun_formats::config::StandbyNames;
 use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::{Loaded, localized};
 use labrun_observe::http;
@@ -15,7 +16,7 @@ use super::discover::{BASE, Discovery, plain_name};
 use super::inventory::Inventory;
 use super::lab::{DrillFault, SpecialNodes, lab};
 use super::rest::{Api, LIMIT, ask_members};
-use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, slots, standby_names};
+use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, slots};
 
 /// A drill whose checks have passed. Nothing has been changed yet.
 #[derive(Debug)]
@@ -178,7 +179,7 @@ fn check_standbys(found: &Inventory, candidate: &str, delayed: &[(String, u64)])
     let members =
         found.servers.keys().filter(|name| *name != candidate && delayed.iter().all(|(late, _)| late != *name));
     let standbys: Vec<_> = members.map(String::as_str).chain(found.consumers()).collect();
-    match is_managed || standby_names::is_satisfied(setting, &standbys) {
+    match is_managed || StandbyNames::parse(setting).is_none_or(|names| names.is_satisfied_by(&standbys)) {
         true => Ok(()),
         false => Err(Refusal::NoStandbys(candidate.to_owned(), setting.replace(char::is_control, " "))),
     }

@@ -63,6 +63,15 @@ impl MemberData {
         serde_json::from_slice(text).unwrap_or_default()
     }
 
+    /// A member of which only the tags are known, from its file or from its agent's status.
+    pub fn with_tags(tags: &Value) -> MemberData {
+        let written = tags.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        MemberData {
+            tags: written.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            ..MemberData::default()
+        }
+    }
+
     pub fn to_json(&self) -> String {
         json::compact(self)
     }

@@ -94,8 +94,7 @@ impl Cluster {
 
     /// Whether the standbys in the sync key form a quorum, so that not each of them is synchronous.
     pub fn is_quorum_mode(&self) -> bool {
-        let mode = self.config.as_ref().and_then(|config| config.value.get("synchronous_mode")?.as_str());
-        mode.is_some_and(|mode| mode.eq_ignore_ascii_case("quorum"))
+        self.config.as_ref().is_some_and(|config| crate::config::SyncMode::written_in(&config.value.0).is_quorum())
     }
 
     /// Whether this is a standby cluster: its `standby_cluster` section names a primary.

@@ -12,7 +12,7 @@ use crate::cluster::MemberRole;
 /// The node's own values override the dynamic ones.
 pub(super) struct Section<'a> {
     pub(super) dynamic: &'a Value,
-    pub(super) config: &'a Config,
+    pub(super) own: &'a Map<String, Value>,
     /// Selects keys such as `parameters_primary`.
     pub(super) role: MemberRole,
 }
@@ -20,9 +20,22 @@ pub(super) struct Section<'a> {
 /// Settings of `recovery.conf` with which PostgreSQL 12 and later do not start.
 const FORMER_RECOVERY: [&str; 3] = ["standby_mode", "trigger_file", "pause_at_recovery_target"];
 
+/// The parameters that a node gets in this role from its file, which may be incomplete, and the dynamic configuration.
+pub fn written_parameters(file: &Value, dynamic: &Value, role: MemberRole) -> Parameters {
+    let none = Map::new();
+    let own = file["postgresql"].as_object().unwrap_or(&none);
+    let section = Section { dynamic: &dynamic["postgresql"], own, role };
+
+    let written = |key: &str| own.get(key).and_then(text).unwrap_or_default();
+    let listen = written("listen");
+    let (hosts, port) = listen.rsplit_once(':').unwrap_or((&listen, "5432"));
+    let fixed = [hosts.to_owned(), port.to_owned(), text(&file["scope"]).unwrap_or_default()];
+    section.merged_parameters(fixed, Path::new(&written("data_dir")))
+}
+
 impl Section<'_> {
     pub(super) fn get(&self, key: &str) -> Option<&Value> {
-        let local = self.config.postgresql.get(key).filter(|value| !value.is_null());
+        let local = self.own.get(key).filter(|value| !value.is_null());
         local.or_else(|| self.dynamic.get(key)).filter(|value| !value.is_null())
     }
 
@@ -64,17 +77,23 @@ impl Section<'_> {
         names.into_iter().map(|name| ReplicaMethod::new(name, self.get(name))).collect()
     }
 
-    /// As in Patroni, the parameters for the role override the others, even those in the node's file.
-    pub(super) fn parameters(&self) -> Parameters {
-        let (config, none) = (self.config, Map::new());
-        let dynamic = self.dynamic.get("parameters").and_then(Value::as_object).unwrap_or(&none);
-        let own = [config.postgresql.get("parameters"), self.of_role("parameters")];
-        let own: Vec<_> = own.into_iter().flatten().filter_map(Value::as_object).collect();
+    /// The parameters with which the node's PostgreSQL starts.
+    pub(super) fn parameters(&self, config: &Config) -> Parameters {
         let fixed = [config.listen.host.clone(), config.listen.port.to_string(), config.scope.clone()];
+        self.merged_parameters(fixed, &config.data_dir)
+    }
+
+    /// As in Patroni, the parameters for the role override the others, even those in the node's file.
+    fn merged_parameters(&self, fixed: [String; 3], data_dir: &Path) -> Parameters {
+        let none = Map::new();
+        let dynamic = self.dynamic.get("parameters").and_then(Value::as_object).unwrap_or(&none);
+        let own = [self.own.get("parameters"), self.of_role("parameters")];
+        let own: Vec<_> = own.into_iter().flatten().filter_map(Value::as_object).collect();
         let mut parameters = effective(dynamic, &own, fixed);
+
         // PostgreSQL would look for these files in the agent's working directory.
-        let dir = config.postgresql.get("config_dir").and_then(Value::as_str).filter(|dir| !dir.is_empty());
-        let dir = dir.map_or(config.data_dir.as_path(), Path::new);
+        let dir = self.own.get("config_dir").and_then(Value::as_str).filter(|dir| !dir.is_empty());
+        let dir = dir.map_or(data_dir, Path::new);
         for name in ["hba_file", "ident_file"] {
             if let Some(file) = parameters.get_mut(name) {
                 *file = dir.join(&*file).display().to_string();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 
 use super::Config;
+use super::cluster_settings::{ClusterSettings, SyncMode};
 use super::options::{self, ListOption, list_options};
 use super::parameters::Parameters;
 use super::scripts::{Hooks, ReplicaMethod};
@@ -13,23 +14,8 @@ use super::section::Section;
 use super::slots::{self, PermanentSlot, SlotMatcher};
 use super::standby::StandbyCluster;
 use super::takeover_after;
-use super::timing::Timing;
 use super::units::{Quantity, whole};
 use crate::cluster::MemberRole;
-
-/// Patroni's `synchronous_mode` and `synchronous_mode_strict`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SyncMode {
-    Off,
-    /// Commits wait for the selected standbys; with `strict`, even if there are none.
-    On {
-        strict: bool,
-    },
-    /// Commits wait for any `synchronous_node_count` of the standbys, and a new leader needs the votes of a quorum.
-    Quorum {
-        strict: bool,
-    },
-}
 
 /// All settings that can change while the agent runs.
 #[derive(Debug, Clone, PartialEq)]
@@ -117,33 +103,29 @@ impl Settings {
         let count = |key: &str| dynamic.get(key).and_then(|value| whole(value, Quantity::Pieces));
         let size = |key: &str| dynamic.get(key).and_then(bytes);
         let either = |new: &str, old: &str| number(new).or_else(|| number(old));
-        let timing = Timing::of(dynamic).adjusted();
+        let cluster = ClusterSettings::new(dynamic);
         let shared = Arc::new(dynamic.get("postgresql").cloned().unwrap_or_default());
-        let section = Section { dynamic: &shared, config, role: MemberRole::Uninitialized };
+        let section = Section { dynamic: &shared, own: &config.postgresql, role: MemberRole::Uninitialized };
         Settings {
-            ttl: Duration::from_secs(timing.ttl),
-            loop_wait: Duration::from_secs(timing.loop_wait),
-            retry_timeout: Duration::from_secs(timing.retry_timeout),
+            ttl: cluster.ttl,
+            loop_wait: cluster.loop_wait,
+            retry_timeout: cluster.retry_timeout,
             maximum_lag_on_failover: size("maximum_lag_on_failover").unwrap_or(1 << 20),
             primary_race_backoff: Duration::from_secs(number("primary_race_backoff").unwrap_or(0)),
             maximum_lag_on_syncnode: size("maximum_lag_on_syncnode").filter(|lag| *lag > 0),
             check_timeline: flag(dynamic.get("check_timeline")).unwrap_or(false),
-            failsafe_mode: flag(dynamic.get("failsafe_mode")).unwrap_or(false),
-            takeover_after: takeover_after::of(dynamic, sync_mode(dynamic)),
+            failsafe_mode: cluster.failsafe_mode,
+            takeover_after: takeover_after::of(dynamic, SyncMode::written_in(dynamic)),
             primary_start_timeout: Duration::from_secs(
                 either("primary_start_timeout", "master_start_timeout").unwrap_or(300),
             ),
             primary_stop_timeout: either("primary_stop_timeout", "master_stop_timeout")
                 .filter(|seconds| *seconds > 0)
                 .map(Duration::from_secs),
-            // A standby cluster has no commits of its own.
             pooler_pause_timeout: super::pooler_pause_timeout::of(dynamic),
-            sync_mode: match StandbyCluster::of(dynamic, |_| None) {
-                Some(_) => SyncMode::Off,
-                None => sync_mode(dynamic),
-            },
-            sync_node_count: count("synchronous_node_count").unwrap_or(1).max(1) as usize,
-            pause: flag(dynamic.get("pause")).unwrap_or(false),
+            sync_mode: cluster.sync_mode,
+            sync_node_count: cluster.sync_node_count,
+            pause: cluster.pause,
             member_slots_ttl: Duration::from_secs(number("member_slots_ttl").unwrap_or(1800)),
             max_timelines_history: count("max_timelines_history").unwrap_or(0).max(0) as usize,
             // This must be the same on all nodes, so the node's own file is ignored.
@@ -152,7 +134,7 @@ impl Settings {
             rewind: options::for_rewind(section.get("rewind")),
             shared: shared.clone(),
             role: section.role,
-            parameters: section.parameters(),
+            parameters: section.parameters(config),
             accepted: Arc::default(),
             pg_hba: section.lines("pg_hba"),
             pg_ident: section.lines("pg_ident"),
@@ -175,11 +157,11 @@ impl Settings {
     /// Selects the parameters and access rules of a role. Returns true if they differ from the former ones.
     pub fn use_role(&mut self, config: &Config, role: MemberRole) -> bool {
         let former = std::mem::replace(&mut self.role, role);
-        let section = Section { dynamic: &self.shared, config, role };
+        let section = Section { dynamic: &self.shared, own: &config.postgresql, role };
         if former == role || !section.is_specific() && !(Section { role: former, ..section }).is_specific() {
             return false;
         }
-        let new = (section.parameters(), section.lines("pg_hba"), section.lines("pg_ident"));
+        let new = (section.parameters(config), section.lines("pg_hba"), section.lines("pg_ident"));
         let differs = (&new.0, &new.1, &new.2) != (&self.parameters, &self.pg_hba, &self.pg_ident);
         if differs {
             (self.parameters, self.pg_hba, self.pg_ident) = new;
@@ -201,15 +183,6 @@ impl Settings {
             _ => {}
         }
         dynamic
-    }
-}
-
-fn sync_mode(dynamic: &Map<String, Value>) -> SyncMode {
-    let strict = flag(dynamic.get("synchronous_mode_strict")).unwrap_or(false);
-    match dynamic.get("synchronous_mode") {
-        Some(Value::String(text)) if text.eq_ignore_ascii_case("quorum") => SyncMode::Quorum { strict },
-        value if flag(value) == Some(true) => SyncMode::On { strict },
-        _ => SyncMode::Off,
     }
 }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 
 use super::dynamic::{Mistake, must_be};
-use super::settings::{SyncMode, flag};
 use super::units::milliseconds;
+use super::{SyncMode, flag};
 
 /// The key in the dynamic configuration.
 const KEY: &str = "takeover_after";

@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::Deployment;
-use labrun_formats::config::flag;
+use labrun_formats::config::{ClusterSettings, StandbyNames, SyncMode};
 use labrun_observe::observer::QUESTION_LIMIT;
 
 /// The mode of replication that a cluster is set to.
@@ -49,7 +49,7 @@ impl Deployment {
         let read = |scope| async move {
             let key = self.dcs_reader_of(scope, QUESTION_LIMIT).get("config").await.ok().flatten();
             let config = key.and_then(|key| serde_json::from_str::<Value>(&key.data).ok());
-            (scope, config.map(|config| flag(config.get("pause")) == Some(true)))
+            (scope, config.map(|config| ClusterSettings::from_document(&config).pause))
         };
         futures_util::future::join_all(self.clusters().into_iter().map(read)).await
     }
@@ -58,16 +58,14 @@ impl Deployment {
 /// The mode that follows from the dynamic configuration and the nodes' own files.
 fn mode(dynamic: &str, own: &[Value]) -> Replication {
     let Ok(dynamic) = serde_json::from_str::<Value>(dynamic) else { return Replication::Unknown };
-    let names_standbys = |config: &Value| {
-        config["postgresql"]["parameters"]["synchronous_standby_names"].as_str().is_some_and(|names| !names.is_empty())
-    };
-    let is_standby = ["host", "port", "restore_command"].iter().any(|key| !dynamic["standby_cluster"][key].is_null());
-    match dynamic.get("synchronous_mode") {
-        _ if is_standby => Replication::StandbyCluster,
-        Some(Value::String(word)) if word.eq_ignore_ascii_case("quorum") => Replication::Quorum,
-        other if flag(other) == Some(true) => Replication::Synchronous,
-        _ if own.iter().chain([&dynamic]).any(names_standbys) => Replication::Manual,
-        _ => Replication::Asynchronous,
+    let settings = ClusterSettings::from_document(&dynamic);
+    let names_standbys = |file: &Value| StandbyNames::written_in(file, &dynamic).is_some();
+    match settings.sync_mode {
+        _ if settings.is_standby_cluster => Replication::StandbyCluster,
+        SyncMode::Quorum { .. } => Replication::Quorum,
+        SyncMode::On { .. } => Replication::Synchronous,
+        SyncMode::Off if own.iter().chain([&Value::Null]).any(names_standbys) => Replication::Manual,
+        SyncMode::Off => Replication::Asynchronous,
     }
 }
 

@@ -21,6 +21,7 @@ use self::etcd_v2::EtcdV2;
 use self::rest::Rest;
 use self::zookeeper::ZooKeeper;
 use super::ObserveError;
+use labrun_formats::config::ClusterSettings;
 use labrun_lab::model::DcsKind;
 use labrun_lab::{Text, text};
 
@@ -74,19 +75,13 @@ impl DcsView {
 
     /// Whether the dynamic configuration makes this a standby cluster.
     pub fn is_standby_cluster(&self) -> bool {
-        let section = self.config.as_ref().and_then(|config| config.get("standby_cluster")?.as_object());
-        let has = |key: &str| section.is_some_and(|section| section.get(key).is_some_and(|value| !value.is_null()));
-        ["host", "port", "restore_command"].into_iter().any(has)
+        self.config.as_ref().is_some_and(|config| ClusterSettings::from_document(config).is_standby_cluster)
     }
 
     /// Whether the dynamic configuration enables synchronous mode. It has no effect in a standby cluster, which commits
     /// nothing itself.
     pub fn is_synchronous(&self) -> bool {
-        if self.is_standby_cluster() {
-            return false;
-        }
-        let mode = self.config.as_ref().and_then(|config| config.get("synchronous_mode"));
-        matches!(mode, Some(Value::Bool(true))) || mode.and_then(Value::as_str).is_some_and(|word| word != "off")
+        self.config.as_ref().is_some_and(|config| ClusterSettings::from_document(config).sync_mode.is_on())
     }
 }
 

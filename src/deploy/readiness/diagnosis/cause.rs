@@ -252,7 +252,7 @@ fn names<'a>(members: impl Iterator<Item = &'a MemberView>) -> Vec<String> {
 
 /// Patroni accepts booleans also as text.
 fn is_true(value: &Value) -> bool {
-    value.as_bool() == Some(true) || matches!(value.as_str(), Some("true" | "on" | "yes"))
+    labrun_formats::config::flag(Some(value)) == Some(true)
 }
 
 #[cfg(test)]
