@@ -7,22 +7,19 @@ title:
 proves:
   ru: >-
     {% if params.tolerate %}Лабораторная допускает остановку записи после потери {{ params.tolerate | join(', ') }}.
-    Никакая другая потеря запись не остановила.{% else %}Запись продолжалась после каждой потери из таблицы.{% endif %}
+    Никакая другая потеря из таблицы запись не остановила.{% else %}Запись продолжалась после каждой потери из таблицы.{% endif %}
     Два узла ни разу не подтверждали запись одновременно.
   en: >-
     {% if params.tolerate %}The lab allows writes to stop after the loss of {{ params.tolerate | join(' or ') }}.
-    No other loss stopped them.{% else %}Writes went on after each loss in the table.{% endif %}
+    No other loss in the table stopped them.{% else %}Writes went on after each loss in the table.{% endif %}
     Two nodes never acknowledged writes at the same time.
 text:
   ru: >-
-    Пока клиенты пишут, по очереди выключить каждый хост, а затем каждую зону, если они заданы, и выяснить, продолжается
-    ли запись.
-  en: While clients keep writing, kill each host in turn, then each zone if there are any, and find out whether writes go on.
-figures:
-  - title: {ru: "Потери, после которых запись остановилась", en: Losses that stopped writes}
-    step: losses
-    count: fatal | length
-    of: losses | length
+    Пока клиенты пишут, по очереди отключить {{ 'выбранные хосты или зоны' if params.only else 'каждый хост и каждую заданную зону' }}
+    при каждом возможном лидере и выяснить, продолжается ли запись.
+  en: >-
+    While clients keep writing, lose {{ 'the selected hosts or zones' if params.only else 'each host and any zones' }} in turn,
+    under each possible leader, and find out whether writes go on.
 assumes:
   - holds: not topology.paused
     ru: кластер не на паузе
@@ -33,6 +30,26 @@ params:
       ru: хосты и зоны, потеря которых может остановить запись
       en: the hosts and zones whose loss may stop writes
     default: []
+  only:
+    about:
+      ru: какие хосты и зоны проверять; если список пуст, все
+      en: the hosts and zones to test; all if the list is empty
+    default: []
+  faults:
+    about:
+      ru: "как их терять: `kill` завершает процессы, `isolate` отрезает сеть"
+      en: "how they are lost: `kill` ends the processes, `isolate` cuts the network"
+    default: [kill]
+  max_outage:
+    about:
+      ru: самый долгий допустимый перерыв в записи, например `30s`
+      en: the longest allowed time without writes, such as `30s`
+    default: "{{ none }}"
+  max_lost_writes:
+    about:
+      ru: сколько подтверждённых записей можно потерять при одном сбое
+      en: how many acknowledged writes one fault may lose
+    default: "{{ none }}"
 
 steps:
   - id: losses
@@ -41,5 +58,18 @@ steps:
       en: One loss after another, under load
     survival:
       tolerate: "{{ params.tolerate }}"
+      only: "{{ params.only }}"
+      faults: "{{ params.faults }}"
+      max_outage: "{{ params.max_outage }}"
+      max_lost_writes: "{{ params.max_lost_writes }}"
     capture:
       fatal: result.fatal
+    proves:
+      ru: >-
+        {% if params.max_outage is not none %}Перерыв в записи не превысил {{ params.max_outage }}{{ ', кроме допустимых потерь' if params.tolerate else '' }}.{% endif %}
+        {% if params.max_lost_writes == 0 %}Требование не терять подтверждённых записей выполнено.
+        {% elif params.max_lost_writes %}Число записей, потерянных при одном сбое, не превысило {{ params.max_lost_writes }}.{% endif %}
+      en: >-
+        {% if params.max_outage is not none %}No outage exceeded the target of {{ params.max_outage }}{{ ', apart from the tolerated losses' if params.tolerate else '' }}.{% endif %}
+        {% if params.max_lost_writes == 0 %}The target of no lost writes was met.
+        {% elif params.max_lost_writes %}No fault lost more acknowledged writes than the target of {{ params.max_lost_writes }}.{% endif %}

@@ -36,6 +36,12 @@ pub fn clusters(topology: &Topology) -> Vec<String> {
     clusters
 }
 
+/// The PostgreSQL nodes of the first cluster.
+pub fn first_members(topology: &Topology) -> impl Iterator<Item = (&str, &PostgresNode)> {
+    let first = clusters(topology).into_iter().next();
+    topology.postgres_nodes().filter(move |(_, node)| of_node(topology, node) == first)
+}
+
 /// The cluster of a node, unless its Patroni settings lack the `scope`.
 pub fn of_node(topology: &Topology, node: &PostgresNode) -> Option<String> {
     if node.is_plain(topology) {

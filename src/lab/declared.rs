@@ -7,7 +7,8 @@ use labrun_formats::config::flag;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use crate::client_routes::{self, Route};
+use crate::design::routes::Route;
+use crate::design::{Design, Member, SyncMode};
 use crate::kinds::postgres::effective::delayed_standbys;
 use crate::model::{Expects, LabFile, Node, ReplicationMode};
 use crate::settings::{self, at};
@@ -73,16 +74,6 @@ pub(crate) fn type_of() -> Type {
     Type::record(own.into_iter().chain(features::fields()))
 }
 
-/// A PostgreSQL node with its tags.
-struct Member {
-    node: String,
-    name: String,
-    /// The tag that forbids it to lead.
-    never_leads: Option<&'static str>,
-    nosync: bool,
-    upstream: Option<String>,
-}
-
 impl Declared {
     /// At the start of the lab.
     pub fn of(lab: &LabFile) -> Declared {
@@ -94,26 +85,26 @@ impl Declared {
         let fragment = settings::of_cluster(&lab.topology);
         let mut dynamic = at(&fragment, &["bootstrap", "dcs"]).and_then(Value::as_object).cloned().unwrap_or_default();
         settings::merge(&mut dynamic, changes);
-        let mode = match dynamic.get("synchronous_mode") {
-            Some(Value::String(word)) if word.eq_ignore_ascii_case("quorum") => ReplicationMode::Quorum,
-            other if flag(other) == Some(true) => ReplicationMode::Synchronous,
-            _ => ReplicationMode::Asynchronous,
+        let design = Design::new(&lab.topology, Some(&Value::Object(dynamic.clone())));
+        let mode = match design.settings.sync_mode {
+            SyncMode::Quorum { .. } => ReplicationMode::Quorum,
+            SyncMode::On { .. } => ReplicationMode::Synchronous,
+            SyncMode::Off => ReplicationMode::Asynchronous,
         };
-        let is_synchronous = mode != ReplicationMode::Asynchronous;
-        let wanted = dynamic.get("synchronous_node_count").and_then(number).map_or(1, |count| count.max(1) as usize);
+        let is_synchronous = design.settings.sync_mode.is_on();
 
-        let members = members(lab);
-        let leaders = Vec::from_iter(members.iter().filter(|member| member.never_leads.is_none()));
-        let counts = Vec::from_iter(leaders.iter().map(|leader| in_sync_key(&members, leader, mode, wanted)));
+        let Design { members, routes, .. } = &design;
+        let leaders = Vec::from_iter(members.iter().filter(|member| member.tags.never_leads.is_none()));
+        let counts = Vec::from_iter(leaders.iter().map(|leader| in_sync_key(&design, leader)));
         let least = counts.iter().copied().min().unwrap_or(0);
         let standbys = || members.iter().filter(|member| leaders.first().is_some_and(|it| it.node != member.node));
         let obstacle = |member: &Member| {
             let first = leaders.first().filter(|_| is_synchronous);
-            member.never_leads.or_else(|| why_never_synchronous(member, first?, &members))
+            member.tags.never_leads.or_else(|| why_never_synchronous(member, first?, &design))
         };
         // A synchronous leader that is alone, beside a node of another cluster, usually has a mistake in `scope`.
         let lacks_standby = is_synchronous && members.len() == 1 && has_independent_node(lab);
-        let (delayed, routes) = (delayed_standbys(&lab.topology), client_routes::all(&lab.topology));
+        let delayed = delayed_standbys(&lab.topology);
         let is_usual = |route: &Route| {
             let first = entry_points::find_with_node(&lab.topology, "proxy");
             first.is_some_and(|(proxy, _)| proxy == route.at)
@@ -124,18 +115,18 @@ impl Declared {
             mode,
             sync_standbys: least.max(usize::from(lacks_standby || counts.iter().any(|count| *count > 0))),
             sync_standbys_after_failover: least,
-            possible_sync_standbys: standbys().filter(|member| !member.nosync).count(),
+            possible_sync_standbys: standbys().filter(|member| !member.tags.nosync).count(),
             candidates: standbys().filter(|member| obstacle(member).is_none()).count(),
-            nofailover: members.iter().filter(|it| it.never_leads.is_some()).map(|it| it.node.clone()).collect(),
-            strict: is_synchronous && flag(dynamic.get("synchronous_mode_strict")) == Some(true),
-            paused: flag(dynamic.get("pause")) == Some(true),
+            nofailover: members.iter().filter(|it| it.tags.never_leads.is_some()).map(|it| it.node.clone()).collect(),
+            strict: design.settings.sync_mode.is_strict(),
+            paused: design.settings.pause,
             slots: flag(at(&dynamic, &["postgresql", "use_slots"]).or(at(&fragment, &["postgresql", "use_slots"])))
                 .unwrap_or(true),
             proxy: lab.topology.nodes.values().any(|node| matches!(node, Node::Haproxy(_))),
             only_delayed_standbys: standbys().count() > 0 && standbys().all(|it| delayed.contains(&it.node)),
-            own_entry_points: routes.iter().any(|route| !is_usual(route) || has_servers(route)),
-            client_chains: client_routes::client_chains(&lab.topology),
-            clients_use_proxy: matches!(&client_routes::outermost(&lab.topology)[..], [only] if is_usual(only)),
+            own_entry_points: routes.all().iter().any(|route| !is_usual(route) || has_servers(route)),
+            client_chains: routes.client_chains(),
+            clients_use_proxy: matches!(&routes.for_writes()[..], [only] if is_usual(only)),
             obstacle: standbys().find_map(|member| Some((member.node.clone(), obstacle(member)?))),
             first_node: members.first().map(|member| member.node.clone()).unwrap_or_default(),
         };
@@ -182,24 +173,6 @@ pub(crate) fn expects(lab: &LabFile) -> Option<Expects> {
     lab.expects.or_else(|| released::expects(lab))
 }
 
-fn members(lab: &LabFile) -> Vec<Member> {
-    let topology = &lab.topology;
-    let first = clusters::clusters(topology).into_iter().next();
-    let nodes = topology.postgres_nodes().filter(|(_, node)| clusters::of_node(topology, node) == first);
-    let members = nodes.map(|(name, node)| {
-        let fragment = settings::patroni(&topology.defaults, node);
-        let tag = |key: &str| at(&fragment, &["tags", key]);
-        Member {
-            node: name.to_owned(),
-            name: node.member(name).to_owned(),
-            never_leads: never_leads(&fragment),
-            nosync: is_nosync(&fragment),
-            upstream: tag("replicatefrom").and_then(Value::as_str).map(str::to_owned),
-        }
-    });
-    members.collect()
-}
-
 /// Whether a node belongs to another cluster that is not a standby cluster.
 fn has_independent_node(lab: &LabFile) -> bool {
     let topology = &lab.topology;
@@ -212,49 +185,25 @@ fn has_independent_node(lab: &LabFile) -> bool {
     })
 }
 
-/// The tag of a node's settings that forbids it to lead. If both are set, `nofailover` decides.
-pub fn never_leads(fragment: &Map<String, Value>) -> Option<&'static str> {
-    match flag(at(fragment, &["tags", "nofailover"])) {
-        Some(is_set) => is_set.then_some("nofailover"),
-        None => (number(at(fragment, &["tags", "failover_priority"])?)? <= 0).then_some("failover_priority"),
-    }
-}
-
-/// Whether the `tags` in a standby's settings, or in its agent's status, keep it from taking over.
-pub fn cannot_take_over(fragment: &Map<String, Value>, is_synchronous: bool) -> bool {
-    never_leads(fragment).is_some() || is_synchronous && is_nosync(fragment)
-}
-
-fn is_nosync(fragment: &Map<String, Value>) -> bool {
-    let tag = |key: &str| at(fragment, &["tags", key]);
-    flag(tag("nosync")) == Some(true) || tag("sync_priority").and_then(number).is_some_and(|n| n <= 0)
-}
-
 /// The tag that keeps a standby of this leader out of the sync key.
-fn why_never_synchronous(standby: &Member, leader: &Member, all: &[Member]) -> Option<&'static str> {
-    let is_upstream = |other: &Member| standby.upstream.as_ref() == Some(&other.name);
-    if standby.nosync {
+fn why_never_synchronous(standby: &Member, leader: &Member, design: &Design) -> Option<&'static str> {
+    if standby.tags.nosync {
         return Some("nosync");
     }
-    all.iter().any(|other| is_upstream(other) && other.node != leader.node).then_some("replicatefrom")
+    design.cascades(standby, &leader.node).then_some("replicatefrom")
 }
 
 /// The number of standbys in the sync key of this leader.
-fn in_sync_key(members: &[Member], leader: &Member, mode: ReplicationMode, wanted: usize) -> usize {
-    let is_eligible = |it: &&Member| it.node != leader.node && why_never_synchronous(it, leader, members).is_none();
-    let eligible = || members.iter().filter(is_eligible);
-    match mode {
-        ReplicationMode::Asynchronous => 0,
-        ReplicationMode::Synchronous => eligible().count().min(wanted),
+fn in_sync_key(design: &Design, leader: &Member) -> usize {
+    let is_eligible = |it: &&Member| it.node != leader.node && why_never_synchronous(it, leader, design).is_none();
+    let eligible = || design.members.iter().filter(is_eligible);
+    let confirming = eligible().count().min(design.settings.sync_node_count);
+    match design.settings.sync_mode {
+        SyncMode::Off => 0,
+        SyncMode::On { .. } => confirming,
         // Standbys that cannot lead only fill a quorum up.
-        ReplicationMode::Quorum => {
-            eligible().filter(|it| it.never_leads.is_none()).count().max(eligible().count().min(wanted))
-        }
+        SyncMode::Quorum { .. } => eligible().filter(|it| it.tags.never_leads.is_none()).count().max(confirming),
     }
-}
-
-fn number(value: &Value) -> Option<i64> {
-    value.as_i64().or_else(|| value.as_str()?.trim().parse().ok())
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 pub mod answers;
 pub mod catalogue;
 mod check_texts;
-pub mod client_routes;
 pub mod clusters;
 pub mod declared;
 pub mod design;

@@ -38,6 +38,8 @@ pub fn level(check: &str) -> Option<CheckLevel> {
 pub fn check_as_run(check: &Arc<CheckFile>, params: &IndexMap<String, Value>) -> Arc<CheckFile> {
     let mut all = json!({"fault": "stop", "synchronous": true, "sync_standbys": 1, "at_least": false, "proxy": true});
     (all["clients"], all["entry_points"]) = (json!([]), json!(false));
+    all["max_outage"] = Value::Null;
+    all["max_lost_writes"] = Value::Null;
     params.iter().for_each(|(name, value)| all[name] = value.clone());
     crate::resolve::for_values(check, &json!({"params": all}))
 }

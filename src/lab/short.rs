@@ -4,14 +4,14 @@ use std::net::Ipv4Addr;
 
 use serde_json::{Map, Value, json};
 
-use crate::declared::never_leads;
+use crate::design::never_leads;
 use crate::kinds::Site;
 use crate::library::Library;
 use crate::model::{CheckFiles, LabFile, Node, Topology};
 use crate::order::waves;
 use crate::settings::{self, at};
 use crate::valid::Check;
-use crate::{clusters, pooler, standby_clusters, stores, yaml};
+use crate::{clusters, entry_points, pooler, standby_clusters, stores, yaml};
 
 /// A lab without `preset` that sets all of these has Patroni's own defaults for the rest.
 const COMPLETE: [&[&str]; 5] = [
@@ -105,11 +105,20 @@ fn usual_needs(name: &str, topology: &Topology) -> Vec<String> {
             let first = first.map(|(first, _)| first.to_owned()).filter(|first| first != name);
             stores::of_node(topology, name).into_iter().map(str::to_owned).chain(first).collect()
         }
-        Some(Node::Haproxy(_)) => {
-            [named(|node| matches!(node, Node::Postgres(_))), pooler::behind_haproxy(topology)].concat()
+        Some(Node::Haproxy(own)) => {
+            let postgres = named(|node| matches!(node, Node::Postgres(_)));
+            [postgres, pooler::behind_haproxy(topology), entry_points::relayed_nodes(topology, own)].concat()
         }
-        Some(Node::Pgbouncer(_)) if !pooler::behind_haproxy(topology).iter().any(|it| it == name) => {
-            named(|node| matches!(node, Node::Postgres(_) | Node::Haproxy(_)))
+        Some(Node::Pgbouncer(own)) if !pooler::behind_haproxy(topology).iter().any(|it| it == name) => {
+            // An HAProxy that relays sessions starts after its servers, and this PgBouncer can be one of them.
+            let target = pooler::target(topology, own).map(|(target, _)| target);
+            let is_needed = |name: &String, node: &Node| match node {
+                Node::Haproxy(proxy) => {
+                    target.as_ref() == Some(name) || entry_points::relayed_nodes(topology, proxy).is_empty()
+                }
+                other => matches!(other, Node::Postgres(_)),
+            };
+            topology.nodes.iter().filter(|(name, node)| is_needed(name, node)).map(|(name, _)| name.clone()).collect()
         }
         _ => named(|node| matches!(node, Node::Postgres(_))),
     }

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
+use labrun_formats::config::flag;
 use serde_json::Value;
 
-use crate::model::Topology;
+use crate::model::{DcsKind, Topology};
 use crate::patroni_keys::node_and_port;
 use crate::{clusters, settings};
 
@@ -35,6 +36,25 @@ pub fn separate<'a>(topology: &'a Topology, name: &str) -> Option<Vec<&'a str>> 
     Some(servers(topology).filter(|server| group.servers.contains(server)).collect())
 }
 
+/// The only servers that the agent with this file can use; `None` if it can use all of its store.
+pub(crate) fn known_servers(topology: &Topology, file: &Value) -> Option<Vec<String>> {
+    let dcs = topology.dcs()?;
+    // A client of etcd asks its first server for the others.
+    if dcs == DcsKind::Etcd && flag(file[dcs.section()].get("use_proxies")) != Some(true) {
+        return None;
+    }
+
+    let named = named_servers(topology, dcs, file);
+    (!named.is_empty()).then(|| named.into_iter().map(str::to_owned).collect())
+}
+
+/// The servers under `hosts` in a node's file.
+fn named_servers<'a>(topology: &'a Topology, dcs: DcsKind, file: &Value) -> Vec<&'a str> {
+    let hosts = file[dcs.section()]["hosts"].as_array().into_iter().flatten();
+    let hosts = hosts.filter_map(|host| node_and_port(host.as_str()?, dcs.client_port()));
+    hosts.filter_map(|(host, _)| servers(topology).find(|server| *server == host)).collect()
+}
+
 /// The node because of which the servers are one store, although the clusters seem to have their own: a member of a cluster
 /// that names no server, or a server that no cluster names.
 pub(crate) fn joined_by(topology: &Topology) -> Option<&str> {
@@ -56,12 +76,10 @@ fn groups(topology: &Topology) -> Vec<Group<'_>> {
     let Some(dcs) = topology.dcs().filter(|_| servers(topology).count() > 1) else { return Vec::new() };
     let mut of_clusters = IndexMap::<_, Group<'_>>::new();
     for (name, node) in topology.postgres_nodes() {
-        let fragment = settings::patroni(&topology.defaults, node);
-        let hosts = settings::at(&fragment, &[dcs.section(), "hosts"]).and_then(Value::as_array).into_iter().flatten();
-        let hosts = hosts.filter_map(|host| node_and_port(host.as_str()?, dcs.client_port()));
+        let file = Value::Object(settings::patroni(&topology.defaults, node));
         let group = of_clusters.entry(clusters::of_node(topology, node)).or_default();
         group.members.insert(name);
-        group.servers.extend(hosts.filter_map(|(host, _)| servers(topology).find(|server| *server == host)));
+        group.servers.extend(named_servers(topology, dcs, &file));
     }
     let mut groups: Vec<Group<'_>> = Vec::new();
     for mut group in of_clusters.into_values() {

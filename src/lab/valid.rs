@@ -91,17 +91,30 @@ pub struct Check {
     pub hidden: bool,
 }
 
-impl Lab {
-    /// The kinds of faults that a deployment must support for its checks.
-    pub fn faults(&self) -> impl Iterator<Item = FaultKind> {
-        let checks = self.parts.iter().flat_map(|part| &part.checks);
-        let steps = checks.flat_map(|check| check.check.steps.iter().chain(&check.check.finally));
+impl Check {
+    /// The values for templates that are known before a run.
+    pub fn known_values(&self) -> Value {
+        serde_json::json!({"params": self.known_params(), "vars": *self.vars})
+    }
+
+    fn faults(&self) -> impl Iterator<Item = FaultKind> {
+        let steps = self.check.steps.iter().chain(&self.check.finally);
         steps.filter(|step| !step.is_optional_fault()).flat_map(|step| match &step.action {
             StepAction::Fault(fault) => vec![fault.kind],
-            StepAction::Survival(_) => vec![FaultKind::Kill, FaultKind::Stop, FaultKind::Start],
+            StepAction::Survival(survival) => {
+                let losses = survival.faults(&self.known_values()).unwrap_or_default();
+                losses.iter().map(|fault| fault.kind()).chain([FaultKind::Stop, FaultKind::Start]).collect()
+            }
             StepAction::Chaos(chaos) => chaos.faults().into_iter().flatten().map(|(kind, _)| kind).collect(),
             _ => Vec::new(),
         })
+    }
+}
+
+impl Lab {
+    /// The kinds of faults that a deployment must support for its checks.
+    pub fn faults(&self) -> impl Iterator<Item = FaultKind> {
+        self.parts.iter().flat_map(|part| &part.checks).flat_map(Check::faults)
     }
 
     /// The part with this name.

@@ -100,6 +100,7 @@ impl Writer {
             log_marks: &log_marks,
             sessions: &sessions,
             library: None,
+            samples: None,
             topology: None,
         };
         match workloads.start(&start, &env).await {

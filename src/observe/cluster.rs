@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{DcsView, ProxyView};
 use labrun_lab::clusters::STANDBY_LEADER;
-use labrun_lab::declared::cannot_take_over;
+use labrun_lab::design::Tags;
 use labrun_lab::{Text, text};
 
 /// The answers of one PostgreSQL node.
@@ -205,7 +205,7 @@ fn member_view(
     let replication = replication.and_then(Value::as_str);
     member.state = replication.filter(|_| (!is_leader || follows) && state == "running").unwrap_or(state).to_owned();
     member.primary = answer.primary;
-    member.never_leads = !is_leader && rest.as_object().is_some_and(|rest| cannot_take_over(rest, view.synchronous));
+    member.never_leads = !is_leader && !Tags::read(&rest["tags"]).can_take_over(view.synchronous);
     member.timeline = timeline(rest);
     member.lsn = lsn(rest);
     member.lag = match (leader_lsn, member.lsn) {

@@ -68,6 +68,14 @@ pub enum Event {
         /// The time limit, in ms.
         deadline_ms: u64,
     },
+    /// A long step says what it will do, or what it has done so far.
+    Progress {
+        /// `part/check/step`.
+        scope: String,
+        /// The message.
+        #[serde(serialize_with = "labrun_lab::bilingual")]
+        text: Text,
+    },
     /// Something was observed.
     Observed {
         /// The fact.

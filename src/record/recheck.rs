@@ -4,12 +4,15 @@ use std::fs::File;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::history::stored::{self, BadHistory, Recorded};
+use super::survival::Survival;
 use super::{CheckResult, Fact, Judgement, Run, Source, StepResult, Verdict, definition};
+use labrun_lab::design::Design;
 use labrun_lab::expr::Purpose;
-use labrun_lab::model::Step;
+use labrun_lab::model::{Step, Targets};
 use labrun_lab::{RESERVED, expr, localized};
 
 /// The file with the histories in a run's folder.
@@ -108,7 +111,9 @@ fn result_of<'r>(run: &'r Run, histories: &[Recorded]) -> Option<&'r Fact> {
 fn without_history<'r>(run: &'r Run, results: &[Option<&Fact>]) -> Option<&'r str> {
     let is_missing = |fact: &&Fact| !results.iter().flatten().any(|result| result.id == fact.id);
     let judged = run.facts.iter().filter(|fact| judged_workload(fact).is_some());
-    judged.filter(is_missing).find(|fact| step_of(run, &fact.id).is_some()).and_then(judged_workload)
+    let is_evaluated =
+        |fact: &&Fact| step_of(run, &fact.id).is_some() || survival_case(run, &fact.id, &fact.value).is_some();
+    judged.filter(is_missing).find(is_evaluated).and_then(judged_workload)
 }
 
 /// The step that recorded a fact: its part, its check, and its place there.
@@ -122,6 +127,10 @@ fn step_of<'r>(run: &'r Run, fact: &str) -> Option<(&'r str, &'r CheckResult, us
 /// Evaluates the conditions of the step that stopped a workload with its new `result`, and those of later steps that use
 /// values captured from it. A check can expect an error, such as lost writes. None if no step has evaluated the workload.
 pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<RecheckedCheck> {
+    if let Some(again) = survival_case(run, history.fact.as_ref()?, result) {
+        return Some(again);
+    }
+
     let value_of = |step: &StepResult| Some(&run.facts.iter().find(|fact| step.facts.last() == Some(&fact.id))?.value);
     let (part, check, place) = step_of(run, history.fact.as_ref()?)?;
     let (first, old) = (&check.steps[place], value_of(&check.steps[place])?);
@@ -149,6 +158,11 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
     }
     let mut outcomes = vec![(first.verdict, evaluate(&step, first, &with_result(&values, &new)))];
     for later in &check.steps[place + 1..] {
+        if let Some(compared) =
+            value_of(later).filter(|value| later.action == "targets" && value["name"] == history.recorded.workload)
+        {
+            outcomes.push((later.verdict, (verdict_of_targets(compared, &new, later.verdict), None)));
+        }
         let step = definition::of(check, later).filter(|step| conditions(step).any(|(it, ..)| uses(it, &changed)));
         if let (Some(step), Some(result)) = (step, value_of(later)) {
             outcomes.push((later.verdict, evaluate(&step, later, &with_result(&values, result))));
@@ -158,6 +172,36 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
     again.verdict = Verdict::all(outcomes.iter().map(|(_, (now, _))| *now));
     again.condition = outcomes.into_iter().find_map(|(_, (_, condition))| condition);
     Some(again)
+}
+
+/// Evaluates the case of a step `survival` whose workload had the fact with this id, with its new `result`.
+fn survival_case(run: &Run, id: &str, result: &Value) -> Option<RecheckedCheck> {
+    let old = run.facts.iter().find(|fact| fact.id == id)?;
+    run.facts.iter().find_map(|fact| {
+        let survival = Survival::from_fact(fact)?;
+        let case = survival.case_with(id)?;
+        let (part, check, _) = step_of(run, &fact.id)?;
+
+        let declared = || Design::new(&run.lab.topology, None).settings.sync_mode.is_on();
+        let is_synchronous = survival.synchronous.unwrap_or_else(declared);
+        Some(RecheckedCheck {
+            name: format!("{part}/{}", check.id),
+            verdict: survival.verdict_with(case, result, is_synchronous),
+            then: survival.verdict_with(case, &old.value, is_synchronous),
+            condition: None,
+        })
+    })
+}
+
+/// The verdict of a step `targets` that had the value `compared`, with the new `result` of its workload.
+fn verdict_of_targets(compared: &Value, result: &Value, then: Verdict) -> Verdict {
+    let Ok(targets) = Targets::deserialize(&compared["targets"]) else { return Verdict::Inconclusive };
+    let path = &result["paths"][compared["path"].as_str().unwrap_or_default()];
+    match targets.missed_outage(path["gap_ms"].as_u64()).or(targets.missed_writes(result["lost_count"].as_u64())) {
+        Some(_) => Verdict::Fail,
+        None if then == Verdict::Fail => Verdict::Pass,
+        None => then,
+    }
 }
 
 /// Whether a result has all the values of an older one, which can have fewer fields.

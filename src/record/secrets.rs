@@ -54,6 +54,7 @@ impl Secrets {
             Event::Observed { fact } => mask_fact(fact, mask),
             Event::CheckStarted { title: text, .. }
             | Event::StepStarted { title: text, .. }
+            | Event::Progress { text, .. }
             | Event::Waiting { not_yet: text, .. } => mask_text(text, mask),
             Event::StepFinished { reason, .. }
             | Event::CheckFinished { reason, .. }

@@ -5,10 +5,11 @@
 use super::picture::topology::{EdgeWords, Frame, NodeBox, View};
 use super::words::{Words, fill};
 use labrun_lab::clusters::{self, STANDBY_LEADER};
+use labrun_lab::design::routes::Routes;
 use labrun_lab::entry_points::{self, EntryPoint};
 use labrun_lab::kinds::Layer;
 use labrun_lab::model::{HaproxyServer, Node};
-use labrun_lab::{HealthPath, pooler, settings};
+use labrun_lab::{HealthPath, settings};
 use labrun_record::{NodeFacts, Run};
 
 /// The picture's content.
@@ -23,10 +24,11 @@ pub fn view(run: &Run, words: &Words) -> View {
         let roles = databases.iter().map(|node| role(run, &node.name));
         roles.enumerate().filter(|(_, role)| role.is_some_and(wanted)).map(|(place, _)| place).collect()
     };
-    let Balanced { sessions, pooled_sessions, unserved } = balanced(run, &proxies, &poolers, &databases);
-    let behind = pooler::behind_haproxy(&run.lab.topology);
+    let routes = Routes::in_all_clusters(&run.lab.topology);
+    let Balanced { sessions, pooled_sessions, chained, unserved } =
+        balanced(run, &routes, &proxies, &poolers, &databases);
     let (inner_poolers, outer): (Vec<_>, Vec<_>) =
-        (0..poolers.len()).partition(|it| behind.contains(&poolers[*it].name));
+        (0..poolers.len()).partition(|it| routes.is_behind_haproxy(&poolers[*it].name));
     let address = match (&outer[..], &proxies[..]) {
         ([], [proxy]) => entry(proxy.node),
         ([pooler], [_]) => entry(poolers[*pooler]),
@@ -35,8 +37,9 @@ pub fn view(run: &Run, words: &Words) -> View {
     View {
         title: picture.topology.clone(),
         client: (picture.client.clone(), address),
-        pooled: pooled(run, &poolers, &proxies),
-        unproxied: unproxied(run, &poolers, &databases),
+        pooled: pooled(&routes, &poolers, &proxies),
+        chained,
+        unproxied: unproxied(run, &routes, &poolers, &databases),
         services: boxes(&services),
         needs: needs(run, &services),
         poolers: boxes(&poolers),
@@ -84,12 +87,28 @@ fn places(run: &Run, words: &Words) -> Vec<Frame> {
 struct Balanced {
     sessions: Vec<(usize, usize)>,
     pooled_sessions: Vec<(usize, usize)>,
+    chained: Vec<(usize, usize)>,
     unserved: Vec<(usize, usize)>,
 }
 
-fn balanced(run: &Run, proxies: &[Proxy<'_>], poolers: &[&NodeFacts], databases: &[&NodeFacts]) -> Balanced {
+fn balanced(
+    run: &Run,
+    routes: &Routes,
+    proxies: &[Proxy<'_>],
+    poolers: &[&NodeFacts],
+    databases: &[&NodeFacts],
+) -> Balanced {
     let (topology, mut lines) = (&run.lab.topology, Balanced::default());
     for (from, proxy) in proxies.iter().enumerate() {
+        if let Some(relay) = routes.find(&proxy.at).filter(|route| route.is_relay) {
+            for next in &relay.next {
+                lines.pooled_sessions.extend(poolers.iter().position(|it| it.name == *next).map(|to| (from, to)));
+                lines.chained.extend(proxies.iter().position(|it| it.at == *next).map(|to| (from, to)));
+            }
+            lines.unserved.extend((0..databases.len()).map(|to| (from, to)));
+            continue;
+        }
+
         let check = HealthPath::of_get(proxy.check_path.as_deref().unwrap_or("/"));
         let passes = |node: &str| role(run, node).is_some_and(|role| check.passes(role));
         let servers =
@@ -123,24 +142,20 @@ fn needs(run: &Run, services: &[&NodeFacts]) -> Vec<(String, String)> {
 }
 
 /// The entry point of HAProxy to which each pooler connects: (pooler, proxy).
-fn pooled(run: &Run, poolers: &[&NodeFacts], proxies: &[Proxy<'_>]) -> Vec<(usize, usize)> {
-    let topology = &run.lab.topology;
+fn pooled(routes: &Routes, poolers: &[&NodeFacts], proxies: &[Proxy<'_>]) -> Vec<(usize, usize)> {
     let target = |pooler: &NodeFacts| {
-        let Some(Node::Pgbouncer(own)) = topology.nodes.get(&pooler.name) else { return None };
-        let (to, port) = pooler::target(topology, own)?;
-        let leads = |proxy: &Proxy<'_>| proxy.own.as_ref().is_none_or(|(_, own)| *own == port);
-        proxies.iter().position(|proxy| proxy.node.name == to && leads(proxy))
+        let route = routes.find(&pooler.name)?;
+        proxies.iter().position(|proxy| route.connects_to(&proxy.at))
     };
     poolers.iter().enumerate().filter_map(|(place, pooler)| Some((place, target(pooler)?))).collect()
 }
 
 /// The database to which each pooler connects without a proxy: (pooler, database). With `route: store`, it is the leader.
-fn unproxied(run: &Run, poolers: &[&NodeFacts], databases: &[&NodeFacts]) -> Vec<(usize, usize)> {
+fn unproxied(run: &Run, routes: &Routes, poolers: &[&NodeFacts], databases: &[&NodeFacts]) -> Vec<(usize, usize)> {
     let target = |pooler: &NodeFacts| {
-        let Some(Node::Pgbouncer(own)) = run.lab.topology.nodes.get(&pooler.name) else { return None };
-        let written = databases.iter().position(|node| own.to.as_ref() == Some(&node.name))?;
-        let leader = databases.iter().position(|node| role(run, &node.name) == Some("leader"));
-        Some(leader.filter(|_| own.is_routed()).unwrap_or(written))
+        let route = routes.find(&pooler.name)?;
+        let possible = (0..databases.len()).filter(|place| route.connects_to(&databases[*place].name));
+        possible.min_by_key(|place| role(run, &databases[*place].name) != Some("leader"))
     };
     poolers.iter().enumerate().filter_map(|(place, pooler)| Some((place, target(pooler)?))).collect()
 }
@@ -153,6 +168,8 @@ fn role<'r>(run: &'r Run, node: &str) -> Option<&'r str> {
 /// An entry point of an HAProxy node.
 struct Proxy<'r> {
     node: &'r NodeFacts,
+    /// The name of its route.
+    at: String,
     /// Its name and port, if the node has several entry points.
     own: Option<(String, u16)>,
     /// The path that it uses for its health check.
@@ -165,12 +182,13 @@ struct Proxy<'r> {
 fn entry_points<'r>(run: &Run, node: &'r NodeFacts) -> Vec<Proxy<'r>> {
     let topology = &run.lab.topology;
     let Some(Node::Haproxy(own)) = topology.nodes.get(&node.name) else {
-        return vec![Proxy { node, own: None, check_path: None, servers: Vec::new() }];
+        return vec![Proxy { node, at: node.name.clone(), own: None, check_path: None, servers: Vec::new() }];
     };
     let points = entry_points::entry_points(topology, own);
     let has_several = points.len() > 1;
     let proxy = |point: EntryPoint| Proxy {
         node,
+        at: point.address(&node.name),
         own: has_several.then_some((point.name, point.port)),
         check_path: point.settings.check_path,
         servers: point.settings.servers.unwrap_or_default(),

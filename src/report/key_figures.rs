@@ -7,8 +7,9 @@ use serde_json::{Map, Value, json};
 use super::evidence::{Evidence, Reference, Scope, reference};
 use super::format;
 use super::words::fill;
-use labrun_lab::expr;
 use labrun_lab::model::{Figure, Lang};
+use labrun_lab::{Text, expr, text};
+use labrun_record::survival::Survival;
 use labrun_record::{CheckResult, Fact, Source, Verdict};
 
 /// A row of the table.
@@ -40,6 +41,12 @@ pub fn rows(evidence: &Evidence, lang: Lang) -> Vec<Row> {
                 None => rows.extend(source.of_workloads()),
             }
             rows.extend(source.resolutions());
+            for row in source.survival_figures() {
+                // A released copy of the check names one of them itself.
+                if !rows.iter().any(|known| known.title == row.title && known.reference == row.reference) {
+                    rows.push(row);
+                }
+            }
         }
     }
     rows
@@ -87,7 +94,7 @@ impl CheckFigures<'_> {
         let prefix = format!("{}/{}/", self.scope.part, self.scope.check);
         let facts = self.evidence.run().facts.iter().filter(|fact| fact.scope.starts_with(&prefix));
         // The table of losses has the figures of its own workloads.
-        let tables = Vec::from_iter(facts.clone().filter(|fact| labrun_record::survival::losses(fact).is_some()));
+        let tables = Vec::from_iter(facts.clone().filter(|fact| Survival::from_fact(fact).is_some()));
         let workloads: Vec<(&String, &Fact)> = facts
             .filter(|fact| tables.iter().all(|table| table.scope != fact.scope))
             .filter_map(|fact| match &fact.source {
@@ -100,6 +107,32 @@ impl CheckFigures<'_> {
             let suffix = if workloads.len() > 1 { format!(" ({name})") } else { String::new() };
             let own = self.gaps(fact).into_iter().chain(self.lost(fact)).chain(self.failed(fact));
             rows.extend(own.map(|(title, value)| self.row(title + &suffix, value, fact)));
+        }
+        rows
+    }
+
+    /// The number of fatal losses and the worst outage, whatever the verdict is.
+    fn survival_figures(&self) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for fact in self.check.steps.iter().flat_map(|step| &step.facts).filter_map(|id| self.evidence.fact(id)) {
+            let Some(survival) = Survival::from_fact(fact) else { continue };
+            let mut add = |title: Text, value| rows.push(self.row(title.get(self.lang).to_owned(), value, fact));
+
+            // A loss that was not tested completely may be fatal, too.
+            if survival.doubt().is_none() {
+                let share = self.share(survival.fatal.len() as u64, survival.losses.len() as u64);
+                add(text!("Потери, после которых запись остановилась", "Losses that stopped writes"), share);
+            }
+            if let Some(case) = survival.longest_outage()
+                && let Some(outage_ms) = case.outage_ms
+            {
+                let title = text!(
+                    "Самый долгий перерыв, после которого запись продолжилась: {}",
+                    "Worst outage after which writes went on: {}",
+                    case.title()
+                );
+                add(title, format::millis(outage_ms, self.lang));
+            }
         }
         rows
     }

@@ -1,32 +1,58 @@
-//! The table of the step `survival`, with the evidence of each row.
+//! The tables of the step `survival`, with the evidence of each row.
 
 use super::evidence::{Evidence, reference};
 use super::functions::link;
-use super::markdown::escape;
-use labrun_lab::model::Lang;
-use labrun_lab::{entry_points, text};
-use labrun_record::{Fact, survival};
+use super::markdown::{self, escape};
+use labrun_lab::design::routes::Routes;
+use labrun_lab::model::{Lang, LossFault};
+use labrun_lab::{Text, text};
+use labrun_record::Fact;
+use labrun_record::survival::{Outcome, Survival, Table};
 
-/// The Markdown, if this is the fact of such a step.
-pub fn table(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
-    let losses = survival::losses(fact)?;
-    let has_remarks = losses.iter().any(|loss| loss.remarks(lang).next().is_some());
-    let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
-    let mut header = Vec::from(survival::header(lang).map(capitalized));
-    header.extend(has_remarks.then(|| text!("Причина и решение", "Reason and remedy").get(lang).to_owned()));
-    header.push(escape(evidence.words().label("facts_column")));
-    let mut table = line(&header) + &line(&vec!["---".to_owned(); header.len()]);
-    for loss in &losses {
-        let remarks = Vec::from_iter(loss.remarks(lang).map(|remark| format!("{}.", capitalized(remark)))).join(" ");
-        let mut cells = Vec::from_iter(
-            loss.cells(lang).into_iter().chain(has_remarks.then_some(remarks)).map(|cell| escape(&cell)),
-        );
-        let known = loss.facts.iter().filter(|id| evidence.fact(id).is_some());
-        cells.push(Vec::from_iter(known.map(|id| link(&reference(id)))).join(" "));
-        table += &line(&cells);
+/// The worst case of each loss, for the top of the report. Reasons and remedies follow their table.
+pub fn losses(evidence: &Evidence, lang: Lang) -> String {
+    let mut text = String::new();
+    for fact in &evidence.run().facts {
+        let Some(survival) = Survival::from_fact(fact) else { continue };
+        let table = survival.table_of_losses();
+        text += &as_markdown(&table, evidence, lang);
+
+        for (loss, row) in survival.losses.iter().zip(&table.rows).filter(|(_, row)| !row.remarks.is_empty()) {
+            let title = escape(&capitalized(loss.group.title().get(lang)));
+            let remarks = Vec::from_iter(
+                row.remarks.iter().map(|remark| format!("- {}\n", markdown::with_code_spans(remark.get(lang)))),
+            );
+            text += &format!("**{title}** {}\n\n{}\n", link(&reference(&fact.id)), remarks.concat());
+        }
     }
-    let chains = entry_points::client_chains(&evidence.run().lab.topology);
-    let entries = Vec::from_iter(chains.iter().filter_map(|chain| chain.first().map(String::as_str)));
+    text
+}
+
+/// All cases and how they were tested, if this is the fact of such a step.
+pub fn cases(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
+    let survival = Survival::from_fact(fact)?;
+    let table = as_markdown(&survival.table_of_cases(), evidence, lang);
+    Some(format!("{table}{} {}\n\n", escape(method(&survival, evidence).get(lang)), link(&reference(&fact.id))))
+}
+
+fn as_markdown(table: &Table, evidence: &Evidence, lang: Lang) -> String {
+    let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
+    let mut header = Vec::from_iter(table.header.iter().map(|cell| capitalized(cell.get(lang))));
+    header.push(escape(evidence.words().label("facts_column")));
+
+    let mut text = line(&header) + &line(&vec!["---".to_owned(); header.len()]);
+    for row in &table.rows {
+        let mut cells = Vec::from_iter(row.cells.iter().map(|cell| escape(cell.get(lang))));
+        let known = row.facts.iter().filter(|id| evidence.fact(id).is_some());
+        cells.push(Vec::from_iter(known.map(|id| link(&reference(id)))).join(" "));
+        text += &line(&cells);
+    }
+    text + "\n"
+}
+
+fn method(survival: &Survival, evidence: &Evidence) -> Text {
+    let routes = Routes::new(&evidence.run().lab.topology);
+    let entries = Vec::from_iter(routes.for_writes().into_iter().map(|route| route.at.as_str()));
     let names = entries.join(", ");
     let client = match entries.len() {
         0 => {
@@ -38,11 +64,25 @@ pub fn table(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
             "The client tried {names} in turn. This imitates a virtual IP address; the time to move a real one is not included."
         ),
     };
-    let method = text!(
-        "Запись считается продолжившейся, только если она шла и после срока ключа лидера (ttl). {client}",
-        "Writes count as going on only if they outlasted the leader's lease (ttl). {client}"
+    let rule = text!(
+        "Запись считается продолжившейся, только если она шла и после срока ключа лидера (ttl).",
+        "Writes count as going on only if they outlasted the leader's lease (ttl)."
     );
-    Some(format!("{table}\n{} {}\n\n", escape(method.get(lang)), link(&reference(&fact.id))))
+
+    let mut sentences = vec![rule, client];
+    if survival.cases.iter().any(|case| case.fault == LossFault::Isolate && case.outcome != Outcome::Untested) {
+        sentences.push(text!(
+            "Отрезанные узлы были ему недоступны, но другие клиенты продолжали отправлять записи напрямую на каждый узел PostgreSQL.",
+            "It could not reach isolated nodes, but other clients kept sending writes directly to each PostgreSQL node."
+        ));
+    }
+    if !survival.fatal.is_empty() {
+        sentences.push(text!(
+            "Сбой, который остановил запись, при остальных лидерах не повторялся.",
+            "A fault that stopped writes was not repeated under the remaining leaders."
+        ));
+    }
+    Text::join(&sentences, " ")
 }
 
 fn capitalized(text: &str) -> String {

@@ -270,13 +270,17 @@ fn entry_points(lab: &LabFile, node: &HaproxyNode, is_first: bool) -> Vec<EntryP
     let points = lab::entry_points::entry_points(&lab.topology, node);
     if let [only] = &points[..]
         && !only.has_role
-        && !(is_first && is_accepted)
+        && !(is_first && (is_accepted || only.is_relay(&lab.topology)))
     {
         return Vec::new();
     }
     let points = points.into_iter().map(|point| {
         let is_meant = !point.is_main() || point.has_role || is_accepted;
-        let selects = if is_meant { point.selects() } else { Some("/") };
+        let selects = match is_meant {
+            _ if point.is_relay(&lab.topology) => None,
+            true => point.selects(),
+            false => Some("/"),
+        };
         EntryPoint { selects: selects.map(str::to_owned), name: point.name, port: point.port }
     });
     points.collect()

@@ -13,6 +13,7 @@ pub mod deadlines;
 pub(crate) mod entry;
 pub mod experiments;
 pub mod faults;
+mod outages;
 pub mod recorder;
 mod reserve;
 pub mod roles;

@@ -30,8 +30,8 @@ pub fn summary(run: &Run, lang: Lang, colours: bool) -> String {
         vec![QUESTIONS.to_owned(), answer.question.clone(), grade(answer.grade, lang).to_owned(), points]
     }));
     let mut text = table::table(&header, &rows);
-    for losses in run.facts.iter().filter_map(labrun_record::survival::losses) {
-        text += &format!("\n{}\n", labrun_record::survival::table(&losses, lang));
+    for survival in run.facts.iter().filter_map(labrun_record::survival::Survival::from_fact) {
+        text += &format!("\n{}\n", survival.table_of_losses().plain_text(lang));
     }
     text.extend(words::of_run(run, lang).iter().map(|line| format!("{line}\n")));
     text.extend(run.notes.iter().chain(&caveats::of(run)).map(|note| format!("{}\n", note.get(lang))));

@@ -65,6 +65,7 @@ impl<W: Write> Terminal<W> {
             Event::Waiting { not_yet, waited_ms, deadline_ms, .. } => {
                 self.waits(not_yet.get(self.style.lang), *waited_ms, *deadline_ms)
             }
+            Event::Progress { text, .. } => self.reason("    ", Some(text)),
             Event::StepFinished { verdict, reason, .. } => {
                 let (title, began_ms) = std::mem::take(&mut self.titles.step);
                 self.verdict_line("    ", *verdict, event.at_ms.saturating_sub(began_ms), &title)?;

@@ -18,4 +18,12 @@ topology:
 parts:
   - {id: ready, checks: [{use: cluster-ready}]}
   - {id: routing, needs: [ready], checks: [{use: routing}]}
-  - {id: survival, needs: [ready], checks: [{use: survival, with: {tolerate: []}}]}   # or hosts whose loss you accept
+  - id: survival
+    needs: [ready]
+    checks:
+      - use: survival
+        with:
+          faults: [kill, isolate]          # a host dies, or is cut off and keeps running
+          max_outage: 40s                  # what the design promises
+          max_lost_writes: 0
+          tolerate: []                     # or hosts whose loss you accept

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use labrun_formats::cluster::MemberRole;
-use labrun_formats::config::{self, Settings};
+use labrun_formats::config;
+use labrun_lab::design::Tags;
 use labrun_topology::{NodePlan, Plan};
 use serde_json::{Map, Value};
 
@@ -18,7 +19,8 @@ pub fn agent_config(node: &NodePlan) -> Value {
 
 /// Whether the tags of a PostgreSQL node let it lead.
 pub fn may_lead(node: &NodePlan) -> bool {
-    agent_config(node).as_object().is_some_and(|config| labrun_lab::declared::never_leads(config).is_none())
+    let config = agent_config(node);
+    config.is_object() && Tags::read(&config["tags"]).never_leads.is_none()
 }
 
 /// The cluster of a PostgreSQL node.
@@ -43,25 +45,10 @@ pub fn dynamic(plan: &Plan, cluster: &str) -> Value {
     written.filter(Value::is_object).unwrap_or_else(|| Map::new().into())
 }
 
-/// What a node's agent makes of its file and the dynamic configuration.
-pub fn effective(node: &NodePlan, dynamic: &Value, role: MemberRole) -> Option<Settings> {
-    let file = node.config()?;
-    // The other sections can name certificates that only the node can read.
-    let whole = agent_config(node);
-    let mut own = serde_json::json!({"restapi": {"listen": whole["restapi"]["listen"], "connect_address": whole["restapi"]["connect_address"]}, "zookeeper": {"hosts": ["unused:2181"]}});
-    for key in ["scope", "name", "postgresql"] {
-        own[key] = whole[key].clone();
-    }
-    let (config, _) = config::read(&file.path, &own.to_string(), []).ok()?;
-    let mut settings = Settings::new(&config, dynamic.as_object()?);
-    settings.use_role(&config, role);
-    Some(settings)
-}
-
 /// PostgreSQL's parameters on a node, by their names in lower case.
 pub fn parameters(node: &NodePlan, dynamic: &Value, role: MemberRole) -> BTreeMap<String, String> {
     if !node.service.is_plain() {
-        return effective(node, dynamic, role).into_iter().flat_map(|settings| settings.parameters).collect();
+        return config::written_parameters(&agent_config(node), dynamic, role).into_iter().collect();
     }
     let own = files(node).into_iter().find(|(path, _)| path.rsplit('/').next() == Some(PLAIN_SETTINGS));
     let unquoted = |value: &str| match value.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {

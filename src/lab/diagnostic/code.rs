@@ -92,6 +92,8 @@ pub enum Code {
     NotInherited = 144,
     /// LR0145: a host or a zone whose loss stops writes.
     FatalLoss = 145,
+    /// LR0146: a parameter with which a node may not come back after a crash.
+    NotCrashSafe = 146,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -162,7 +164,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 76] = [
+    pub const ALL: [Code; 77] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -206,6 +208,7 @@ impl Code {
         Code::EndlessExtends,
         Code::NotInherited,
         Code::FatalLoss,
+        Code::NotCrashSafe,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,

@@ -20,6 +20,7 @@ mod sessions;
 mod slips;
 mod storage;
 mod submission;
+mod survival;
 mod targets;
 #[cfg(test)]
 mod tests;

@@ -1,15 +1,11 @@
-//! Validates hosts and zones, and warns of losses that the check `survival` will find fatal.
-
-use serde_json::json;
+//! Validates hosts and zones.
 
 use super::Meaning;
 use super::names::ROLES;
-use crate::design::Design;
 use crate::diagnostic::{Code, listed};
-use crate::model::{Mistake, StepAction, Topology};
+use crate::model::{Mistake, Topology};
 use crate::places::{self, GroupKind};
-use crate::valid::Check;
-use crate::{Text, clusters, text};
+use crate::{clusters, text};
 
 impl Meaning<'_> {
     pub(super) fn places(&mut self, topology: &Topology) {
@@ -38,44 +34,6 @@ impl Meaning<'_> {
                     let help = text!("у всех узлов хоста одна зона", "all nodes of a host have the same zone");
                     self.error(Code::Twice, message, place).with_help(help);
                 }
-            }
-        }
-    }
-
-    /// `path` is that of the check's use.
-    pub(super) fn fatal_losses(&mut self, check: &Check, topology: &Topology, path: &[&str]) {
-        for step in check.check.steps.iter().filter(|_| !topology.is_plain()) {
-            let StepAction::Survival(step) = &step.action else { continue };
-            let Ok(tolerated) = step.tolerated(&json!({"params": check.known_params(), "vars": *check.vars})) else {
-                continue;
-            };
-            let (design, groups, used) =
-                (Design::of(topology, None), topology.groups(), self.value(&[path, &["use"]].concat()));
-            for name in tolerated.iter().filter(|name| groups.iter().all(|group| group.name != **name)) {
-                let message = text!(
-                    "в `tolerate` указано `{name}`, но такого хоста или зоны нет",
-                    "`tolerate` lists `{name}`, which is no host or zone"
-                );
-                let known = listed(groups.iter().map(|group| group.name.as_str()));
-                self.warning(Code::UnknownName, message, used.clone())
-                    .with_help(text!("есть: {known}", "there are {known}"));
-            }
-            for group in groups.iter().filter(|group| !tolerated.contains(&group.name)) {
-                let flaws = design.flaws(group, &design.worst_roles(group));
-                let Some(first) = group.nodes.first().filter(|_| !flaws.is_empty()) else { continue };
-                let (reasons, remedies): (Vec<_>, Vec<_>) = flaws.into_iter().map(|it| (it.reason, it.remedy)).unzip();
-                let (title, reasons, remedies) =
-                    (group.title(), Text::join(&reasons, "; "), Text::join(&remedies, "; "));
-                let message = text!(
-                    "если откажет {title}, запись остановится: {reasons}",
-                    "the loss of {title} stops writes: {reasons}"
-                );
-                let place = self.value(&["topology", "nodes", first, group.kind.key()]);
-                self.warning(Code::FatalLoss, message, place).with_help(text!(
-                    "{remedies}. Если это допустимо, укажите `{}` в параметре `tolerate`",
-                    "{remedies}. If you accept this, list `{}` in the parameter `tolerate`",
-                    group.name
-                ));
             }
         }
     }

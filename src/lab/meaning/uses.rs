@@ -121,7 +121,7 @@ impl Meaning<'_> {
                 self.resolved_steps(&resolved.check, source, path, uses);
                 if uses.is_as_described {
                     self.assumptions(resolved, source, path);
-                    self.fatal_losses(&resolved.check, &uses.lab.topology, path);
+                    self.survival_and_targets(&resolved.check, &uses.lab.topology, path);
                 }
             }
             Err(why) => self.unresolved(why, &source.check, path),

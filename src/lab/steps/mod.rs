@@ -21,6 +21,7 @@ mod roles;
 mod setting;
 mod sql;
 mod survival;
+mod targets;
 mod wait;
 mod workload;
 
@@ -29,7 +30,7 @@ use std::ops::{Deref, DerefMut};
 use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
 pub use self::{
     action::*, chaos::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*, exec::*, fault::*, haproxy::*,
-    http::*, logs::*, operate::*, roles::*, setting::*, sql::*, survival::*, wait::*, workload::*,
+    http::*, logs::*, operate::*, roles::*, setting::*, sql::*, survival::*, targets::*, wait::*, workload::*,
 };
 
 /// What the file of a step uses.
@@ -137,8 +138,10 @@ register! {
     Operate(OperateStep) = "operate",
     /// Inject random faults, one after another.
     Chaos(ChaosStep) = "chaos",
-    /// Kill each host and each zone in turn, while clients write.
+    /// Lose each host and each zone under each possible leader, while clients write.
     Survival(SurvivalStep) = "survival",
+    /// Compare the outage and the lost writes of a workload with their limits.
+    Targets(TargetsStep) = "targets",
     /// Wait until conditions hold for the cluster.
     Wait(WaitStep) = "wait",
     /// Start a workload, or stop and evaluate it.

@@ -1,40 +1,148 @@
 //! The step `survival`: the loss of each host and each zone.
 
-use super::prelude::*;
-use crate::expr::{self, ExprError};
-use crate::text;
+use std::collections::BTreeSet;
 
-/// Kill each host and then each zone while clients write, and bring it back. The step fails if writes stop after a loss
-/// that is not tolerated, if two nodes accept writes, or if writes are lost in synchronous mode.
+use super::prelude::*;
+use super::{FaultKind, OptionError, Targets};
+use crate::places::Group;
+use crate::{expr, text};
+
+/// Take each host and each zone away under each node that may lead, while clients write, and bring it back. The step fails if
+/// writes stop after a loss that is not tolerated, if a target is missed, if two nodes accept writes, or if writes are lost
+/// in synchronous mode.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SurvivalStep {
     /// The hosts and zones whose loss may stop writes.
     #[serde(default)]
     pub tolerate: Value,
+    /// The hosts and zones to test [default: all].
+    #[serde(default)]
+    pub only: Value,
+    /// How they are lost: `kill`, `isolate`, or both [default: kill].
+    #[serde(default)]
+    pub faults: Value,
+    /// The longest allowed time without writes, such as `30s` [default: no limit].
+    #[serde(default)]
+    pub max_outage: Value,
+    /// The most acknowledged writes that one case may lose [default: no limit].
+    #[serde(default)]
+    pub max_lost_writes: Value,
+}
+
+/// How a host or a zone is lost.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LossFault {
+    /// All its processes end at once.
+    #[default]
+    Kill,
+    /// It keeps running, but is cut off from all other nodes and their clients.
+    Isolate,
+}
+
+impl LossFault {
+    pub fn kind(self) -> FaultKind {
+        match self {
+            LossFault::Kill => FaultKind::Kill,
+            LossFault::Isolate => FaultKind::Isolate,
+        }
+    }
+
+    pub fn undone_by(self) -> FaultKind {
+        match self {
+            LossFault::Kill => FaultKind::Start,
+            LossFault::Isolate => FaultKind::Heal,
+        }
+    }
+}
+
+/// The options of the step, with the values of their templates.
+#[derive(Debug, Default)]
+pub struct SurvivalOptions {
+    pub tolerated: Vec<String>,
+    only: Vec<String>,
+    pub faults: Vec<LossFault>,
+    pub targets: Targets,
+}
+
+impl SurvivalOptions {
+    /// Whether this host or zone is to be tested.
+    pub fn selects(&self, group: &Group) -> bool {
+        self.only.is_empty() || self.only.contains(&group.name)
+    }
+
+    /// A name in `only` that is none of these groups would test less than the lab means to.
+    pub fn check_names(&self, groups: &[Group]) -> Result<(), OptionError> {
+        let known = Vec::from_iter(groups.iter().map(|group| group.name.as_str()));
+        let Some(unknown) = self.only.iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
+        let expected = text!("список хостов и зон ({})", "a list of hosts and zones ({})", known.join(", "));
+        Err(OptionError::expected("only", &expected, &json!(unknown)))
+    }
 }
 
 impl SurvivalStep {
-    /// The names in `tolerate`.
-    pub fn tolerated(&self, context: &Value) -> Result<Vec<String>, ExprError> {
-        let given = expr::eval_all(&self.tolerate, context)?;
-        let items = given.as_array().map_or(std::slice::from_ref(&given), Vec::as_slice);
-        Ok(items.iter().filter_map(Value::as_str).map(str::to_owned).collect())
+    pub fn options(&self, context: &Value) -> Result<SurvivalOptions, OptionError> {
+        Ok(SurvivalOptions {
+            tolerated: names(&expr::eval_all(&self.tolerate, context)?),
+            only: names(&expr::eval_all(&self.only, context)?),
+            faults: self.faults(context)?,
+            targets: Targets::read(&self.max_outage, &self.max_lost_writes, context)?,
+        })
+    }
+
+    /// The faults in the order in which they are tried.
+    pub fn faults(&self, context: &Value) -> Result<Vec<LossFault>, OptionError> {
+        let given = expr::eval_all(&self.faults, context)?;
+        if given.is_null() {
+            return Ok(vec![LossFault::Kill]);
+        }
+
+        match BTreeSet::<LossFault>::deserialize(json!(names(&given))) {
+            Ok(faults) if !faults.is_empty() => Ok(faults.into_iter().collect()),
+            _ => {
+                let expected = text!("список из `kill` и `isolate`", "a list of `kill` and `isolate`");
+                Err(OptionError::expected("faults", &expected, &given))
+            }
+        }
+    }
+}
+
+/// The items of a list, or a single value.
+fn names(given: &Value) -> Vec<String> {
+    match given {
+        Value::Null => Vec::new(),
+        Value::Array(items) => items.iter().flat_map(names).collect(),
+        Value::String(name) => vec![name.clone()],
+        other => vec![other.to_string()],
     }
 }
 
 impl Action for SurvivalStep {
     fn properties(&self) -> Properties {
-        let (templates, needs) = (&["tolerate"], Needs::cluster(1));
-        Properties { templates, needs, runs_once: true, is_long: true, changes_roles: true, ..default() }
+        let templates = &["tolerate", "only", "faults", "max_outage", "max_lost_writes"];
+        Properties {
+            templates,
+            needs: Needs::cluster(1),
+            runs_once: true,
+            is_long: true,
+            changes_roles: true,
+            ..default()
+        }
     }
 
     fn result_type() -> Type {
+        let reads = Type::record([
+            field("outcome", Type::Word(&["survived", "fatal", "untested"]), "whether reads went on"),
+            field("outage_ms", Type::Number, "the longest time without an answer"),
+        ]);
         let loss = Type::record([
             field("kind", Type::Word(&["host", "zone"]), "what was lost"),
             field("name", Type::Text, "its name"),
             field("nodes", Type::list(Type::Text), "its nodes"),
             or_none("leader", Type::Text, "the leader at that moment"),
+            field("sync_standbys", Type::list(Type::Text), "the standbys in the sync key at that moment"),
+            field("fault", Type::Word(&["kill", "isolate"]), "how it was lost"),
             field("outcome", Type::Word(&["survived", "fatal", "untested"]), "whether writes went on"),
             or_none(
                 "outage_ms",
@@ -45,10 +153,16 @@ impl Action for SurvivalStep {
             or_none("lost_count", Type::Number, "how many of them were missing after the nodes had returned"),
             field("reasons", Type::list(Type::Any), "why it was fatal, each with its remedy, or why it was not tested"),
             field("violations", Type::list(Type::Any), "what fails the step even if the loss is tolerated"),
+            field("missed", Type::list(Type::Any), "the targets that were missed, each with its remedy"),
+            or_none("reads", reads, "what the clients of the entry points for reads have seen"),
             field("facts", Type::list(Type::Text), "the ids of its evidence"),
         ]);
         Type::record([
-            field("losses", Type::list(loss), "the hosts, and then the zones"),
+            field("losses", Type::list(loss), "the worst case of each host, and then of each zone"),
+            field("cases", Type::list(Type::Any), "all cases in their order, with the fields of `losses`"),
+            field("left_out", Type::list(Type::Text), "the hosts and zones that `only` has left out"),
+            field("targets", Targets::result_type(), "the limits"),
+            field("synchronous", Type::Bool, "whether `synchronous_mode` was on"),
             field("fatal", Type::list(Type::Text), "the names of those whose loss stopped writes"),
             field("tolerated", Type::list(Type::Text), "the names in `tolerate`"),
         ])
@@ -60,8 +174,8 @@ impl Action for SurvivalStep {
 
     fn preview(&self, _: Fill<'_>) -> Preview {
         let summary = text!(
-            "под нагрузкой по очереди выключает каждый хост и каждую зону и возвращает их",
-            "kills each host and each zone in turn under load, and brings it back"
+            "под нагрузкой по очереди отключает каждый хост и каждую зону при каждом возможном лидере и возвращает их",
+            "takes each host and each zone away under load, with each possible leader, and brings it back"
         );
         Preview::new(summary, json!({"survival": {}}), None)
     }

@@ -112,6 +112,7 @@ impl Recorded {
             Event::RunStarted { .. }
             | Event::PartStarted { .. }
             | Event::PartFinished { .. }
+            | Event::Progress { .. }
             | Event::LabEdited { .. } => {}
         }
     }

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::{NodeFacts, Run, Source};
-use labrun_lab::entry_points::{self, EntryPoint};
+use labrun_lab::design::routes::Routes;
+use labrun_lab::entry_points;
 use labrun_lab::model::{Node, Topology, WorkloadStart};
 use labrun_lab::pooler;
 
@@ -20,7 +21,7 @@ pub(super) fn unused(run: &Run) -> Vec<String> {
                 let stopped = fact.value["paths"].as_object().into_iter().flatten().map(|(path, _)| path.as_str());
                 pending.extend(started.chain(stopped).flat_map(|path| of_path(topology, path)));
             }
-            Source::Step { action, .. } if action == "entry_points" => {
+            Source::Step { action, .. } if action == "entry_points" || action == crate::survival::READS => {
                 let tested = fact.value["tested"].as_array().into_iter().flatten();
                 pending.extend(tested.filter_map(|point| point["name"].as_str()).map(str::to_owned));
             }
@@ -28,26 +29,23 @@ pub(super) fn unused(run: &Run) -> Vec<String> {
         }
     }
     let mut unused = Vec::from_iter(run.nodes.iter().flat_map(|node| of_node(topology, &node.name)));
-    while let Some(used) = pending.pop() {
-        if let Some(place) = unused.iter().position(|name| *name == used) {
-            pending.extend(behind(topology, &unused.remove(place)));
-        }
-    }
+    let routes = Routes::in_all_clusters(topology);
+    let entries = Vec::from_iter(pending.iter().filter_map(|used| routes.find(used)));
+    let used = routes.reached_from(&entries, &[]);
+    unused.retain(|name| used.iter().all(|route| route.at != *name));
     unused
 }
 
-fn name(node: &str, point: &EntryPoint) -> String {
-    if point.is_main() { node.to_owned() } else { format!("{node}:{}", point.name) }
-}
-
-/// The same for the target of a step, such as `proxy:read`.
+/// The entry point that is the target of a step, such as `proxy:read`.
 fn name_of(topology: &Topology, on: &str) -> String {
-    entry_points::find_with_node(topology, on).map_or_else(|| on.to_owned(), |(node, point)| name(node, &point))
+    entry_points::find_with_node(topology, on).map_or_else(|| on.to_owned(), |(node, point)| point.address(node))
 }
 
 fn of_node(topology: &Topology, node: &str) -> Vec<String> {
     match topology.nodes.get(node) {
-        Some(Node::Haproxy(own)) => entry_points::entry_points(topology, own).iter().map(|it| name(node, it)).collect(),
+        Some(Node::Haproxy(own)) => {
+            entry_points::entry_points(topology, own).iter().map(|it| it.address(node)).collect()
+        }
         Some(Node::Pgbouncer(_)) => vec![node.to_owned()],
         _ => Vec::new(),
     }
@@ -65,19 +63,6 @@ fn of_path(topology: &Topology, path: &str) -> Vec<String> {
         (_, Some((_, node))) if entry_points::find(topology, path).is_none() => vec![name_of(topology, node)],
         _ => vec![name_of(topology, path)],
     }
-}
-
-/// Those to which an entry point passes its sessions on.
-fn behind(topology: &Topology, name: &str) -> Vec<String> {
-    if let Some(Node::Pgbouncer(own)) = topology.nodes.get(name) {
-        return vec![name_of(topology, own.to.as_deref().unwrap_or("proxy"))];
-    }
-    let servers = entry_points::find(topology, name).and_then(|point| point.settings.servers);
-    servers
-        .into_iter()
-        .flatten()
-        .map(|server| server.destination(topology).pooler.unwrap_or(&server.node).to_owned())
-        .collect()
 }
 
 /// Whether a command or a service names the node. labrun does not see where they connect.

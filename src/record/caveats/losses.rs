@@ -4,6 +4,7 @@ use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
 
 use super::is_as_described;
+use crate::survival::{Outcome, Survival};
 use crate::{NodeFacts, Run, Source};
 use labrun_lab::kinds::Layer;
 use labrun_lab::{Text, text};
@@ -23,9 +24,18 @@ pub(super) struct Fault<'r> {
 
 /// The faults in their order, with those of `chaos`.
 pub(super) fn faults(run: &Run) -> Vec<Fault<'_>> {
+    let tables = Vec::from_iter(run.facts.iter().filter_map(|fact| Some((&fact.scope, Survival::from_fact(fact)?))));
     let mut all = Vec::new();
     for fact in &run.facts {
         let Source::Fault { fault, .. } = &fact.source else { continue };
+        // `survival` also stops standbys in order to move roles. That tests no loss.
+        if let Some((_, table)) = tables.iter().find(|(scope, _)| **scope == fact.scope)
+            && OF_NODE.contains(&fault.as_str())
+            && table.case_with(&fact.id).is_none_or(|case| case.outcome == Outcome::Untested)
+        {
+            continue;
+        }
+
         let mut leaders = leaders_before(run, &fact.value);
         leaders.extend(fact.node.as_deref().filter(|_| fact.role.as_deref() == Some("leader")));
         all.push(Fault { kind: fault, nodes: fact.nodes(), leaders });

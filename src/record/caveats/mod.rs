@@ -2,14 +2,44 @@
 
 mod entry_points;
 mod losses;
+mod lost_writes;
 
+use crate::survival::Survival;
 use crate::{CheckResult, Run, StepResult, Verdict};
+use labrun_lab::model::LossFault;
 use labrun_lab::{Text, text};
 
-/// The lab's warnings, what a fault has left intact, and what no check has tested.
+/// The lab's warnings, what a fault has left intact, what no check has tested, and all lost writes.
 pub fn of(run: &Run) -> Vec<Text> {
     let warnings = run.warnings.iter().map(|it| text!("предупреждение {}: {}", "warning {}: {}", it.code, it.message));
-    warnings.chain(reachable_archive(run)).chain(untested(run)).collect()
+    let tables = Vec::from_iter(run.facts.iter().filter_map(Survival::from_fact));
+
+    let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
+    all.extend(tables.iter().filter_map(left_out));
+    all.extend(tables.iter().find_map(only_kills));
+    all.extend(lost_writes::lines(run, &tables));
+    all
+}
+
+fn left_out(table: &Survival) -> Option<Text> {
+    let names = table.left_out.join(", ");
+    (!names.is_empty()).then(|| {
+        text!("из-за `only` в таблице потерь нет {names}", "because of `only`, the table of losses leaves out {names}")
+    })
+}
+
+/// A leader that is killed has usually sent all its WAL, because its standbys are on the same machine.
+fn only_kills(table: &Survival) -> Option<Text> {
+    let has_isolation = table.cases.iter().any(|case| case.fault == LossFault::Isolate && case.is_complete());
+    if table.synchronous != Some(false) || has_isolation {
+        return None;
+    }
+    Some(text!(
+        "без `synchronous_mode` при смене лидера могут пропасть подтверждённые записи, и 0 после `kill` ничего не гарантирует; \
+         такие потери выявляет `faults: [kill, isolate]`",
+        "without `synchronous_mode`, a failover can lose acknowledged writes, and a 0 after kills promises nothing; \
+         `faults: [kill, isolate]` reveals such losses"
+    ))
 }
 
 /// Of a cluster that labrun did not start, it knows only the nodes that it has found, and not where they stand.

@@ -13,7 +13,7 @@ use labrun_lab::model::{Lang, Text};
 use labrun_topology::Timing;
 
 /// Both agents raise a lower `ttl` to this.
-const LEAST_TTL_MS: u64 = 20_000;
+pub(super) const LEAST_TTL_MS: u64 = 20_000;
 
 /// The texts for the longest phase and for all others of a second or more, by their names. A phase without an observed
 /// cause is missing, and so is one with the same cause as a longer one.
@@ -32,7 +32,7 @@ pub fn causes(evidence: &Evidence<'_>) -> BTreeMap<String, Text> {
     texts
 }
 
-fn words(cause: &Cause, evidence: &Evidence<'_>, lang: Lang) -> String {
+pub(super) fn words(cause: &Cause, evidence: &Evidence<'_>, lang: Lang) -> String {
     let (timing, is_crash) = (evidence.timing, evidence.outage.fault == "crash");
     let setting = |ms| with_local_times(&exact_seconds(ms), lang);
     let (inter, rise, fall) = (setting(timing.inter_ms), timing.rise, timing.fall);

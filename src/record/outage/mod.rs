@@ -13,6 +13,7 @@ pub mod limits;
 pub mod marks;
 pub mod phases;
 pub mod sample;
+pub mod targets;
 /// For the tests of this crate and of others.
 #[doc(hidden)]
 pub mod testing;

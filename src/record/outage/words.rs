@@ -138,7 +138,7 @@ fn unelected(outage: &Outage, lang: Lang) -> Vec<String> {
 }
 
 /// What the clients waited for in the phase that ends with `mark`.
-fn phase_word(mark: &str, lang: Lang) -> &str {
+pub(super) fn phase_word(mark: &str, lang: Lang) -> &str {
     let (ru, en) = match mark {
         "detected" => ("ожидание остановки лидера", "waiting for the old leader to stop"),
         "lock_free" => ("ожидание освобождения ключа", "waiting for a free leader key"),

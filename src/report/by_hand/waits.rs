@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::script::{until, word, words};
 use super::{Done, Writer, texts};
+use labrun_lab::design::ClusterSettings;
 use labrun_lab::localized;
 use labrun_lab::model::FaultKind;
 use labrun_record::Source;
@@ -162,7 +163,8 @@ impl Writer<'_> {
     /// Patroni's health check for a synchronous standby.
     fn sync_path(&self, node: &str) -> &'static str {
         let at_start = &self.nodes.settings(node)["bootstrap"]["dcs"]["synchronous_mode"];
-        if self.edits.synchronous_mode.get(self.nodes.scope(node)).unwrap_or(at_start) == "quorum" {
+        let mode = self.edits.synchronous_mode.get(self.nodes.scope(node)).unwrap_or(at_start);
+        if ClusterSettings::from_document(&serde_json::json!({"synchronous_mode": mode})).sync_mode.is_quorum() {
             "/quorum"
         } else {
             "/sync"

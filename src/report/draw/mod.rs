@@ -68,7 +68,7 @@ impl Artist {
         self.pictures.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Adds `terminal`, `terminals`, `narration`, `sessions`, `lanes`, `outage_picture`, `fork_picture` and `topology_picture` to templates.
+    /// Adds the functions that draw pictures and tables to templates.
     pub fn add_functions(&self, env: &mut Environment<'static>) {
         let artist = self.clone();
         env.add_function("terminal", move |state: &State, names: Rest<String>| {
@@ -96,6 +96,10 @@ impl Artist {
         );
         let artist = self.clone();
         env.add_function("topology_picture", move || Value::from_safe_string(artist.topology()));
+        let artist = self.clone();
+        env.add_function("survival_tables", move || {
+            Value::from_safe_string(super::survival::losses(&artist.evidence, artist.lang))
+        });
     }
 
     fn words(&self) -> &Words {
@@ -213,7 +217,7 @@ impl Artist {
     }
 
     fn observation(&self, fact: &Fact) -> String {
-        if let Some(table) = super::survival::table(fact, &self.evidence, self.lang) {
+        if let Some(table) = super::survival::cases(fact, &self.evidence, self.lang) {
             return table;
         }
         let place = match (&fact.source, &fact.node) {

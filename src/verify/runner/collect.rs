@@ -70,6 +70,7 @@ pub(super) async fn collect(run: &ActiveRun<'_>, name: &str) {
             log_marks: &BTreeMap::new(),
             sessions: &KeptSessions::default(),
             library: None,
+            samples: None,
             topology: None,
         };
         let began_ms = run.recorder.now_ms();

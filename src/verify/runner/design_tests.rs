@@ -57,3 +57,25 @@ async fn a_loss_fails_at_once_and_names_the_setting() {
     let (from, to) = run.parts[0].checks[0].steps.iter().find(|step| step.id == "judge").unwrap().span_ms;
     assert!(to - from < 5_000, "the clock belongs to the test: {from} {to}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_failover_is_held_to_its_targets() {
+    let with = async |limit: &str| {
+        with_entry_points("haproxy: {kind: haproxy}", &format!("failover, with: {{max_outage: {limit}}}")).await
+    };
+    let met = with("2m").await;
+    assert_eq!(met.verdict, Verdict::Pass, "{}", texts(&met));
+
+    let missed = with("1ms").await;
+    assert_eq!(missed.verdict, Verdict::Fail);
+    assert!(texts(&missed).contains("`max_outage` allows"), "{}", texts(&missed));
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_writes_stand_beside_the_verdict() {
+    let summary = async |quirks: &[Quirk]| {
+        crate::summary::summary(&run(&reference(), Some("failover"), quirks).await, labrun_lab::model::Lang::En, false)
+    };
+    assert!(summary(&[Quirk::LosesWrites]).await.contains("in the check `failover`"));
+    assert!(!summary(&[]).await.contains("were lost"));
+}

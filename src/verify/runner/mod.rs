@@ -290,6 +290,7 @@ impl ActiveRun<'_> {
             log_marks: &log_marks,
             sessions: &sessions,
             library: None,
+            samples: None,
             topology: None,
         };
         let began_ms = self.recorder.now_ms();

@@ -365,6 +365,7 @@ impl CheckRun<'_> {
             scope: &self.scope,
             log_marks: &self.log_marks,
             sessions: &self.sessions,
+            samples: self.run.watch.as_ref().map(|(_, samples)| samples),
             library: Some(loaded.report_library()),
             topology: Some(&loaded.lab.file.topology),
         };

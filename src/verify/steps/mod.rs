@@ -20,6 +20,7 @@ mod setting;
 pub(crate) mod sql;
 mod survival;
 pub mod target;
+mod targets;
 pub mod truncated;
 mod wait;
 
@@ -31,12 +32,14 @@ use super::conditions::UnmetCondition;
 use super::faults::Faults;
 use super::recorder::Recorder;
 use super::scope::Scope;
+use super::watch::Samples;
 use super::workload::Workloads;
 use super::world::World;
-use super::{Observation, chaos};
+use super::{Observation, chaos, outages};
 pub use container::NOT_BUILT;
+use labrun_lab::design::Design;
 use labrun_lab::expr::ExprError;
-use labrun_lab::model::{Step, StepAction, Text, Topology, WorkloadStep};
+use labrun_lab::model::{OptionError, Step, StepAction, Text, Topology, WorkloadStep};
 use labrun_lab::{Library, expr};
 use limit::Limit;
 use sessions::KeptSessions;
@@ -148,6 +151,15 @@ impl From<ExprError> for Trouble {
     }
 }
 
+impl From<OptionError> for Trouble {
+    fn from(error: OptionError) -> Trouble {
+        match error {
+            OptionError::NoValue(error) => error.into(),
+            OptionError::Invalid { message, .. } => Trouble::NoValue(message),
+        }
+    }
+}
+
 /// The environment of actions.
 pub struct StepEnv<'a> {
     /// The deployment and its environment.
@@ -170,12 +182,26 @@ pub struct StepEnv<'a> {
     pub library: Option<&'a Library>,
     /// The lab's topology, for the same steps.
     pub topology: Option<&'a Topology>,
+    /// What the run's watcher has seen of the cluster, for the same steps.
+    pub samples: Option<&'a Samples>,
 }
 
 impl StepEnv<'_> {
     /// The values for the action's templates.
     pub fn context(&self) -> Value {
         self.scope.context(&self.workloads.counts())
+    }
+
+    /// The lab's design with the stored configuration, which earlier steps and `labrun config` can have changed.
+    async fn design(&self) -> Option<Design> {
+        let topology =
+            self.topology.filter(|topology| topology.postgres_nodes().next().is_some() && !topology.is_plain())?;
+        let stored = self.world.dcs(&self.world.deployment().plan.scope, "config").await.ok();
+        Some(Design::new(topology, stored.and_then(|(key, _)| Some(key?.value())).as_ref()))
+    }
+
+    fn outage_sources(&self) -> outages::Sources<'_> {
+        outages::Sources { world: self.world, recorder: self.recorder, faults: self.faults, samples: self.samples }
     }
 }
 
@@ -199,6 +225,7 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         StepAction::Operate(operate) => limit.unless_stopped(operate::run(operate, &asked, env, limit.time)).await?,
         StepAction::Chaos(step) => limit.unless_stopped(Box::pin(chaos::run(step, env))).await?,
         StepAction::Survival(step) => limit.unless_stopped(Box::pin(survival::run(step, env))).await?,
+        StepAction::Targets(step) => limit.unless_stopped(Box::pin(targets::run(step, env))).await?,
         StepAction::Wait(wait) => limit.unless_stopped(wait::run(wait, env)).await?,
         StepAction::Workload(WorkloadStep::Start(start)) => {
             limit.unless_stopped(env.workloads.start(start, env)).await?

@@ -30,6 +30,8 @@ pub(super) struct Client {
     pub nodes: Vec<String>,
     /// Whether it writes or reads.
     pub action: Action,
+    /// Opens its sessions.
+    pub dial: Arc<dyn Dial>,
     /// The data shared by all clients of the workload.
     pub shared: Arc<Shared>,
     /// Recognizes the servers whose addresses do not show their nodes.
@@ -142,7 +144,7 @@ impl Client {
     }
 
     fn open(&self, node: &str) -> Opening {
-        let (dial, node, give_up) = (Arc::clone(&self.shared.dial), node.to_owned(), self.shared.give_up);
+        let (dial, node, give_up) = (Arc::clone(&self.dial), node.to_owned(), self.shared.give_up);
         let limit = self.shared.connect;
         let timed_out = SqlError::TimedOut { address: ([0, 0, 0, 0], 0).into(), ms: limit.as_millis() };
         Box::pin(async move { tokio::time::timeout(limit, dial.open(&node, give_up)).await.unwrap_or(Err(timed_out)) })

@@ -9,6 +9,7 @@ mod client;
 mod commands;
 pub(crate) mod identity;
 pub mod journal;
+mod judged;
 mod link;
 mod paths;
 mod record;
@@ -36,15 +37,16 @@ use super::recorder::Recorder;
 use super::steps::target::writable;
 use super::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet, http, target};
 use super::watch::Pace;
-use super::world::World;
+use super::world::{Dial, World};
 use super::{Cancel, Canceller, Observation, cancellation};
 use labrun_lab::expr;
 use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
-use labrun_record::history::{Action, Judgement, Kind, Line, Outcome};
+use labrun_record::history::{Action, Kind, Line, Outcome};
 
+pub use self::judged::Judged;
 pub use self::shown::{print, value_of as value};
 
 /// The default time limit of an operation.
@@ -88,21 +90,6 @@ struct Workload {
     judged: Option<Judged>,
 }
 
-/// The result of a stopped workload.
-#[derive(Debug, Clone)]
-pub struct Judged {
-    /// Its name.
-    pub name: String,
-    /// The fact with the evaluated history.
-    pub fact: Option<String>,
-    /// The evaluated history.
-    pub judgement: Judgement,
-    /// When the first fault during the workload was injected.
-    pub fault_us: Option<u64>,
-    /// Whether its clients were stopped because the run was interrupted.
-    pub cut_short: bool,
-}
-
 impl Workloads {
     /// Starts without workloads. Histories are written to `log`; while a workload runs, `pace` is busy. `interrupted`
     /// is cancelled if the run is.
@@ -112,6 +99,16 @@ impl Workloads {
 
     /// Recreates the table on the leader and starts the clients.
     pub async fn start(&self, start: &WorkloadStart, env: &StepEnv<'_>) -> Attempt {
+        self.start_through(start, env.world.dial(), env).await
+    }
+
+    /// Starts a workload whose path `clients` opens its sessions with `clients_dial`.
+    pub async fn start_through(
+        &self,
+        start: &WorkloadStart,
+        clients_dial: Arc<dyn Dial>,
+        env: &StepEnv<'_>,
+    ) -> Attempt {
         if self.running().contains(&start.name) {
             return Err(Trouble::NoValue(text!(
                 "нагрузка `{}` уже запущена",
@@ -148,7 +145,7 @@ impl Workloads {
         let output = shown::started(start, &table, &resolved, (start.interval(), give_up(start)));
         let paths: Vec<&str> = resolved.iter().map(|path| path.name.as_str()).collect();
         let value = json!({ "name": start.name, "table": table, "paths": paths });
-        self.spawn(start, &table, resolved, env)?;
+        self.spawn(start, &table, resolved, &clients_dial, env)?;
         let source = Source::Workload { name: start.name.clone() };
         Ok(ActionResult {
             reply: Reply::Answer,
@@ -193,6 +190,7 @@ impl Workloads {
         start: &WorkloadStart,
         table: &str,
         resolved: Vec<WorkloadPath>,
+        clients_dial: &Arc<dyn Dial>,
         env: &StepEnv<'_>,
     ) -> Result<(), Trouble> {
         let paths: Vec<String> = resolved.iter().map(|path| path.name.clone()).collect();
@@ -224,7 +222,8 @@ impl Workloads {
                 if start.has_entries() {
                     tokio::spawn(Seeker { number, path, targets: nodes, shared, identities }.run(cancel.clone()))
                 } else {
-                    tokio::spawn(Client { number, path, nodes, action, shared, identities }.run(cancel.clone()))
+                    let dial = Arc::clone(if path == WorkloadStart::CLIENTS { clients_dial } else { &shared.dial });
+                    tokio::spawn(Client { number, path, nodes, action, dial, shared, identities }.run(cancel.clone()))
                 }
             });
             clients.collect()
@@ -329,7 +328,7 @@ impl Workloads {
         trouble.map_or(Ok(()), |why| Err(Trouble::Infra(why)))
     }
 
-    /// Stops the clients and discards their results, because the check restarts. Their history stays in the file.
+    /// Stops the clients and discards their results. Their history stays in the file.
     pub async fn forget(&self, name: &str) {
         if let Err(Trouble::Infra(why)) = self.halt(name).await {
             self.recorder.fail(&why);
@@ -449,6 +448,11 @@ impl Workloads {
     /// The workloads with running clients.
     pub fn running(&self) -> Vec<String> {
         self.lock().iter().filter(|(_, workload)| workload.running.is_some()).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// The result of the last workload with this name, once it is stopped.
+    pub fn result(&self, name: &str) -> Option<Judged> {
+        self.lock().get(name)?.judged.clone()
     }
 
     /// The evaluated workloads; those with the same name in the order of their evaluation.

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labrun_formats::cluster::MemberRole;
-use labrun_formats::config::{SyncMode, flag};
+use labrun_formats::config::{ClusterSettings, SyncMode};
+use labrun_lab::design::Tags;
 use labrun_lab::model::AgentKind;
 use labrun_lab::{Text, localized, text};
 use labrun_observe::http::{self, Method};
@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::Editor;
 use crate::DeployError;
 use crate::edit::Step;
-use crate::edit::settings::{agent_config, copy_key, dynamic, effective, is_same_for_agents, may_lead, members};
+use crate::edit::settings::{agent_config, copy_key, dynamic, is_same_for_agents, members};
 
 /// The time limit for a restart or a switchover.
 const OPERATION_LIMIT: Duration = Duration::from_secs(120);
@@ -136,16 +136,15 @@ impl Editor<'_> {
         let nodes = members(self.wanted, cluster);
         let Some(first) = nodes.first().filter(|node| !node.service.is_plain()) else { return Ok(()) };
         let config = self.stored_config(cluster, &first.name).await?;
-        let Some(settings) = effective(first, &config, MemberRole::Primary).filter(|it| !it.pause) else {
+        let settings = ClusterSettings::from_document(&config);
+        if settings.pause {
             return Ok(());
-        };
-        let tag = |node: &NodePlan, name: &str| agent_config(node)["tags"][name].clone();
-        let is_set = |node: &NodePlan, name: &str| flag(Some(&tag(node, name))) == Some(true);
-        let allowed =
-            Vec::from_iter(nodes.iter().filter(|node| !is_set(node, "nosync") && tag(node, "sync_priority") != 0));
-        let certain = Vec::from_iter(
-            allowed.iter().filter(|it| may_lead(it) && !is_set(it, "nostream") && tag(it, "replicatefrom").is_null()),
-        );
+        }
+
+        let tags = |node: &NodePlan| Tags::read(&agent_config(node)["tags"]);
+        let is_certain = |tags: Tags| tags.can_take_over(true) && tags.may_confirm() && tags.upstream.is_none();
+        let allowed = Vec::from_iter(nodes.iter().filter(|node| !tags(node).nosync));
+        let certain = Vec::from_iter(allowed.iter().filter(|node| is_certain(tags(node))));
         let most = match settings.sync_mode {
             SyncMode::Off => 0,
             SyncMode::On { .. } => settings.sync_node_count,

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-pub use crate::client_routes::client_chains;
+use crate::design::SyncMode;
 use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyRoute, HaproxyServer, HaproxySettings, HaproxyTarget,
     Node, NodeDefaults, Topology,
@@ -32,6 +32,17 @@ impl EntryPoint {
     /// Whether it is the main one.
     pub fn is_main(&self) -> bool {
         self.name == MAIN
+    }
+
+    /// How steps select it on this node: `NODE` for the main one, otherwise `NODE:NAME`.
+    pub fn address(&self, node: &str) -> String {
+        if self.is_main() { node.to_owned() } else { format!("{node}:{}", self.name) }
+    }
+
+    /// Whether all its servers are other entry points, so that it does not look at the roles of the nodes.
+    pub fn is_relay(&self, topology: &Topology) -> bool {
+        let servers = self.settings.servers.as_deref().unwrap_or_default();
+        !servers.is_empty() && servers.iter().all(|server| server.destination(topology).is_entry_point)
     }
 
     /// Whether `labrun-agent route` informs HAProxy about its servers.
@@ -81,6 +92,13 @@ pub fn entry_points(topology: &Topology, node: &HaproxyNode) -> Vec<EntryPoint> 
     all.map(entry_point).collect()
 }
 
+/// The servers of an HAProxy node that are entry points themselves.
+pub fn relayed_nodes(topology: &Topology, node: &HaproxyNode) -> Vec<String> {
+    let servers = entry_points(topology, node).into_iter().flat_map(|point| point.settings.servers.unwrap_or_default());
+    let relayed = servers.filter(|server| server.destination(topology).is_entry_point).map(|server| server.node);
+    indexmap::IndexSet::<String>::from_iter(relayed).into_iter().collect()
+}
+
 /// Splits `NODE:NAME`, which selects an entry point, into the node or `proxy` and the entry point's name.
 pub fn split(on: &str) -> Option<(&str, &str)> {
     on.split_once(':')
@@ -102,6 +120,12 @@ pub fn find_with_node<'t>(topology: &'t Topology, on: &str) -> Option<(&'t str, 
     let (found, node) = proxies.find(|(name, _)| node == "proxy" || *name == node)?;
     let point = entry_points(topology, node).into_iter().find(|point| point.name == name)?;
     Some((found, point))
+}
+
+/// The entry point of an HAProxy node that listens on this port.
+pub fn with_port(topology: &Topology, node: &str, port: u16) -> Option<EntryPoint> {
+    let Node::Haproxy(node) = topology.nodes.get(node)? else { return None };
+    entry_points(topology, node).into_iter().find(|point| point.port == port)
 }
 
 /// The HAProxy node in the path `proxy:NODE` of a workload. An entry point with the same name has priority.
@@ -131,8 +155,8 @@ fn has_quorum(topology: &Topology) -> bool {
     topology.nodes.values().any(|node| match node {
         Node::Postgres(node) => {
             let patroni = settings::patroni(&topology.defaults, node);
-            let mode = settings::at(&patroni, &["bootstrap", "dcs", "synchronous_mode"]);
-            mode.and_then(Value::as_str) == Some("quorum")
+            let dynamic = settings::at(&patroni, &["bootstrap", "dcs"]).and_then(Value::as_object);
+            dynamic.is_some_and(|dynamic| SyncMode::written_in(dynamic).is_quorum())
         }
         _ => false,
     })

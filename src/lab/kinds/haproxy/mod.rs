@@ -1,6 +1,7 @@
 //! `kind: haproxy`: the entry point for clients of PostgreSQL.
 
 pub mod entry_points;
+mod relay;
 mod route;
 mod servers;
 mod settings;
@@ -160,7 +161,7 @@ fn servers(site: &Site<'_>, written: Option<Vec<HaproxyServer>>, host: impl Fn(&
             "check_address": host(to.node),
             "is_backup": server.backup.unwrap_or(false),
             "sql_port": to.port,
-            "rest_port": server.check_port.unwrap_or(REST_PORT),
+            "rest_port": server.check_port.unwrap_or(if to.is_entry_point { to.port } else { REST_PORT }),
             "is_checked": server.check.unwrap_or(true),
             "check_tls": server.check_tls.unwrap_or(false),
         })

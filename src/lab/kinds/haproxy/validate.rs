@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use crate::clusters;
-use crate::declared::never_leads;
+use crate::design::never_leads;
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::entry_points::{self, EntryPoint, takes_writes};
 use crate::kinds::postgres::REST_PORT;
@@ -26,7 +26,7 @@ struct Written<'a> {
     own: (&'a HaproxySettings, Vec<&'a str>),
     /// Those that apply where `own` has none.
     below: (&'a HaproxySettings, Vec<&'a str>),
-    /// Whether the sessions should reach the leader.
+    /// Whether the health check should select the leader.
     is_for_writes: bool,
 }
 
@@ -42,10 +42,12 @@ impl Meaning<'_> {
         self.entry_points(name, node);
         let points = entry_points::entry_points(topology, node);
         let main = points.first();
+        let is_relay = main.is_some_and(|main| main.is_relay(topology));
         let node_settings = Written {
             own: (&node.settings, vec!["topology", "nodes", name, "settings"]),
             below: (&topology.defaults.haproxy.settings, vec!["topology", "defaults", "haproxy", "settings"]),
-            is_for_writes: main.is_some_and(|main| !main.has_role || main.selects().is_some_and(takes_writes)),
+            is_for_writes: !is_relay
+                && main.is_some_and(|main| !main.has_role || main.selects().is_some_and(takes_writes)),
         };
         self.haproxy_settings(topology, &node_settings, main.filter(|main| !main.has_role));
         let none = HaproxySettings::default();
@@ -54,11 +56,12 @@ impl Meaning<'_> {
                 let written = Written {
                     own: (own, vec!["topology", "nodes", name, "ports", &point.name]),
                     below: (&none, Vec::new()),
-                    is_for_writes: point.is_main(),
+                    is_for_writes: point.is_main() && !is_relay,
                 };
                 self.haproxy_settings(topology, &written, Some(point).filter(|point| point.is_main()));
             }
             self.route(name, node, point);
+            self.relay(topology, name, point);
         }
     }
 
@@ -274,16 +277,22 @@ impl Meaning<'_> {
             }
             let is_node = matches!(topology.nodes.get(to.node), Some(Node::Postgres(_)));
             let problem = match server {
-                _ if !is_node => text!("`{}` — не узел PostgreSQL", "`{}` is not a PostgreSQL node", server.node),
-                HaproxyServer { port: Some(port), .. } if !to.has_right_port() => {
-                    let program = if to.pooler.is_some() { "PgBouncer" } else { "PostgreSQL" };
+                _ if !is_node && !to.is_entry_point => {
+                    text!("`{}` — не узел PostgreSQL", "`{}` is not a PostgreSQL node", server.node)
+                }
+                HaproxyServer { port: Some(port), .. } if !to.has_right_port(topology) => {
+                    let program = match topology.nodes.get(to.pooler.unwrap_or(to.node)) {
+                        Some(Node::Pgbouncer(_)) => "PgBouncer",
+                        Some(Node::Haproxy(_)) => "HAProxy",
+                        _ => "PostgreSQL",
+                    };
                     text!(
                         "{program} на `{}` не слушает порт {port}",
                         "{program} on `{}` does not listen on port {port}",
                         server.node
                     )
                 }
-                HaproxyServer { check_port: Some(port), .. } if *port != REST_PORT => {
+                HaproxyServer { check_port: Some(port), .. } if is_node && *port != REST_PORT => {
                     text!(
                         "REST API узла `{}` не слушает порт {port}",
                         "the REST API of `{}` does not listen on port {port}",

@@ -3,7 +3,7 @@
 use labrun_formats::config::flag;
 use serde_json::{Map, Value};
 
-use crate::declared::never_leads;
+use crate::design::{SyncMode, never_leads};
 use crate::diagnostic::Code;
 use crate::meaning::Meaning;
 use crate::model::Topology;
@@ -28,13 +28,37 @@ pub fn delayed_standbys(topology: &Topology) -> Vec<String> {
 }
 
 impl Meaning<'_> {
+    /// Warns of parameters with which a node may not come back after a crash.
+    pub(super) fn crash_safety(&mut self, topology: &Topology) {
+        let without_fsync = text!(
+            "без `fsync` сбой питания может повредить данные; сбои labrun этого не покажут",
+            "without `fsync`, a power failure can corrupt the data; labrun's faults cannot show that"
+        );
+        let without_full_pages = text!(
+            "без `full_page_writes` не работает pg_rewind, поэтому прежний лидер может не вернуться в кластер",
+            "without `full_page_writes`, pg_rewind does not work, so a former leader may not rejoin"
+        );
+
+        for (parameter, message) in [("fsync", without_fsync), ("full_page_writes", without_full_pages)] {
+            let turned_off = topology.postgres_nodes().find_map(|(name, node)| {
+                let fragment = settings::patroni(&topology.defaults, node);
+                let (path, value) = setting(&fragment, "parameters", parameter)?;
+                (flag(Some(value)) == Some(false)).then(|| self.setting_of(name, &path))
+            });
+            if let Some(place) = turned_off {
+                self.warning(Code::NotCrashSafe, message, place)
+                    .with_help(text!("уберите эту настройку", "remove this setting"));
+            }
+        }
+    }
+
     /// Warns if a possible leader of a synchronous cluster does not wait for its standby.
     pub(super) fn commits_wait(&mut self, topology: &Topology) {
         let is_word = |value: &Value, word| value.as_str().is_some_and(|it| it.eq_ignore_ascii_case(word));
         for (name, node) in topology.postgres_nodes() {
             let fragment = settings::patroni(&topology.defaults, node);
-            let mode = at(&fragment, &["bootstrap", "dcs", "synchronous_mode"]);
-            let is_synchronous = flag(mode) == Some(true) || mode.is_some_and(|mode| is_word(mode, "quorum"));
+            let dynamic = at(&fragment, &["bootstrap", "dcs"]).and_then(Value::as_object);
+            let is_synchronous = dynamic.is_some_and(|dynamic| SyncMode::written_in(dynamic).is_on());
             let Some((path, value)) = setting(&fragment, "parameters", "synchronous_commit") else { continue };
             let waits = flag(Some(value)) != Some(false) && !is_word(value, "local");
             if waits || !is_synchronous || never_leads(&fragment).is_some() {

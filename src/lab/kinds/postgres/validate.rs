@@ -32,6 +32,7 @@ impl Meaning<'_> {
         }
         self.required(topology);
         self.commits_wait(topology);
+        self.crash_safety(topology);
     }
 
     /// Checks a fragment as written, in a lab with this DCS.
@@ -253,7 +254,13 @@ impl Meaning<'_> {
         let needs_rules = topology.network == NetworkKind::Separate
             || settings::has_limited_disks(topology)
             || steps.any(is_network_fault);
-        if needs_rules && !settings::has_access_rules(topology) {
+        if needs_rules {
+            self.require_access_rules(topology);
+        }
+    }
+
+    pub(crate) fn require_access_rules(&mut self, topology: &Topology) {
+        if !settings::has_access_rules(topology) {
             let place = self.key(&["topology", "defaults", "postgres", "patroni"]);
             let message = text!(
                 "в настройках Patroni нет `pg_hba`, поэтому PostgreSQL отклоняет подключения с других узлов",

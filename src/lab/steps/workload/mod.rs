@@ -10,10 +10,11 @@ pub use self::commands::WorkloadCommands;
 use super::HttpStep;
 use super::http::WORKLOAD_TEMPLATES;
 use super::prelude::*;
+use crate::design::routes::Routes;
 use crate::entry_points::{self, takes_writes};
 use crate::model::{Span, Topology};
 use crate::types::workload::{VERDICTS, by_path};
-use crate::{Text, client_routes, pooler, text};
+use crate::{Text, pooler, text};
 
 /// Start a workload, or stop it and evaluate its history.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -89,12 +90,13 @@ impl WorkloadStart {
 
     /// The entry points of one of these two paths.
     pub fn entry_points_of(path: &str, topology: &Topology) -> Option<Vec<String>> {
+        let all = Routes::new(topology);
         let routes = match path {
-            Self::PROXIES => client_routes::proxies(topology),
-            Self::CLIENTS => client_routes::outermost(topology),
+            Self::PROXIES => all.proxies(),
+            Self::CLIENTS => all.for_writes(),
             _ => return None,
         };
-        Some(routes.into_iter().map(|route| route.at).collect())
+        Some(routes.into_iter().map(|route| route.at.clone()).collect())
     }
 
     /// The path that stands for the entry points of an attached cluster.

@@ -102,6 +102,9 @@ pub fn draw(view: &View, width: f64) -> Svg {
     for (proxy, pooler) in &view.pooled_sessions {
         left.connect(&mut svg, "lr-flow", *proxy, (proxies.centers[*proxy] + 12.0, poolers.centers[*pooler] - 6.0));
     }
+    for (outer, inner) in &view.chained {
+        left.connect(&mut svg, "lr-flow", *outer, (proxies.centers[*outer] + 12.0, proxies.centers[*inner] - 6.0));
+    }
     for (upstream, standby) in &view.replication {
         let number = upstreams.iter().position(|known| known == upstream).unwrap_or(0);
         let ends = (databases.centers[*upstream] - 6.0, databases.centers[*standby] - 18.0);

@@ -57,6 +57,8 @@ pub struct View {
     pub inner_poolers: Vec<usize>,
     /// Which of them get sessions from which proxies: (proxy, pooler).
     pub pooled_sessions: Vec<(usize, usize)>,
+    /// Which proxies pass their sessions on to which other proxies.
+    pub chained: Vec<(usize, usize)>,
     /// The databases that a proxy has no server for: (proxy, database).
     pub unserved: Vec<(usize, usize)>,
     /// Who replicates from whom: (upstream, standby).
@@ -103,9 +105,10 @@ impl View {
         pairs.filter(|pair| !self.sessions.contains(pair) && !self.unserved.contains(pair))
     }
 
-    /// The proxies that clients use without a pooler.
+    /// The proxies that clients use directly.
     fn entered(&self) -> impl Iterator<Item = usize> {
-        (0..self.proxies.len()).filter(|proxy| !self.pooled.iter().any(|(_, pooled)| pooled == proxy))
+        (0..self.proxies.len())
+            .filter(|proxy| !self.pooled.iter().chain(&self.chained).any(|(_, inner)| inner == proxy))
     }
 }
 

@@ -17,7 +17,7 @@ const CLIENT_WIDTH: f64 = 150.0;
 
 /// Whether the boxes of each row fit side by side, and no line has to skip a row.
 pub fn fits(view: &View, width: f64) -> bool {
-    if !view.unproxied.is_empty() {
+    if !view.unproxied.is_empty() || !view.inner_poolers.is_empty() || !view.chained.is_empty() {
         return false;
     }
     let tiers = needs::tiers(view);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use labrun_lab::client_routes::{Goal, Route};
+use labrun_lab::design::routes::{Goal, Route, Routes};
 use labrun_lab::entry_points::EntryPoint;
 use labrun_lab::model::Topology;
 use labrun_lab::{HealthPath, Text, text};
@@ -20,7 +20,7 @@ pub(super) struct Seen {
 /// The declared entry points, and the cluster behind them.
 pub(super) struct Design<'a> {
     pub topology: &'a Topology,
-    pub routes: &'a [Route],
+    pub routes: &'a Routes,
     pub view: &'a ClusterView,
 }
 
@@ -57,7 +57,8 @@ impl Design<'_> {
     /// Why writes would not reach this node if it were the leader.
     fn no_way_to(&self, node: &str, route: &Route, seen: &Seen) -> Option<Text> {
         // Clients can try the PgBouncers of all nodes in turn.
-        let has_pooler = || self.routes.iter().any(|it| it.is_for_writes && it.goal == Goal::Node(node.to_owned()));
+        let has_pooler =
+            || self.routes.all().iter().any(|it| it.is_for_writes && it.goal == Goal::Node(node.to_owned()));
         let why = match (&route.goal, &route.balancer, &seen.servers) {
             (_, _, Err(why)) => return Some(text!("не выдаёт статистику: {why}", "gives no statistics: {why}")),
             (_, Some(point), Ok(servers)) => self.no_server_for(node, point, servers)?,
@@ -70,15 +71,20 @@ impl Design<'_> {
         Some(text!("не ведёт на {node}, когда он лидер: {why}", "cannot reach {node} when that is the leader: {why}"))
     }
 
+    /// Whether a server of HAProxy is this node, or an entry point with a path to it.
+    fn leads_to(&self, server: &str, node: &str) -> bool {
+        server == node || self.routes.find(server).is_some_and(|route| self.routes.leads_to(route, node, &[]))
+    }
+
     fn no_server_for(&self, node: &str, point: &EntryPoint, servers: &[ServerView]) -> Option<Text> {
         let mut why = text!("у HAProxy нет сервера для него", "HAProxy has no server for it");
         for server in servers {
             let mut declared = point.settings.servers.iter().flatten().map(|it| it.destination(self.topology));
             let declared = declared.find(|it| it.name == server.name);
-            if declared.map_or(server.name.as_str(), |it| it.node) != node {
+            if !declared.map_or(server.name == node, |to| self.leads_to(&to.next_step(self.topology), node)) {
                 continue;
             }
-            why = match declared.filter(|it| !it.has_right_port()) {
+            why = match declared.filter(|it| !it.has_right_port(self.topology)) {
                 Some(it) => text!("у его сервера неверный порт {}", "its server has the wrong port {}", it.port),
                 // The agent of a standby answers, too: with 503.
                 None if server.is_up() || server.check_code.is_some() || server.check_status == "L7RSP" => return None,

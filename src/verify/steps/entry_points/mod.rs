@@ -15,7 +15,7 @@ use crate::Observation;
 use crate::workload::identity::Identities;
 use crate::workload::statement;
 use crate::world::World;
-use labrun_lab::client_routes::{self, Route};
+use labrun_lab::design::routes::{Route, Routes};
 use labrun_lab::model::EntryPointsStep;
 use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
@@ -25,9 +25,9 @@ use labrun_record::{Source, texts};
 pub(super) async fn run(env: &StepEnv<'_>) -> Attempt {
     let nothing = || Trouble::NoValue(text!("нет точек входа для проверки", "there is no entry point to test"));
     let (topology, deployment) = (env.topology.ok_or_else(nothing)?, env.world.deployment());
-    let (routes, faults) = (client_routes::all(topology), env.faults.in_effect());
-    let (tested, untested): (Vec<&Route>, Vec<&Route>) = routes.iter().partition(|route| {
-        let is_hit = faults.iter().flat_map(|fault| &fault.spec().nodes).any(|node| route.chain.contains(node));
+    let (routes, faults) = (Routes::new(topology), env.faults.in_effect());
+    let (tested, untested): (Vec<&Route>, Vec<&Route>) = routes.all().iter().partition(|route| {
+        let is_hit = faults.iter().flat_map(|fault| &fault.spec().nodes).any(|node| routes.chain(route).contains(node));
         !is_hit && (deployment.node(&route.at).is_some() || deployment.entry_point(&route.at).is_ok())
     });
     if tested.is_empty() {
@@ -68,7 +68,8 @@ async fn observe(route: &Route, identities: &Identities, world: &dyn World) -> S
 
 /// HAProxy uses its servers in turn, so it gets a session for each node.
 async fn reached(route: &Route, identities: &Identities, world: &dyn World) -> Result<BTreeSet<String>, Text> {
-    let sessions = if route.balancer.is_some() { world.deployment().postgres_nodes().count() } else { 1 };
+    let sessions =
+        if route.balancer.is_some() { world.deployment().postgres_nodes().count().max(route.next.len()) } else { 1 };
     let unknown = || text!("неизвестно, какой узел ответил", "it is unknown which node has answered");
     let mut nodes = BTreeSet::new();
     for _ in 0..sessions {
@@ -81,7 +82,7 @@ async fn reached(route: &Route, identities: &Identities, world: &dyn World) -> R
 }
 
 async fn servers(route: &Route, world: &dyn World) -> Result<Vec<ServerView>, Text> {
-    let Some((point, node)) = route.balancer.as_ref().zip(route.chain.first()) else { return Ok(Vec::new()) };
-    let mut view = world.statistics(node).await.map_err(Text::of)?;
+    let Some(point) = &route.balancer else { return Ok(Vec::new()) };
+    let mut view = world.statistics(route.node()).await.map_err(Text::of)?;
     Ok(if point.is_main() { view.servers } else { view.ports.remove(&point.name).unwrap_or_default().servers })
 }

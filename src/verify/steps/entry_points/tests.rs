@@ -21,9 +21,9 @@ fn problem(mut nodes: Value, reached: &[&str], servers: &[(&str, Option<u16>)]) 
     });
     let reached = BTreeSet::from_iter(reached.iter().map(ToString::to_string));
     let reached = if reached.is_empty() { Err("closed".into()) } else { Ok(reached) };
-    let (routes, seen) = (client_routes::all(&topology), Seen { reached, servers: Ok(servers.collect()) });
+    let (routes, seen) = (Routes::new(&topology), Seen { reached, servers: Ok(servers.collect()) });
     let design = Design { topology: &topology, routes: &routes, view: &view };
-    design.problem(routes.last().unwrap(), &seen).unwrap_or_default().en().to_owned()
+    design.problem(routes.all().last().unwrap(), &seen).unwrap_or_default().en().to_owned()
 }
 
 const HEALTHY: [(&str, Option<u16>); 2] = [("a", Some(200)), ("b", Some(503))];
@@ -52,4 +52,15 @@ fn poolers_of_single_nodes_must_cover_the_possible_leaders() {
     let to = |node: &str| json!({"kind": "pgbouncer", "to": node});
     assert!(problem(json!({"p": to("a")}), &["a"], &[]).starts_with("cannot reach b"));
     assert_eq!(problem(json!({"p": to("a"), "q": to("b")}), &["b"], &[]), "");
+}
+
+#[test]
+fn a_server_can_be_another_entry_point() {
+    let with_inner = |servers| {
+        let front = json!({"kind": "haproxy", "settings": {"check": "tcp", "servers": [{"node": "lb"}]}});
+        let nodes = json!({"lb": {"kind": "haproxy", "settings": {"servers": servers}}, "front": front});
+        problem(nodes, &["a"], &[("lb", Some(200))])
+    };
+    assert_eq!(with_inner(json!([{"node": "a"}, {"node": "b"}])), "");
+    assert!(with_inner(json!([{"node": "a"}])).starts_with("cannot reach b"));
 }

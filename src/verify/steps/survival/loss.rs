@@ -1,20 +1,25 @@
-//! One loss: clients write, the nodes are killed, and they return.
+//! One case: clients write, the nodes are lost, and they return.
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::Instant;
 
-use super::{Trial, verdict};
-use crate::steps::{Trouble, cluster};
+use super::Trial;
+use super::outside::Outside;
+use super::plan::Planned;
+use super::reads::{Reader, while_reading};
+use super::reasons::Aftermath;
+use crate::outages;
+use crate::steps::{Trouble, cluster, targets};
+use crate::workload::Judged;
 use labrun_lab::design::Roles;
-use labrun_lab::model::{Budget, FaultKind};
+use labrun_lab::model::{Budget, LossFault};
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
-use labrun_record::survival::{Loss, Outcome};
+use labrun_record::outage::words::why_no_election;
+use labrun_record::survival::{CLIENTS, Case, Outcome, violations};
 
-/// The path through the entry points. The clients of the single nodes show a second writer.
-const CLIENTS: &str = "clients";
 /// The acknowledged writes that show that a path works.
 const ENOUGH_WRITES: u64 = 20;
 /// Writes have stopped if none was acknowledged for this long, in ms.
@@ -24,7 +29,8 @@ const POOLER_RETRY: Duration = Duration::from_secs(15);
 
 impl Trial<'_> {
     fn workload(&self) -> String {
-        format!("{}-{}", self.group.kind.key(), self.group.name)
+        let Planned { group, fault, leader, .. } = self.planned;
+        format!("{}-{}-{}-{leader}", group.kind.key(), group.name, fault.kind().word())
     }
 
     fn counter(&self, path: &str, name: &str) -> Option<u64> {
@@ -36,37 +42,161 @@ impl Trial<'_> {
     }
 
     /// The longest time until clients reach a new leader.
-    fn routing_limit(&self) -> Duration {
+    pub(super) fn routing_limit(&self) -> Duration {
         self.limit(Budget::Proxy) + self.env.world.deployment().pooler().map_or(Duration::ZERO, |_| POOLER_RETRY)
     }
 
-    /// Fills in `loss` as far as it gets.
-    pub(super) async fn run(&self, loss: &mut Loss) -> Result<(), Trouble> {
-        let (env, name) = (self.env, self.workload());
-        self.arrange_worst_case().await?;
-        let start = json!({"name": name, "table": "labrun_survival", "paths": [CLIENTS, "each"], "every": "50ms"});
-        env.workloads
-            .start(&serde_json::from_value(start).map_err(|error| Trouble::Infra(Text::of(error)))?, env)
-            .await?;
-        let before = match self.kill_and_watch(loss).await {
-            Ok(before) => before,
-            Err(trouble) => {
-                env.workloads.forget(&name).await;
-                return Err(trouble);
-            }
+    /// Fills in `case` as far as it gets.
+    pub(super) async fn run(&self, case: &mut Case) -> Result<(), Trouble> {
+        self.arrange_roles().await?;
+
+        // The clients of the single nodes also write inside an isolated group. They reveal lost writes and a second writer.
+        let start =
+            json!({"name": self.workload(), "table": "labrun_survival", "paths": [CLIENTS, "each"], "every": "50ms"});
+        let start = serde_json::from_value(start).map_err(|error| Trouble::Infra(Text::of(error)))?;
+        let outside = Outside::new(self.env.world.dial());
+        self.env.workloads.start_through(&start, outside.clone(), self.env).await?;
+
+        let readers = self.readers();
+        let done = async {
+            while_reading(&readers, &*outside, self.lose_and_watch(&outside, &readers, case)).await?;
+            self.bring_back_and_judge(case).await
         };
+        let done = Box::pin(done).await;
+        self.env.workloads.forget(&self.workload()).await;
+        done
+    }
+
+    async fn lose_and_watch(&self, outside: &Outside, readers: &[Reader<'_>], case: &mut Case) -> Result<(), Trouble> {
+        let env = self.env;
+        let Planned { group, fault, leader, .. } = self.planned;
+        self.until_writing().await?;
+        self.until_reading(readers).await;
+        env.world.begin_fault().await;
+
+        let before = env.world.cluster().await;
+        if before.leader.as_ref() != Some(leader) {
+            return Err(Trouble::NotThere(text!("лидер сменился ещё до потери", "the leader changed before the loss")));
+        }
+        case.sync_standbys = before.sync_standbys;
+
+        let lost = Instant::now();
+        case.facts.push(self.inject(fault.kind(), &group.nodes).await?);
+        if *fault == LossFault::Isolate {
+            outside.cut_off(&group.nodes);
+        }
+        case.outcome = self.watch_writes().await;
+
+        let looked_ms = env.recorder.now_ms();
+        let after = env.world.cluster().await;
+        case.facts.push(env.recorder.observed(
+            env.scope_name,
+            looked_ms,
+            cluster::observation(&after, env.world).await,
+        ));
+        let writers =
+            Vec::from_iter(after.members.iter().map(|it| it.node.as_str()).filter(|node| self.is_writing(node)));
+
         // The return of the nodes must not end the outage that is measured.
-        env.workloads.stop_unread(&name).await?;
-        self.inject(FaultKind::Start, &self.group.nodes).await?;
-        let returned = self.until_ready().await;
-        let (fact, seen) = self.record(env.workloads.stop(&name, env)).await?;
-        let history: &Value = &seen.observation.value;
-        loss.facts.push(fact);
-        loss.outage_ms = history["paths"][CLIENTS]["gap_ms"].as_u64();
-        (loss.acked, loss.lost_count) = (history["acked"].as_u64().unwrap_or(0), history["lost_count"].as_u64());
-        loss.violations = verdict::violations(history, before.synchronous);
-        if let Err(why) = returned {
-            loss.violations.push(text!(
+        env.workloads.stop_unread(&self.workload()).await?;
+        case.reasons = match case.outcome {
+            Outcome::Survived => Vec::new(),
+            Outcome::Untested => vec![text!("записей слишком мало для вывода", "there were too few writes to tell")],
+            Outcome::Fatal => self.fatal_reasons(&case.sync_standbys, &after, &writers).await,
+        };
+        self.judge_reads(readers, lost, case).await;
+        Ok(())
+    }
+
+    async fn until_writing(&self) -> Result<(), Trouble> {
+        let missing = || async { (self.counter(CLIENTS, "acked") < Some(ENOUGH_WRITES)).then(Text::default) };
+        if self
+            .wait(&text!("клиенты начинают писать", "clients start writing"), self.routing_limit(), missing)
+            .await
+            .is_ok()
+        {
+            return Ok(());
+        }
+
+        let leader = &self.planned.leader;
+        let seen =
+            Aftermath { primary: Some(leader), is_primary_writing: self.is_writing(leader), ..Aftermath::default() };
+        Err(Trouble::NotThere(text!(
+            "клиенты не могли писать ещё до потери: {}",
+            "clients could not write even before the loss: {}",
+            seen.symptom()
+        )))
+    }
+
+    /// Waits for writes as long as the settings allow, whatever the design predicts.
+    async fn watch_writes(&self) -> Outcome {
+        // Without its store, a leader still writes until its lease ends. Only later writes count.
+        let lease = Duration::from_millis(self.timing.ttl_ms);
+        self.let_pass(&text!("идёт срок ключа лидера", "waiting for the lease to pass"), lease).await;
+
+        let enough = self.counter(CLIENTS, "acked").map(|acked| acked + ENOUGH_WRITES);
+        let missing =
+            || async { (self.counter(CLIENTS, "acked") < enough || !self.is_writing(CLIENTS)).then(Text::default) };
+        let allowed = Duration::from_millis(self.targets.max_outage_ms.unwrap_or(0));
+        let limit = allowed.max(self.limit(Budget::Failover) + self.routing_limit()).saturating_sub(lease);
+        match self.wait(&text!("ожидание записей", "waiting for writes"), limit, missing).await {
+            Ok(()) => Outcome::Survived,
+            Err(_) if self.is_writing(CLIENTS) => Outcome::Untested,
+            Err(_) => Outcome::Fatal,
+        }
+    }
+
+    /// `writers` are the nodes that acknowledge writes on direct connections.
+    async fn fatal_reasons(&self, sync_standbys: &[String], after: &ClusterView, writers: &[&str]) -> Vec<Text> {
+        let Planned { group, fault, leader, .. } = self.planned;
+        let primary = after.primaries().into_iter().find(|node| !group.has(node));
+        let is_primary_writing = primary.is_some_and(|node| writers.contains(&node));
+        let seen = Aftermath { fault: *fault, store_answers: after.dcs_seen, primary, is_primary_writing };
+
+        let before = Roles { leader: leader.clone(), sync_standbys: sync_standbys.to_vec() };
+        let confirmed = seen.confirmed(&self.design.flaws(group, &before, primary));
+        if !confirmed.is_empty() {
+            return confirmed;
+        }
+
+        let election = if primary.is_none() { self.failed_election() } else { None };
+        let cause = match election {
+            Some(obstacles) => obstacles,
+            None => self
+                .diagnosis()
+                .await
+                .unwrap_or_else(|| text!("в журналах причина не найдена", "no cause was found in the logs")),
+        };
+        vec![text!("{}; {cause}", seen.symptom())]
+    }
+
+    /// What kept each standby from taking over.
+    fn failed_election(&self) -> Option<Text> {
+        let outage =
+            outages::on_path(&self.env.outage_sources(), &self.env.workloads.result(&self.workload())?, CLIENTS)?;
+        outage.no_election.as_ref()?;
+        Some(Text::each(|lang| why_no_election(&outage, lang).unwrap_or_default()))
+    }
+
+    async fn bring_back_and_judge(&self, case: &mut Case) -> Result<(), Trouble> {
+        let env = self.env;
+        let returned = match self.inject(self.planned.fault.undone_by(), &self.planned.group.nodes).await {
+            Ok(_) => self.until_ready().await.map(drop),
+            Err(Trouble::NotThere(why)) => Err(why),
+            Err(trouble) => return Err(trouble),
+        };
+
+        let (fact, seen) = self.record(env.workloads.stop(&self.workload(), env)).await?;
+        case.facts.push(fact);
+        case.reasons.extend(seen.unmet.map(|unread| unread.text()));
+        case.violations = violations(&seen.observation.value, self.design.settings.sync_mode.is_on());
+        if let Some(judged) = env.workloads.result(&self.workload()) {
+            self.add_figures(&judged, case);
+        }
+
+        if let Err(symptom) = returned {
+            let why = self.diagnosis().await.unwrap_or(symptom);
+            case.violations.push(text!(
                 "после возвращения узлов кластер не стал готов: {why}",
                 "the cluster did not become ready after the nodes returned: {why}"
             ));
@@ -74,66 +204,15 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Returns the cluster as it was just before the loss.
-    async fn kill_and_watch(&self, loss: &mut Loss) -> Result<ClusterView, Trouble> {
-        let env = self.env;
-        let missing = || async {
-            let leader = env.world.cluster().await.leader.unwrap_or_default();
-            let why = text!(
-                "клиенты не могли писать ещё до потери, при лидере {leader}",
-                "clients could not write even before the loss, while {leader} was the leader"
-            );
-            (self.counter(CLIENTS, "acked") < Some(ENOUGH_WRITES)).then_some(why)
-        };
-        self.wait(&text!("клиенты начинают писать", "clients start writing"), self.routing_limit(), missing)
-            .await
-            .map_err(Trouble::NotThere)?;
-        let before = env.world.cluster().await;
-        let roles =
-            Roles { leader: before.leader.clone().unwrap_or_default(), sync_standbys: before.sync_standbys.clone() };
-        if !self.group.has(&roles.leader) && !self.design.possible_leaders(self.group).is_empty() {
-            return Err(Trouble::NotThere(text!("лидер сменился ещё до потери", "the leader changed before the loss")));
+    fn add_figures(&self, judged: &Judged, case: &mut Case) {
+        case.outage_ms = judged.outage_ms(CLIENTS);
+        case.acked = judged.judgement.acked();
+        case.lost_count = judged.lost_count();
+
+        let mut targets = self.targets;
+        if self.planned.is_tolerated || case.outcome != Outcome::Survived {
+            targets.max_outage_ms = None;
         }
-        loss.facts.push(self.inject(FaultKind::Kill, &self.group.nodes).await?);
-        loss.leader.clone_from(&before.leader);
-        let flaws = self.design.flaws(self.group, &roles);
-        let (began, limit) = (Instant::now(), self.limit(Budget::Failover) + self.routing_limit());
-        // Without its store, a leader still writes until its lease ends. Only later writes count.
-        let lease = Duration::from_millis(self.timing.ttl_ms);
-        let _ = self
-            .wait(
-                &text!("узлы выключены, идёт срок ключа лидера", "killed, waiting for the lease to pass"),
-                lease,
-                || async { Some(Text::default()) },
-            )
-            .await;
-        let enough = self.counter(CLIENTS, "acked").map(|acked| acked + ENOUGH_WRITES);
-        let has_resumed = || self.counter(CLIENTS, "acked") >= enough && self.is_writing(CLIENTS);
-        let missing = || async {
-            // The placement alone ends no wait. The cluster must show the same after the time that an election takes.
-            let is_overdue = !flaws.is_empty()
-                && !self.is_writing(CLIENTS)
-                && began.elapsed() > lease + self.limit(Budget::Replication);
-            let is_explained = is_overdue && !verdict::confirmed(&flaws, &env.world.cluster().await).is_empty();
-            (!has_resumed() && !is_explained).then(Text::default)
-        };
-        let _ = self
-            .wait(
-                &text!("узлы выключены, ожидание записей", "killed, waiting for writes"),
-                limit.saturating_sub(lease),
-                missing,
-            )
-            .await;
-        let (looked_ms, view) = (env.recorder.now_ms(), env.world.cluster().await);
-        loss.facts.push(env.recorder.observed(env.scope_name, looked_ms, cluster::observation(&view, env.world).await));
-        if has_resumed() {
-            loss.outcome = Outcome::Survived;
-        } else if self.is_writing(CLIENTS) {
-            loss.reasons.push(text!("записей слишком мало для вывода", "there were too few writes to tell"));
-        } else {
-            let writer = view.members.iter().map(|member| member.node.as_str()).find(|node| self.is_writing(node));
-            (loss.outcome, loss.reasons) = (Outcome::Fatal, verdict::reasons(&flaws, &view, writer));
-        }
-        Ok(before)
+        case.missed = targets::missed(targets, judged, CLIENTS, Some(self.design), self.env);
     }
 }

@@ -1,0 +1,110 @@
+//! The model of a lab's first cluster: who may lead, what a commit waits for, which servers of the store each node knows,
+//! and the paths from clients to the nodes. Settings and tags are read by the agent's own code.
+
+mod broken_routes;
+mod flaws;
+pub mod routes;
+mod tags;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+
+use labrun_formats::config::StandbyNames;
+pub use labrun_formats::config::{ClusterSettings, SyncMode};
+use serde_json::Value;
+
+pub use self::flaws::{Flaw, Missing};
+use self::routes::Routes;
+pub use self::tags::{Tags, never_leads};
+use crate::model::Topology;
+use crate::places::Group;
+use crate::{clusters, settings, stores};
+
+/// The nodes and settings on which writes depend.
+#[derive(Debug)]
+pub struct Design {
+    pub settings: ClusterSettings,
+    /// The PostgreSQL nodes, in the lab's order.
+    pub members: Vec<Member>,
+    pub routes: Routes,
+    store_name: &'static str,
+    store: Vec<String>,
+}
+
+/// A PostgreSQL node.
+#[derive(Debug)]
+pub struct Member {
+    pub node: String,
+    /// Its name in the cluster.
+    pub name: String,
+    pub tags: Tags,
+    /// The standbys that its commits wait for without `synchronous_mode`.
+    named_standbys: Option<StandbyNames>,
+    /// The only servers of the store that its agent can use; `None` if it can use all.
+    known_servers: Option<Vec<String>>,
+}
+
+/// The roles at the moment of a loss.
+#[derive(Debug, Clone, Default)]
+pub struct Roles {
+    pub leader: String,
+    pub sync_standbys: Vec<String>,
+}
+
+impl Design {
+    /// `stored` is the dynamic configuration of a running cluster. Without it, the lab's counts.
+    pub fn new(topology: &Topology, stored: Option<&Value>) -> Design {
+        let written = Value::Object(settings::of_cluster(topology));
+        let dynamic = stored.unwrap_or(&written["bootstrap"]["dcs"]);
+        let cluster = ClusterSettings::from_document(dynamic);
+
+        let members = Vec::from_iter(clusters::first_members(topology).map(|(name, node)| {
+            let file = Value::Object(settings::patroni(&topology.defaults, node));
+            Member {
+                node: name.to_owned(),
+                name: node.member(name).to_owned(),
+                tags: Tags::read(&file["tags"]),
+                named_standbys: if cluster.sync_mode.is_on() { None } else { StandbyNames::written_in(&file, dynamic) },
+                known_servers: stores::known_servers(topology, &file),
+            }
+        }));
+        let store = members.first().map(|member| stores::of_node(topology, &member.node)).unwrap_or_default();
+
+        Design {
+            settings: cluster,
+            members,
+            routes: Routes::new(topology),
+            store_name: topology.dcs().map_or("DCS", |kind| kind.name()),
+            store: store.into_iter().map(str::to_owned).collect(),
+        }
+    }
+
+    /// The nodes that can become the leader.
+    pub fn possible_leaders(&self) -> impl Iterator<Item = &Member> {
+        self.members.iter().filter(|member| member.tags.can_take_over(self.settings.sync_mode.is_on()))
+    }
+
+    /// How many of the standbys in the sync key confirm a commit.
+    fn confirmations(&self) -> usize {
+        if self.settings.sync_mode.is_on() { self.settings.sync_node_count } else { 0 }
+    }
+
+    /// The roles under this leader, if the group has as many of the synchronous standbys as the tags allow.
+    pub fn roles_with_standbys_in(&self, group: &Group, leader: &str) -> Roles {
+        let mut standbys = Vec::from_iter(self.members.iter().filter(|it| it.tags.may_confirm() && it.node != leader));
+        standbys.retain(|standby| !self.cascades(standby, leader));
+        standbys.sort_by_key(|standby| {
+            let priority = if self.settings.sync_mode.is_quorum() { 1 } else { standby.tags.sync_priority };
+            (standby.tags.never_leads.is_some(), Reverse(priority), !group.has(&standby.node))
+        });
+
+        let sync_standbys = standbys.iter().take(self.confirmations()).map(|it| it.node.clone()).collect();
+        Roles { leader: leader.to_owned(), sync_standbys }
+    }
+
+    /// Whether a standby streams from another standby under this leader, which keeps it out of the sync key.
+    pub fn cascades(&self, standby: &Member, leader: &str) -> bool {
+        self.members.iter().any(|other| standby.tags.upstream.as_ref() == Some(&other.name) && other.node != leader)
+    }
+}

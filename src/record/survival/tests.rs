@@ -1,0 +1,83 @@
+//! Verdicts and tables for given cases.
+
+use labrun_lab::model::Lang;
+use labrun_lab::places::GroupKind;
+use serde_json::json;
+
+use super::*;
+use crate::Verdict;
+
+fn host() -> Group {
+    Group { kind: GroupKind::Host, name: "a".into(), nodes: vec!["p1".into()] }
+}
+
+fn case(leader: &str, outcome: Outcome, outage_ms: u64, lost: u64) -> Case {
+    let untested = Case::untested(&host(), LossFault::Kill, leader);
+    Case { outcome, outage_ms: Some(outage_ms), acked: 100, lost_count: Some(lost), ..untested }
+}
+
+fn result(cases: &[Case], tolerated: &str) -> Survival {
+    let targets = Targets { max_outage_ms: Some(30_000), max_lost_writes: Some(5) };
+    let mut result =
+        Survival { cases: cases.to_vec(), tolerated: vec![tolerated.into()], targets, ..Survival::default() };
+    result.summarize(&[host()]);
+    result
+}
+
+fn reason(cases: &[Case], tolerated: &str) -> String {
+    let result = result(cases, tolerated);
+    result.failure().or(result.doubt()).unwrap_or_default().en().to_owned()
+}
+
+#[test]
+fn one_case_decides_for_its_loss() {
+    let good = || case("p1", Outcome::Survived, 30_000, 5);
+    assert_eq!(reason(&[good()], ""), "");
+    for (bad, expected) in [
+        (case("p2", Outcome::Fatal, 60_000, 0), "losses that stopped writes: a"),
+        (case("p2", Outcome::Survived, 30_001, 5), "losses that exceeded `max_outage`: a"),
+        (case("p2", Outcome::Survived, 100, 6), "losses that exceeded `max_lost_writes`: a"),
+        (Case::untested(&host(), LossFault::Kill, "p2"), "losses that could not be tested completely: a"),
+    ] {
+        let cases = [good(), bad, good()];
+        assert_eq!(reason(&cases, ""), expected);
+        assert_eq!(result(&cases, "").losses[0].leader.as_deref(), Some("p2"));
+    }
+}
+
+#[test]
+fn only_an_outage_can_be_tolerated() {
+    let fatal = || case("p1", Outcome::Fatal, 60_000, 0);
+    assert_eq!(reason(&[fatal(), case("p2", Outcome::Survived, 50_000, 0)], "a"), "");
+    assert!(reason(&[Case { lost_count: None, ..fatal() }], "a").contains("could not be tested"));
+    assert!(reason(&[Case { lost_count: Some(6), ..fatal() }], "a").contains("max_lost_writes"));
+
+    let with =
+        |history, is_synchronous| reason(&[Case { violations: violations(&history, is_synchronous), ..fatal() }], "a");
+    assert_eq!(with(json!({"lost": [1]}), false), "");
+    assert!(with(json!({"lost": [1]}), true).contains("lost in synchronous mode"));
+    assert!(with(json!({"overlap": [{}]}), false).contains("two nodes"));
+}
+
+#[test]
+fn a_row_keeps_what_only_another_case_shows() {
+    let slow =
+        |leader, ms, remedy: &str| Case { missed: vec![remedy.into()], ..case(leader, Outcome::Survived, ms, 0) };
+    let cases =
+        [slow("p1", 50_000, "for the leader"), slow("p2", 40_000, "for a standby"), slow("p3", 35_000, "again")];
+    let table = result(&cases, "").table_of_losses().plain_text(Lang::En);
+    assert!(table.ends_with("   for the leader\n   kill, leader p2: for a standby\n"), "{table}");
+}
+
+#[test]
+fn a_history_that_is_evaluated_again_can_change_the_verdict() {
+    let result = result(&[case("p1", Outcome::Survived, 100, 0)], "");
+    let verdict = |gap_ms: u64, lost: &[u64]| {
+        let history = json!({"paths": {"clients": {"gap_ms": gap_ms}}, "lost": lost, "lost_count": lost.len()});
+        result.verdict_with(&result.cases[0], &history, true)
+    };
+    assert_eq!(
+        [verdict(100, &[]), verdict(31_000, &[]), verdict(100, &[7])],
+        [Verdict::Pass, Verdict::Fail, Verdict::Fail]
+    );
+}

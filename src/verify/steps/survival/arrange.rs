@@ -1,0 +1,88 @@
+//! Gives the nodes the roles of a case: its leader, and synchronous standbys among the nodes that are about to be lost.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::Trial;
+use crate::steps::{Trouble, operate};
+use labrun_lab::model::{Budget, FaultKind};
+use labrun_lab::{Text, text};
+use labrun_observe::ClusterView;
+
+impl Trial<'_> {
+    pub(super) async fn arrange_roles(&self) -> Result<(), Trouble> {
+        let unready = |why| Trouble::NotThere(text!("кластер не готов: {why}", "the cluster is not ready: {why}"));
+        let mut view = self.until_ready().await.map_err(unready)?;
+
+        let leader = &self.planned.leader;
+        if view.leader.as_ref() != Some(leader) {
+            // In synchronous mode, only a standby in the sync key can take over.
+            let is_candidate = !view.synchronous || view.sync_standbys.contains(leader);
+            let stopped = if is_candidate { Vec::new() } else { rivals(&view, std::slice::from_ref(leader)) };
+            self.without(&stopped, self.move_leader(leader)).await?;
+            view = self.until_ready().await.map_err(unready)?;
+        }
+
+        if self.planned.lacks_sync_standby(&view, self.design) {
+            self.without(&rivals(&view, &self.planned.group.nodes), self.until_synchronous()).await?;
+            self.until_ready().await.map_err(unready)?;
+        }
+        Ok(())
+    }
+
+    async fn until_synchronous(&self) -> Result<(), Text> {
+        let status = text!("сюда переносится синхронная реплика", "moving the synchronous standby here");
+        let missing = || async {
+            let why = text!("здешняя реплика не стала синхронной", "the standby here did not become synchronous");
+            self.planned.lacks_sync_standby(&self.env.world.cluster().await, self.design).then_some(why)
+        };
+        self.wait(&status, self.limit(Budget::Failover), missing).await
+    }
+
+    /// Stops these standbys for a while. Unlike a change of settings, this is in the journal, and is undone in any case.
+    async fn without(&self, standbys: &[String], work: impl Future<Output = Result<(), Text>>) -> Result<(), Trouble> {
+        if standbys.is_empty() {
+            return work.await.map_err(Trouble::NotThere);
+        }
+        self.inject(FaultKind::Stop, standbys).await?;
+        let done = work.await;
+        self.inject(FaultKind::Start, standbys).await?;
+        done.map_err(Trouble::NotThere)
+    }
+
+    async fn move_leader(&self, to: &String) -> Result<(), Text> {
+        let limit = self.limit(Budget::Failover);
+        let missing = || async {
+            let view = self.env.world.cluster().await;
+            if view.members.iter().any(|member| member.primary && member.node == *to) {
+                return None;
+            }
+            let candidates = if view.synchronous { &view.sync_standbys } else { &view.replicas };
+            if !candidates.contains(to) {
+                return Some(text!("он не готов принять роль", "it is not ready to take over"));
+            }
+
+            let step = match serde_json::from_value(json!({"do": "switchover", "on": "leader", "to": to})) {
+                Ok(step) => step,
+                Err(error) => return Some(Text::of(error)),
+            };
+            let began_ms = self.env.recorder.now_ms();
+            match Box::pin(operate::run(&step, &BTreeSet::new(), self.env, limit)).await {
+                Ok(seen) if seen.unmet.is_some() => seen.unmet.map(|unmet| unmet.text()),
+                Ok(seen) => {
+                    self.env.recorder.observed(self.env.scope_name, began_ms, seen.observation);
+                    None
+                }
+                Err(trouble) => Some(Trouble::into_text(trouble)),
+            }
+        };
+        let moved = self.wait(&text!("лидером становится {to}", "making {to} the leader"), limit, missing).await;
+        moved.map_err(|why| text!("не удалось сделать {to} лидером: {why}", "{to} could not be made the leader: {why}"))
+    }
+}
+
+/// The standbys that could keep those `inside` out of the sync key.
+fn rivals(view: &ClusterView, inside: &[String]) -> Vec<String> {
+    view.replicas.iter().filter(|node| !inside.contains(node)).cloned().collect()
+}

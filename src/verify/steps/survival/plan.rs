@@ -1,0 +1,142 @@
+//! Which cases there are, and which of them comes next. These are pure functions.
+
+use std::time::Duration;
+
+use labrun_lab::design::Design;
+use labrun_lab::model::{LossFault, SurvivalOptions};
+use labrun_lab::places::{Group, GroupKind};
+use labrun_lab::{Text, text};
+use labrun_observe::ClusterView;
+use labrun_record::survival::Case;
+
+/// About how long a case takes besides the lease: the roles move, HAProxy follows, and the nodes return.
+const OVERHEAD: Duration = Duration::from_secs(15);
+
+/// A case that is still to be tried.
+pub(super) struct Planned {
+    pub group: Group,
+    pub fault: LossFault,
+    pub leader: String,
+    /// Whether the lab allows this loss to stop writes.
+    pub is_tolerated: bool,
+}
+
+impl Planned {
+    pub fn untested(&self) -> Case {
+        Case::untested(&self.group, self.fault, &self.leader)
+    }
+
+    /// Whether the group could have more of the synchronous standbys than it has.
+    pub fn lacks_sync_standby(&self, view: &ClusterView, design: &Design) -> bool {
+        let inside = |standbys: &[String]| standbys.iter().filter(|node| self.group.has(node)).count();
+        inside(&view.sync_standbys) < inside(&design.roles_with_standbys_in(&self.group, &self.leader).sync_standbys)
+    }
+}
+
+/// The leader, and the nodes whose agents report no tag against taking over.
+pub(super) fn leaders(view: &ClusterView) -> Vec<String> {
+    view.members.iter().filter(|member| !member.never_leads).map(|member| member.node.clone()).collect()
+}
+
+/// The cases that are left.
+pub(super) struct Plan(Vec<Planned>);
+
+impl Plan {
+    pub fn new(groups: &[Group], leaders: &[String], options: &SurvivalOptions) -> Plan {
+        let mut cases = Vec::new();
+        for group in groups {
+            // A zone with one host is the same loss. It is tried as the zone, whose remedies also help the host.
+            let same = Vec::from_iter(groups.iter().filter(|other| other.nodes == group.nodes));
+            if same.len() > 1 && group.kind == GroupKind::Host {
+                continue;
+            }
+
+            let is_tolerated = same.iter().all(|other| options.tolerated.contains(&other.name));
+            for &fault in &options.faults {
+                cases.extend(leaders.iter().map(|leader| Planned {
+                    group: group.clone(),
+                    fault,
+                    leader: leader.clone(),
+                    is_tolerated,
+                }));
+            }
+        }
+        Plan(cases)
+    }
+
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub fn announcement(&self, ttl: Duration) -> Text {
+        let count = self.len();
+        let minutes = ((ttl + OVERHEAD).as_secs() * count as u64).div_ceil(60);
+        text!(
+            "случаев для проверки: {count}, это займёт около {minutes} мин",
+            "cases to try: {count}, which takes about {minutes} min"
+        )
+    }
+
+    /// The case that needs the fewest changes of roles. Those that cost the current leader its role come after its others.
+    pub fn take_next(&mut self, view: &ClusterView, design: &Design) -> Option<Planned> {
+        let effort = |case: &Planned| {
+            let needs_switchover = view.leader.as_ref() != Some(&case.leader);
+            let needs_candidate = needs_switchover && !view.sync_standbys.contains(&case.leader);
+            let loses_leader = case.group.has(&case.leader);
+            (needs_switchover, needs_candidate, loses_leader, case.lacks_sync_standby(view, design), case.fault)
+        };
+        let (place, _) = self.0.iter().enumerate().min_by_key(|(_, case)| effort(case))?;
+        Some(self.0.remove(place))
+    }
+
+    /// A fatal loss needs no further cases. If the lab tolerates it, the other fault can still reveal lost writes.
+    pub fn skip_after_fatal(&mut self, fatal: &Planned) {
+        self.0.retain(|case| case.group != fatal.group || (fatal.is_tolerated && case.fault != fatal.fault));
+    }
+
+    /// All remaining cases, as not tested for this reason.
+    pub fn give_up(self, reason: &Text) -> Vec<Case> {
+        self.0.iter().map(|case| Case { reasons: vec![reason.clone()], ..case.untested() }).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrun_lab::model::{SurvivalStep, Topology};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// The cases in their order, if `b` leads all the time, and the loss of `fatal` stops writes.
+    fn order(options: Value, fatal: &str) -> Vec<String> {
+        let nodes = json!({"a": {"kind": "postgres"}, "b": {"kind": "postgres", "zone": "z"}});
+        let topology: Topology = serde_json::from_value(json!({"nodes": nodes})).unwrap();
+        let options = serde_json::from_value::<SurvivalStep>(options).unwrap().options(&json!({})).unwrap();
+        let view = ClusterView { leader: Some("b".into()), ..ClusterView::default() };
+
+        let mut plan = Plan::new(&topology.groups(), &["a".into(), "b".into()], &options);
+        let mut tried = Vec::new();
+        while let Some(case) = plan.take_next(&view, &Design::new(&topology, None)) {
+            tried.push(format!("{} {} under {}", case.fault.kind().word(), case.group.name, case.leader));
+            if case.group.name == fatal {
+                plan.skip_after_fatal(&case);
+            }
+        }
+        tried
+    }
+
+    #[test]
+    fn each_loss_is_tried_under_each_leader_beginning_with_the_deployed_one() {
+        assert_eq!(order(json!({}), ""), ["kill a under b", "kill z under b", "kill z under a", "kill a under a"]);
+    }
+
+    #[test]
+    fn a_fatal_loss_gets_the_other_fault_only_if_it_is_tolerated() {
+        let cases_of_a = |tolerate: &str| {
+            let all = order(json!({"faults": ["kill", "isolate"], "tolerate": tolerate}), "a");
+            Vec::from_iter(all.into_iter().filter(|case| case.contains(" a under")))
+        };
+        assert_eq!(cases_of_a("z"), ["kill a under b"]);
+        assert_eq!(cases_of_a("a"), ["kill a under b", "isolate a under b"]);
+    }
+}
