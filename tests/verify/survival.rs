@@ -6,8 +6,15 @@ use crate::support::Sandbox;
 
 /// Deploys a lab with these nodes and parts.
 fn deployed(nodes: &str, parts: &str) -> Sandbox {
+    deployed_with("", nodes, parts)
+}
+
+/// `dynamic` has further settings of the cluster.
+fn deployed_with(dynamic: &str, nodes: &str, parts: &str) -> Sandbox {
     let sandbox = Sandbox::new();
-    let defaults = "{postgres: {patroni: {bootstrap: {dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5}}}}, haproxy: {settings: {inter: 1s}}}";
+    let patroni = format!("{{bootstrap: {{dcs: {{ttl: 20, loop_wait: 2, retry_timeout: 5, {dynamic}}}}}}}");
+    let defaults =
+        format!("{{postgres: {{patroni: {patroni}}}, haproxy: {{settings: {{inter: 1s, timeout_check: 2s}}}}}}");
     let lab = format!(
         "lab: labrun/v1\nname: x\ntitle: X\ntopology: {{preset: ha, defaults: {defaults}, nodes: {{{nodes}}}}}\nparts: [{parts}]\n"
     );
@@ -16,29 +23,131 @@ fn deployed(nodes: &str, parts: &str) -> Sandbox {
     sandbox
 }
 
+fn survival(options: &str) -> String {
+    format!("{{id: losses, checks: [{{use: survival, with: {{{options}}}}}]}}")
+}
+
+fn read(sandbox: &Sandbox, file: &str) -> String {
+    std::fs::read_to_string(sandbox.output.join("x/runs/latest").join(file)).unwrap()
+}
+
+/// Verifies the lab, and returns the result of its step `survival`. The terminal and the report must have all `phrases`.
+#[track_caller]
+fn verified(sandbox: &Sandbox, code: i32, phrases: &[&str]) -> Value {
+    let out = sandbox.labrun(&["verify"]).ends(code).out;
+    sandbox.labrun(&["report"]).ends(0);
+    for text in [out, read(sandbox, "report.en.md").replace('\\', "")] {
+        for phrase in phrases {
+            assert!(text.contains(phrase), "{phrase}: {text}");
+        }
+    }
+
+    let run: Value = serde_json::from_str(&read(sandbox, "run.json")).unwrap();
+    let mut facts = run["facts"].as_array().unwrap().iter();
+    facts.find(|fact| fact["value"].get("cases").is_some()).unwrap()["value"].clone()
+}
+
+const TWO_HOSTS: &str = "store: {kind: etcd}, pg1: {kind: postgres, host: a}, pg2: {kind: postgres, host: b}";
+
+#[test]
+#[ignore = "slow"]
+fn the_starting_lab_with_three_hosts_passes() {
+    let sandbox = Sandbox::new();
+    sandbox.labrun(&["init", "x", "--from", "three-hosts"]).ends(0);
+    sandbox.labrun(&["deploy", "./x", "--no-publish"]).ends(0);
+
+    let result = verified(&sandbox, 0, &["went on"]);
+    let cases = result["cases"].as_array().unwrap();
+    assert_eq!(cases.len(), 18);
+    for case in cases {
+        let nodes = case["nodes"].as_array().unwrap();
+        assert!(nodes.contains(&case["leader"]) || nodes.contains(&case["sync_standbys"][0]), "{case}");
+    }
+    assert!(!read(&sandbox, "report.en.md").contains("of this run has tested"));
+}
+
 #[test]
 #[ignore = "slow"]
 fn the_table_has_each_loss_in_its_worst_case() {
     // pg3 starts last, so it is not the synchronous standby at first.
-    let nodes = "store: {kind: etcd}, pg1: {kind: postgres, host: a}, pg2: {kind: postgres, host: b}, \
-                 pg3: {kind: postgres, host: a, needs: [pg2]}, lb1: {kind: haproxy, host: b}, lb2: {kind: haproxy, host: a}";
-    let sandbox = deployed(nodes, "{id: losses, checks: [{use: survival, with: {tolerate: [store]}}]}");
-    let out = sandbox.labrun(&["verify"]).ends(1).out;
-    sandbox.labrun(&["report"]).ends(0);
-    let read = |file: &str| std::fs::read_to_string(sandbox.output.join("x/runs/latest").join(file)).unwrap();
-    for text in [out, read("report.en.md")] {
-        for part in [
-            "only etcd server is lost",
-            "standby is lost with the leader",
-            "pg2 (leader)",
-            "went on",
-            "stopped writes: a",
-        ] {
-            assert!(text.contains(part), "{part}: {text}");
-        }
-    }
-    let run: Value = serde_json::from_str(&read("run.json")).unwrap();
-    assert_eq!(run["parts"][0]["checks"][0]["captures"]["fatal"], json!(["store", "a"]));
+    let nodes = format!("{TWO_HOSTS}, pg3: {{kind: postgres, host: a, needs: [pg2]}}");
+    let sandbox = deployed(&nodes, &survival("tolerate: [store], only: [store, a]"));
+
+    let phrases = ["only etcd server is lost", "standby is lost with the leader", "stopped writes: a", "leaves out b"];
+    let result = verified(&sandbox, 1, &phrases);
+    assert_eq!(result["fatal"], json!(["store", "a"]));
+    assert_eq!(result["cases"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_loss_can_be_fatal_only_under_another_leader() {
+    let nodes = format!(
+        "{TWO_HOSTS}, q1: {{kind: pgbouncer, to: pg1}}, q2: {{kind: pgbouncer, to: pg2}}, \
+         lb: {{kind: haproxy, settings: {{servers: [{{node: q1}}, {{node: q2}}]}}}}"
+    );
+    let sandbox = deployed(&nodes, &survival("only: [q2]"));
+    let result = verified(&sandbox, 1, &["kill, leader pg2", "clients reach it only through q2"]);
+    assert_eq!(result["cases"][0]["outcome"], "survived");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_standby_that_commits_wait_for_by_name_is_fatal() {
+    let parts = format!("{{id: ready, checks: [{{use: cluster-ready}}]}}, {}", survival("only: [b]"));
+    let nodes =
+        TWO_HOSTS.replace("host: a", "host: a, patroni: {postgresql: {parameters: {synchronous_standby_names: pg2}}}");
+    let sandbox = deployed_with("synchronous_mode: 'false'", &nodes, &parts);
+    verified(&sandbox, 1, &["stopped writes: b", "commits on pg1 wait", "a 0 after kills promises nothing"]);
+    assert!(read(&sandbox, "report.en.md").contains("**pg2** is synchronous through"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_partition_reveals_lost_writes_and_missed_targets() {
+    let nodes = format!("{TWO_HOSTS}, lb: {{kind: haproxy, ports: {{read: replica}}}}");
+    let options = "only: [a], faults: [isolate], max_outage: 10s, max_lost_writes: 0";
+    let sandbox = deployed_with("synchronous_mode: false", &nodes, &survival(options));
+    let phrases = [
+        "in the check `survival`, host a (isolate, leader pg1)",
+        "set `synchronous_mode: true`",
+        "the longest phase was waiting for",
+        "`takeover_asynchronous: true`",
+        "reads through lb:read stopped: no remaining node passes",
+    ];
+    verified(&sandbox, 1, &phrases);
+    assert!(read(&sandbox, "report.en.md").contains("Worst outage"));
+
+    let again = sandbox.labrun(&["recheck", "--json"]).ends(1).json();
+    assert_eq!([&again[0]["check"]["verdict"], &again[1]["check"]["verdict"]], ["fail", "pass"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cluster_that_works_only_inside_the_partition_has_not_survived() {
+    let nodes = TWO_HOSTS.replace("kind: etcd", "kind: etcd, host: a");
+    let sandbox = deployed_with("synchronous_mode: false", &nodes, &survival("only: [a], faults: [isolate]"));
+    verified(&sandbox, 1, &["stopped writes: a", "the only etcd server is lost"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_that_cannot_rejoin_gives_every_row_its_reason() {
+    let dynamic = "synchronous_mode: false, postgresql: {parameters: {full_page_writes: 'off'}}";
+    let sandbox = deployed_with(dynamic, TWO_HOSTS, &survival("only: [a], faults: [isolate]"));
+    verified(&sandbox, 1, &["must be enabled in the source server", "not ready after the case of host a"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn clients_can_enter_through_haproxy_in_front_of_poolers() {
+    let nodes = format!(
+        "{TWO_HOSTS}, lb: {{kind: haproxy}}, q1: {{kind: pgbouncer}}, q2: {{kind: pgbouncer}}, \
+         front: {{kind: haproxy, settings: {{check: tcp, servers: [{{node: q1}}, {{node: q2}}]}}}}"
+    );
+    let parts =
+        format!("{{id: routing, checks: [{{use: routing}}]}}, {}", survival("only: [front], tolerate: [front]"));
+    verified(&deployed(&nodes, &parts), 0, &["no entry point is left without front"]);
 }
 
 #[test]
