@@ -5,7 +5,7 @@ use labrun_lab::text;
 
 use crate::log::Message;
 use crate::message::{Severity, has_address, has_no_route, is_about_network, is_information, origin, without_prefix};
-use crate::{Diagnosis, Log, Node, Origin, Process, Quote};
+use crate::{Diagnosis, Layer, Log, Node, Origin, Process, Quote};
 
 /// After more new messages than this, a program has got past an error.
 const PROGRESS: u64 = 3;
@@ -112,9 +112,18 @@ impl Observations<'_> {
             let has_failed = !self.follows_fault && matches!(node.process, Process::Exited(1..));
             log.progress - message.progress <= limit && (has_failed || message.last >= node.earlier_messages)
         };
+        // An agent gives up after one error if another attempt could do harm, as after pg_rewind.
+        let has_given_up = |message: &Message| {
+            let is_new = message.first >= node.messages_before_fault && !self.is_during_fault;
+            node.layer == Layer::Member
+                && is_new
+                && message.severity == Severity::Error
+                && message.progress == log.progress
+        };
         let is_of_fault = |message: &Message| {
             let is_older = self.is_during_fault && message.first < node.messages_before_fault;
-            is_older || self.follows_fault && (is_network(message) || (message.times < 2 && !node.process.has_ended()))
+            let is_passing = message.times < 2 && !node.process.has_ended() && !has_given_up(message);
+            is_older || self.follows_fault && (is_network(message) || is_passing)
         };
         let working = || self.nodes.iter().filter(|other| other.symptom.is_none() && other.process == Process::Running);
         let problems = log.messages.iter().filter(|(key, message)| {
