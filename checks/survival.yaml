@@ -9,10 +9,16 @@ proves:
     {% if params.tolerate %}Лабораторная допускает остановку записи после потери {{ params.tolerate | join(', ') }}.
     Никакая другая потеря из таблицы запись не остановила.{% else %}Запись продолжалась после каждой потери из таблицы.{% endif %}
     Два узла ни разу не подтверждали запись одновременно.
+    {%- if params.max_outage is not none %} Перерыв в записи не превысил {{ params.max_outage }}{{ ', кроме допустимых потерь' if params.tolerate else '' }}.{% endif %}
+    {%- if params.max_lost_writes == 0 %} Требование не терять подтверждённых записей выполнено.
+    {%- elif params.max_lost_writes %} Число записей, потерянных при одном сбое, не превысило {{ params.max_lost_writes }}.{% endif %}
   en: >-
     {% if params.tolerate %}The lab allows writes to stop after the loss of {{ params.tolerate | join(' or ') }}.
     No other loss in the table stopped them.{% else %}Writes went on after each loss in the table.{% endif %}
     Two nodes never acknowledged writes at the same time.
+    {%- if params.max_outage is not none %} No outage exceeded the target of {{ params.max_outage }}{{ ', apart from the tolerated losses' if params.tolerate else '' }}.{% endif %}
+    {%- if params.max_lost_writes == 0 %} The target of no lost writes was met.
+    {%- elif params.max_lost_writes %} No fault lost more acknowledged writes than the target of {{ params.max_lost_writes }}.{% endif %}
 text:
   ru: >-
     Пока клиенты пишут, по очереди отключить {{ 'выбранные хосты или зоны' if params.only else 'каждый хост и каждую заданную зону' }}
@@ -64,12 +70,3 @@ steps:
       max_lost_writes: "{{ params.max_lost_writes }}"
     capture:
       fatal: result.fatal
-    proves:
-      ru: >-
-        {% if params.max_outage is not none %}Перерыв в записи не превысил {{ params.max_outage }}{{ ', кроме допустимых потерь' if params.tolerate else '' }}.{% endif %}
-        {% if params.max_lost_writes == 0 %}Требование не терять подтверждённых записей выполнено.
-        {% elif params.max_lost_writes %}Число записей, потерянных при одном сбое, не превысило {{ params.max_lost_writes }}.{% endif %}
-      en: >-
-        {% if params.max_outage is not none %}No outage exceeded the target of {{ params.max_outage }}{{ ', apart from the tolerated losses' if params.tolerate else '' }}.{% endif %}
-        {% if params.max_lost_writes == 0 %}The target of no lost writes was met.
-        {% elif params.max_lost_writes %}No fault lost more acknowledged writes than the target of {{ params.max_lost_writes }}.{% endif %}

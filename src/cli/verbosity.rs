@@ -6,6 +6,7 @@ use console::Term;
 
 use super::progress::ProgressDisplay;
 use super::{Globals, output};
+use labrun_deploy::Progress;
 use labrun_lab::model::Lang;
 use labrun_record::run::QUESTIONS;
 use labrun_record::{Event, Stamped};
@@ -66,6 +67,7 @@ impl Consumer for CheckLines {
                 check.progress.status(&format!("{}: {step}", check.id));
             }
             (Event::Waiting { not_yet, .. }, Some(check)) => check.progress.status(not_yet.get(lang)),
+            (Event::Progress { text, .. }, Some(check)) => check.progress.stage(text.get(lang)),
             (Event::CheckFinished { part, verdict, reason, .. }, Some(check)) => {
                 let line = verdict_line(*verdict, at_ms.saturating_sub(check.began_ms), &check.heading, self.style);
                 self.running = None;

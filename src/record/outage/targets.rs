@@ -97,8 +97,8 @@ fn remedy(phase: &Phase, cause: Option<Cause>, evidence: &Evidence<'_>, limit_ms
             | Cause::OldLeaderUp { .. }
             | Cause::Clients(Clients::Rejected { .. } | Clients::Unanswered),
         ) if is_after_promotion && waits_for_checks => text!(
-            "новый лидер уже работал, но HAProxy узнаёт о нём только из своих проверок; задайте ему `route: store`",
-            "the new leader was already running, but HAProxy learns of it only from its health checks; give it `route: store`"
+            "новый лидер уже работал, но HAProxy узнаёт о нём только из своих проверок; добавьте `route: store` в его `settings`",
+            "the new leader was already running, but HAProxy learns of it only from its health checks; add `route: store` to its `settings`"
         ),
         Some(cause) => Text::each(|lang| advice::words(&cause, evidence, lang)),
         None => text!("её причина не наблюдалась", "its cause was not observed"),
