@@ -52,6 +52,8 @@ pub const SECTIONS: &[Section] = &[
             "http_extra_headers",
             "https_extra_headers",
             "request_queue_size",
+            "request_timeout",
+            "handshake_timeout",
             "server_tokens",
             "thread_pool_size",
         ],

@@ -2,11 +2,13 @@
 //! that it does nothing.
 
 /// Section, key and reason.
-const NO_EFFECT: [(&str, &str, &str); 9] = [
+const NO_EFFECT: [(&str, &str, &str); 11] = [
     ("", "thread_pool_size", THREADS),
     ("", "thread_stack_size", THREADS),
     ("restapi", "thread_pool_size", THREADS),
     ("restapi", "request_queue_size", "the number of connections is limited instead"),
+    ("restapi", "request_timeout", FIXED_LIMITS),
+    ("restapi", "handshake_timeout", FIXED_LIMITS),
     ("postgresql", "pg_ctl_timeout", "the agent does not use pg_ctl, and waits as long as PostgreSQL makes progress"),
     ("postgresql", "use_unix_socket_repl", "the agent opens no replication connection to its own PostgreSQL"),
     ("log", "traceback_level", "errors are logged without tracebacks"),
@@ -14,6 +16,7 @@ const NO_EFFECT: [(&str, &str, &str); 9] = [
     ("log", "deduplicate_heartbeat_logs", "a status is only logged when it changes"),
 ];
 
+const FIXED_LIMITS: &str = "the REST API has fixed time limits for slow clients";
 const THREADS: &str = "the agent does not use a thread for each request";
 
 /// Why a setting has no effect.
