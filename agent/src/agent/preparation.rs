@@ -35,15 +35,16 @@ async fn run(
 ) -> Result<Vec<String>, String> {
     let deadline = Instant::now() + handover.preparation_limit;
     // The consumers come last, because what is known about them is soon outdated.
-    let (mut unfit, reasons): (Vec<_>, Vec<_>) = without_archive(config, access, handover).await.into_iter().unzip();
+    let (mut unfit, reasons): (Vec<_>, Vec<_>) =
+        without_archive(config, settings, access, handover).await.into_iter().unzip();
     let mut rest = handover.clone();
     if handover.occasion == Occasion::Switchover {
         rest.successors.retain(|successor| !unfit.contains(&successor.name));
     }
     if rest.successors.is_empty() && !unfit.is_empty() {
         return Err(format!(
-            "{}. The promotion could take a timeline number that is in use. Repair the archive, or remove that setting \
-             to do without it",
+            "{}. The promotion could take a timeline number that is in use. Repair the archive. If that is how the command \
+             reports a missing file, end it with `|| exit 1`. `labrun-agent ctl failover` skips this check",
             reasons.join(", and ")
         ));
     }
@@ -55,13 +56,43 @@ async fn run(
 
 /// The successors whose archive fails or does not answer, each with the reason. Patroni and older agents reject the
 /// question; their promotion asks.
-async fn without_archive(config: &Config, access: &Access, handover: &Handover) -> Vec<(String, String)> {
-    let (archived, limit) =
-        (free_timeline::last_archived(config).await.unwrap_or_default(), handover.preparation_limit);
+async fn without_archive(
+    config: &Config,
+    settings: &Settings,
+    access: &Access,
+    handover: &Handover,
+) -> Vec<(String, String)> {
+    let archived = free_timeline::last_archived(config).await.unwrap_or_default();
+    let query = format!("archived={archived}");
+    // A stop cannot be refused, and the promotion would not wait longer either.
+    if handover.occasion != Occasion::Switchover {
+        return ask_successors(access, handover, &query, free_timeline::PATIENCE).await;
+    }
+
+    let deadline = Instant::now() + handover.preparation_limit;
+    let failures = ask_successors(access, handover, &query, handover.preparation_limit).await;
+    if failures.is_empty() || archived.is_empty() {
+        return failures;
+    }
+
+    // The leader's own command shows whether that failure only means "no such file".
+    let second_round = async {
+        let code = free_timeline::code_for_missing_file(config, settings, &archived).await?;
+        // An agent of an earlier release would accept any code after the second question.
+        let reports_it = |why: &str| [")", " /"].iter().any(|end| why.contains(&format!("(exit status: {code}{end}")));
+        if !failures.iter().any(|(_, why)| reports_it(why)) {
+            return None;
+        }
+        Some(ask_successors(access, handover, &format!("{query}&missing={code}"), handover.preparation_limit).await)
+    };
+    tokio::time::timeout_at(deadline, second_round).await.ok().flatten().unwrap_or(failures)
+}
+
+async fn ask_successors(access: &Access, handover: &Handover, query: &str, limit: Duration) -> Vec<(String, String)> {
     let mut questions = JoinSet::new();
     for Successor { name, api_url, .. } in handover.successors.iter().cloned() {
         let (access, url) = (access.clone(), api_url.trim_end_matches("/patroni").to_owned());
-        let question = format!("{url}/archive?archived={archived}");
+        let question = format!("{url}/archive?{query}");
         questions.spawn(async move {
             // An agent that hangs takes no part in the race.
             peers::call(&access, "GET", &format!("{url}/liveness"), None).await?;

@@ -13,12 +13,12 @@ impl Agent {
             // the one that releases the lease.
             Request::Observe if self.controller.view().pg.shutdown.is_some() => {}
             Request::Observe => self.pass_on(Event::ObservationRequested),
-            Request::AskArchive(archived, mut done) => {
+            Request::AskArchive(leader, mut done) => {
                 let config = self.controller.config().clone();
                 let Some(server) = &self.controller.view().pg.server else { return };
                 let next = server.timeline + 1;
                 crate::task::spawn(async move {
-                    let question = crate::postgres::free_timeline::ask_in_advance(&config, next, archived.as_deref());
+                    let question = crate::postgres::free_timeline::ask_in_advance(&config, next, &leader);
                     tokio::select! {
                         answer = question => drop(done.send(answer)),
                         () = done.closed() => {}

@@ -73,8 +73,12 @@ impl Call {
 async fn archive(request: &mut http::Request, shared: &Shared) -> Answer {
     request.is_complete();
     let (sender, done) = oneshot::channel();
-    let archived = request.query.strip_prefix("archived=").map(str::to_owned);
-    let _ = shared.requests.send(Ask::AskArchive(archived, sender)).await;
+    let parameter = |prefix: &str| request.query.split('&').find_map(|pair| pair.strip_prefix(prefix));
+    let leader = crate::postgres::free_timeline::LeadersArchive {
+        archived: parameter("archived=").map(str::to_owned),
+        missing_code: parameter("missing=").and_then(|code| code.parse().ok()),
+    };
+    let _ = shared.requests.send(Ask::AskArchive(leader, sender)).await;
     // By then the leader has given up.
     let limit = Handover::of(&shared.view.borrow()).preparation_limit * 2;
     match tokio::time::timeout(limit, done).await {

@@ -58,8 +58,8 @@ pub struct Shared {
 pub enum Request {
     /// Query PostgreSQL now.
     Observe,
-    /// Ask the archive for a free timeline, with a file that the leader has archived. The answer is an error if it fails.
-    AskArchive(Option<String>, oneshot::Sender<Result<(), String>>),
+    /// Ask the archive for a free timeline. The answer is an error if it fails.
+    AskArchive(crate::postgres::free_timeline::LeadersArchive, oneshot::Sender<Result<(), String>>),
     /// Reload the configuration, like SIGHUP. The sender is dropped when that is done.
     Reload(oneshot::Sender<()>),
     /// Read the keys as they are now. There is no answer if that fails.

@@ -15,6 +15,8 @@ pub struct Read {
     pub is_shutting_down: bool,
     /// Whether wal_log_hints or data checksums are enabled, which pg_rewind needs.
     pub can_rewind: bool,
+    /// `wal_level` is `minimal`.
+    pub has_minimal_wal: bool,
     /// Settings that must not be lower on a standby than on its primary.
     pub at_least: Vec<(&'static str, u64)>,
     /// The WAL file that contains the redo point of the last checkpoint; for a shutdown checkpoint, the file that
@@ -70,6 +72,7 @@ fn parse(text: &str) -> Option<Read> {
         },
         is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),
+        has_minimal_wal: field("wal_level setting") == Some("minimal"),
         redo_file: field("Latest checkpoint's REDO WAL file").map(str::to_owned),
         segment_size: number("Bytes per WAL segment"),
         at_least: AT_LEAST.iter().filter_map(|(printed, name)| Some((*name, number(printed)?))).collect(),

@@ -10,16 +10,18 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::{archive, kept, program, restore};
-use crate::config::Config;
+use crate::config::{Config, Settings};
 
 /// PostgreSQL removes files with the prefix `pgsql_tmp` from here when it starts, and its programs do not copy them.
 const TEMPORARY: &str = "base/pgsql_tmp";
 /// The leader may wait for its consumers and for a checkpoint after the answer.
 const VALID: Duration = Duration::from_secs(180);
 /// How long a promotion that needs no WAL from the archive waits for it.
-const PATIENCE: Duration = Duration::from_secs(10);
+pub const PATIENCE: Duration = Duration::from_secs(10);
 /// The exit codes for a missing file: that of most programs, and that of WAL-G.
 const MISSING: [i32; 2] = [1, 74];
+/// The first timeline has no history.
+const NO_SUCH_FILE: &str = "00000001.history";
 /// How many bytes are quoted from the end of the command's output.
 const QUOTED: usize = 600;
 
@@ -36,8 +38,8 @@ static CALLS: AtomicU32 = AtomicU32::new(0);
 /// A call that has neither delivered its file nor ended with a code in `MISSING`.
 struct Failure {
     why: String,
-    /// Programs such as rsync and curl have their own codes for a missing file.
-    may_be_missing: bool,
+    /// The exit code, unless PostgreSQL takes it for fatal. Programs such as rsync and curl have their own for a missing file.
+    code: Option<i32>,
 }
 
 /// On the leader: a file that a working archive delivers.
@@ -45,26 +47,70 @@ pub async fn last_archived(config: &Config) -> Option<String> {
     kept::existing(config)?.text("SELECT last_archived_wal FROM pg_stat_get_archiver()").await.ok()?
 }
 
-/// Returns an error only if the archive is seen to fail. `archived` is from [`last_archived`].
-pub async fn ask_in_advance(config: &Config, next: u32, archived: Option<&str>) -> Result<(), String> {
+/// On the leader: the unusual exit code with which its own `restore_command` reports a missing file, if that command
+/// delivers the file `archived`.
+pub async fn code_for_missing_file(config: &Config, settings: &Settings, archived: &str) -> Option<i32> {
+    let line = settings.recovery.get("restore_command").or(settings.parameters.get("restore_command"))?;
+    fetch(config, line, archived, |_| Some(())).await.ok()??;
+    fetch(config, line, NO_SUCH_FILE, |_| Some(())).await.err()?.code
+}
+
+/// Why the archive would end PostgreSQL now, if it would.
+pub(super) async fn fatal_error(config: &Config) -> Option<String> {
+    let line = kept::existing(config)?.text("SELECT current_setting('restore_command')").await.ok()??;
+    let failure = fetch(config, &line, NO_SUCH_FILE, |_| Some(())).await.err()?;
+    failure.code.is_none().then_some(failure.why)
+}
+
+/// What the leader knows about its own archive.
+#[derive(Debug, Default)]
+pub struct LeadersArchive {
+    /// From [`last_archived`].
+    pub archived: Option<String>,
+    /// From [`code_for_missing_file`].
+    pub missing_code: Option<i32>,
+}
+
+/// Returns an error only if the archive is seen to fail.
+pub async fn ask_in_advance(config: &Config, next: u32, leader: &LeadersArchive) -> Result<(), String> {
     ANSWER.lock().unwrap_or_else(PoisonError::into_inner).take();
     let Some(connection) = kept::existing(config) else { return Ok(()) };
     let commands = "SELECT current_setting('restore_command'), current_setting('archive_cleanup_command')";
     let rows = connection.rows(commands).await.unwrap_or_default();
     let Some((line, cleanup)) = rows.first().and_then(|row| row.get(0).zip(row.get(1))) else { return Ok(()) };
     let mut histories = Vec::new();
-    if let Err(failure) = each_history(config, line, next, |_, history| histories.push(history)).await {
-        if !failure.may_be_missing {
-            return Err(failure.why);
-        }
-        // The cleanup may have removed that file.
-        if let Some(file) = archived.filter(|file| cleanup.is_empty() && is_archive_file(file)) {
-            let fetched = fetch(config, line, file, |_| Some(())).await;
-            fetched.map_err(|failure| format!("{}, although the leader has archived that file", failure.why))?;
+    match each_history(config, line, next, |_, history| histories.push(history)).await {
+        Err(Failure { why, code: None }) => return Err(why),
+        // Each node can have its own archive, which then lacks the leader's files.
+        Err(Failure { code, .. }) if code == leader.missing_code => {}
+        _ if line.is_empty() => {}
+        result => {
+            // The cleanup may have removed that file.
+            if let Some(file) = leader.archived.as_deref().filter(|file| cleanup.is_empty() && is_archive_file(file)) {
+                let confirmation = confirm_with(config.clone(), line.to_owned(), file.to_owned());
+                match result {
+                    Err(_) => confirmation.await?,
+                    // The answer was clear, so the handover need not wait for a warning.
+                    Ok(()) => drop(crate::task::spawn(async move { drop(confirmation.await) })),
+                }
+            }
         }
     }
     let answer = restore::is_interruptible(line).then(|| Answer { at: Instant::now(), next, histories });
     *ANSWER.lock().unwrap_or_else(PoisonError::into_inner) = answer;
+    Ok(())
+}
+
+/// Fetches a file that the leader has archived. `cp` also ends with 1 without its mount, and WAL-G without its storage.
+async fn confirm_with(config: Config, line: String, file: String) -> Result<(), String> {
+    match fetch(&config, &line, &file, |_| Some(())).await {
+        Ok(Some(())) => {}
+        Ok(None) => tracing::warn!(
+            "`restore_command` does not find {file}, which the leader has archived. Unless each node has its own archive, \
+             it does not work, and the next timeline's number may be in use"
+        ),
+        Err(failure) => return Err(format!("{}, although the leader has archived that file", failure.why)),
+    }
     Ok(())
 }
 
@@ -149,14 +195,14 @@ async fn fetch<T>(
     let (restored, log) = (config.data_dir.join(&path), config.data_dir.join(format!("{path}.log")));
     let (content, output) = (read(&restored), std::fs::read(&log).unwrap_or_default());
     let _ = [restored, log].map(std::fs::remove_file);
-    let status = status.map_err(|error| Failure { why: format!("fails ({error})"), may_be_missing: false })?;
+    let status = status.map_err(|error| Failure { why: format!("fails ({error})"), code: None })?;
     match status.code() {
         Some(0) => Ok(content),
         Some(code) if MISSING.contains(&code) => Ok(None),
         code => {
             let output = String::from_utf8_lossy(&output[output.len().saturating_sub(QUOTED)..]);
             let details = format!("{status}\n{output}").trim().replace('\n', " / ");
-            Err(Failure { why: format!("fails for {file} ({details})"), may_be_missing: matches!(code, Some(..=125)) })
+            Err(Failure { why: format!("fails for {file} ({details})"), code: code.filter(|code| *code <= 125) })
         }
     }
 }

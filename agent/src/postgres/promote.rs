@@ -40,6 +40,9 @@ pub enum Archive {
 /// Requests the promotion like `pg_ctl promote`, and waits until the server accepts writes.
 pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Archive) -> Result<(), Error> {
     replay::stop_hurrying();
+    if archive == Archive::Needed {
+        until_archive_answers(config, settings).await?;
+    }
     if let Some(line) = &settings.hooks.pre_promote {
         tracing::info!("the promotion waits for the script pre_promote");
         let ended = program::call(line, &[], &[]).await;
@@ -52,6 +55,9 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     }
     let is_known = matches!(archive, Archive::ForTimeline(next) if free_timeline::use_answer(config, next));
     let archive = if is_known { Archive::Unneeded } else { archive };
+    if archive == Archive::Needed {
+        restore::show_errors(&config.data_dir).map_err(Error::file("write to", &config.data_dir))?;
+    }
     let log = LogPosition::now(&config.data_dir);
     let trigger = config.data_dir.join("promote");
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
@@ -97,6 +103,34 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
             return Err(Error::Other(format!("no progress for {} s; PostgreSQL was stopped", limit.as_secs())));
         }
         tokio::time::sleep(if is_slow { LOOK_CLOSELY } else { LOOK }).await;
+    }
+}
+
+/// If the standby has met an error of the archive, waits until that is over. PostgreSQL would end in its promotion.
+/// After `ttl` the lease is released, because another node may reach the archive.
+async fn until_archive_answers(config: &Config, settings: &Settings) -> Result<(), Error> {
+    if !restore::take_hidden_error(&config.data_dir) {
+        return Ok(());
+    }
+
+    let mut last_error = None;
+    let wait = async {
+        while let Some(why) = free_timeline::fatal_error(config).await {
+            if last_error.is_none() {
+                tracing::warn!(
+                    "the promotion waits for the archive, which may have commits that this node lacks: `restore_command` {why}"
+                );
+            }
+            last_error = Some(why);
+            tokio::time::sleep(PROGRESS).await;
+        }
+    };
+    match (tokio::time::timeout(settings.ttl, wait).await, last_error) {
+        (Err(_), Some(why)) => Err(Error::Other(format!(
+            "`restore_command` {why}. Repair the archive, or remove that setting to go on without the WAL in it"
+        ))),
+        // An archive that is only slow is PostgreSQL's to wait for.
+        _ => Ok(()),
     }
 }
 

@@ -3,11 +3,13 @@
 //! A standby asks the archive several times before it is promoted or streams from a new leader, and nothing in PostgreSQL
 //! cancels a call. If a signal ends the command, the whole server stops. So the agent lets the command's shell turn a
 //! signal into the exit code for "not in the archive". The same goes for exit codes above 125, such as that of ssh without
-//! its host: the standby would end, and not start again before the archive is back.
+//! its host: the standby would end, and not start again before the archive is back. That is harmless while the standby only
+//! tries again. A promotion would take it for the end of the WAL, so one that needs the archive sees the real codes.
 //!
 //! A standby skips a file in the archive that is too short, but during its promotion the same file is a fatal error. After
 //! such a crash, the command reports an incomplete file as missing.
 
+use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -19,7 +21,12 @@ use crate::supervise::descendants;
 
 /// A process without this trap ignores the signal. (The commands of PostgreSQL cannot catch SIGURG.)
 const TRAP: &str = "trap 'exit 1' WINCH; ";
-const NEVER_FATAL: &str = "trap 'test $? -le 125 || exit 1' EXIT; ";
+const HIDE_ERRORS: &str = "trap 'test $? -le 125 || test -e pg_stat_tmp/archive_needed || { true >pg_stat_tmp/archive_failed; exit 1; }' EXIT; ";
+/// A server that an earlier release has started has this one until its next reload.
+const RELEASED_TRAP: &str = "trap 'test $? -le 125 || exit 1' EXIT; ";
+/// The two files of [`HIDE_ERRORS`]. Backups and pg_rewind leave their folder out.
+const ARCHIVE_NEEDED: &str = "pg_stat_tmp/archive_needed";
+const ARCHIVE_FAILED: &str = "pg_stat_tmp/archive_failed";
 
 /// A process that cannot be stopped is killed after this many attempts.
 const STOP_ROUNDS: usize = 100;
@@ -30,6 +37,22 @@ static REQUIRED_SIZE: OnceLock<u64> = OnceLock::new();
 /// Applies from the next start on. No WAL is lost by it, since PostgreSQL never reads a file of another size.
 pub(super) fn require_size(bytes: u64) {
     let _ = REQUIRED_SIZE.set(bytes);
+}
+
+/// Whether an error was hidden since the last call of this function.
+pub(super) fn take_hidden_error(data_dir: &Path) -> bool {
+    std::fs::remove_file(data_dir.join(ARCHIVE_FAILED)).is_ok()
+}
+
+/// From now on, an exit code above 125 ends PostgreSQL.
+pub(super) fn show_errors(data_dir: &Path) -> std::io::Result<()> {
+    std::fs::create_dir_all(data_dir.join("pg_stat_tmp"))?;
+    std::fs::write(data_dir.join(ARCHIVE_NEEDED), "")
+}
+
+/// Undoes [`show_errors`] for the next run of PostgreSQL.
+pub(super) fn hide_errors(data_dir: &Path) {
+    let _ = std::fs::remove_file(data_dir.join(ARCHIVE_NEEDED));
 }
 
 /// The value of a setting in postgresql.conf.
@@ -43,12 +66,12 @@ pub(super) fn wrapped(config: &Config, settings: &Settings, name: &str, value: &
         format!("sh -c '{quoted}' && case %f in *.history) ;; *) test $(wc -c < %p) -eq {bytes};; esac")
     });
     // PostgreSQL 13 needs a restart for another command, which Patroni would do when it takes the node back.
-    if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{NEVER_FATAL}{line}") } else { line }
+    if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{HIDE_ERRORS}{line}") } else { line }
 }
 
 /// The command with its own exit codes.
 pub(super) fn without_traps(line: &str) -> &str {
-    line.trim_start_matches(TRAP).trim_start_matches(NEVER_FATAL)
+    line.trim_start_matches(TRAP).trim_start_matches(HIDE_ERRORS).trim_start_matches(RELEASED_TRAP)
 }
 
 pub(super) fn is_interruptible(line: &str) -> bool {
@@ -112,13 +135,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_exit_code_is_fatal() {
+    fn an_error_is_fatal_only_when_the_archive_is_needed() {
         for shell in ["sh", "bash"] {
-            for (line, code) in [("true", 0), ("exit 103", 103), ("sh -c 'exit 255'", 1), ("/no/such/program", 1)] {
-                let line = format!("{TRAP}{NEVER_FATAL}{line}");
-                let ended = std::process::Command::new(shell).args(["-c", &line]).output().unwrap();
-                assert_eq!(ended.status.code(), Some(code), "{shell}: {line}");
-            }
+            let data = tempfile::tempdir().unwrap();
+            let codes = || {
+                ["true", "exit 103", "sh -c 'exit 255'", "/no/such/program"].map(|line| {
+                    let mut command = std::process::Command::new(shell);
+                    command.args(["-c", &format!("{TRAP}{HIDE_ERRORS}{line}")]).current_dir(&data);
+                    command.output().unwrap().status.code().unwrap()
+                })
+            };
+
+            show_errors(data.path()).unwrap();
+            assert_eq!((codes(), take_hidden_error(data.path())), ([0, 103, 255, 127], false), "{shell}");
+            hide_errors(data.path());
+            assert_eq!((codes(), take_hidden_error(data.path())), ([0, 103, 1, 1], true), "{shell}");
         }
     }
 
@@ -127,7 +158,7 @@ mod tests {
         for shell in ["sh", "bash"] {
             for line in ["sleep 600", "sleep 600; true", "sleep 600 | cat", "(sleep 600 || sleep 600) && true"] {
                 let mut startup = tokio::process::Command::new("sh");
-                startup.args(["-c", "\"$@\"; exit $?", "-", shell, "-c", &format!("{TRAP}{NEVER_FATAL}{line}")]);
+                startup.args(["-c", "\"$@\"; exit $?", "-", shell, "-c", &format!("{TRAP}{HIDE_ERRORS}{line}")]);
                 let mut startup = startup.kill_on_drop(true).spawn().unwrap();
                 let pid = startup.id().unwrap() as i32;
                 while startup.try_wait().unwrap().is_none() {

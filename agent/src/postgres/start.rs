@@ -41,6 +41,7 @@ pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Res
     }
     repair::for_clients(config, settings).await;
     login::retry_all();
+    super::restore::hide_errors(&config.data_dir);
     // After a custom bootstrap, the required signal files already exist.
     if wanted.restored.is_none() {
         conf::set_standby_signal(&config.data_dir, wanted.standby.is_some())?;
@@ -64,7 +65,7 @@ pub async fn ready(
     let begun = Instant::now();
     loop {
         if !postmaster::is_alive(pid) {
-            return Err(log.ended_during("startup"));
+            return Err(with_remedy(config, wanted, log.ended_during("startup")).await);
         }
         match postmaster::readiness(&config.data_dir) {
             // The agent takes its connection before the clients have taken all of them.
@@ -85,6 +86,20 @@ pub async fn ready(
         }
         tokio::time::sleep(LOOK).await;
     }
+}
+
+/// After pg_resetwal, only a primary can start. The agent does not make one of it: its WAL begins after that of all other
+/// nodes, so it would win every election, whatever it has lost.
+async fn with_remedy(config: &Config, wanted: &Wanted, error: Error) -> Error {
+    if wanted.standby.is_none() || !control::read(config).await.is_ok_and(|read| read.has_minimal_wal) {
+        return error;
+    }
+    Error::Other(format!(
+        "{error}. The control file has wal_level=minimal, as after pg_resetwal, so this data cannot start as a standby. \
+         If another node has the data, run `labrun-agent ctl reinit`. Otherwise stop the agent, delete standby.signal, \
+         run `postgres --single -D {} template1 </dev/null`, and start the agent",
+        config.data_dir.display()
+    ))
 }
 
 /// Whether a server in this state may be a standby that needs more WAL before it accepts connections.
