@@ -173,7 +173,7 @@ impl<R: Rules> Controller<R> {
 /// The kind of a chore. There is at most one of each kind at a time.
 pub(super) fn name(chore: &Chore) -> &'static str {
     match chore {
-        Chore::SyncNames(_) => "synchronous_standby_names",
+        Chore::SyncNames(_) | Chore::SyncNamesWithoutSql(_) => "synchronous_standby_names",
         Chore::Slots { .. } => "slots",
         Chore::LogicalSlots { .. } => "logical slots",
         Chore::Checkpoint => "checkpoint",

@@ -18,6 +18,7 @@ impl<R: Rules> Controller<R> {
             return;
         }
         let (pg, refusals) = (&mut self.view.pg, &mut self.busy.own_refusals);
+        pg.is_refusing = matches!(observation, Observation::Refusal(_));
         match observation {
             Observation::Answer { server, can_rewind, is_set_aside } => {
                 let streams = server.is_streaming();

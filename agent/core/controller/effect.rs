@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::CallbackEvent;
 use crate::clock::Moment;
-use crate::cluster::MemberRole;
-use crate::decide::{Action, Chore, Handover, Job, Permit, Upstream, Write, failsafe::Call, takeover};
+use crate::cluster::{Lsn, MemberRole};
+use crate::decide::{Action, Chore, Handover, Job, OldData, Permit, Upstream, Write, failsafe::Call, takeover};
 
 /// The configured lease, the negotiated lease and the interval of renewals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +34,10 @@ pub enum Effect {
     Observe { asked: Moment, limit: Duration },
     /// Read the state of the data directory, and if requested the last commit or the end of its WAL. `Event::Inspected`.
     Inspect { finds_last_commit: bool, finds_wal_end: bool },
+    /// Look for these positions in the WAL on the disk. `Event::WalRead`.
+    ReadWal(Vec<Lsn>),
+    /// Store this verdict in the data directory, or remove it there, before any later effect.
+    StoreVerdict(Option<OldData>),
     /// Send this order to the guard process, unless it already has it.
     Guard { permit: Permit, postmaster: Option<i32> },
     /// End the guards of former agents as soon as our own guard has confirmed its last order.

@@ -45,6 +45,7 @@ pub enum Event {
     /// The observation has no answer yet, but the server works.
     SignOfLife,
     Inspected(Inspection),
+    WalRead(decide::WalReading),
     PostmasterStarted(i32),
     /// Follows `PostmasterStarted` if an operator has started PostgreSQL during a pause.
     StartedByHand {
@@ -130,8 +131,10 @@ pub struct Inspection {
     pub sync_names: Option<String>,
     /// Why it is unknown whether a PostgreSQL runs in it.
     pub unknown_server: Option<String>,
-    /// The end of the WAL, if it was requested and PostgreSQL is not running.
+    /// The end of the WAL, if it was requested.
     pub wal_end: Option<decide::WalEnd>,
+    /// The verdict that an agent has stored in it. It is read together with the end of the WAL.
+    pub old_data: Option<decide::OldData>,
 }
 
 /// Why a job or a chore has failed.

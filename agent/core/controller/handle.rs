@@ -24,6 +24,7 @@ impl<R: Rules> Controller<R> {
             Event::Observed(observation, asked) => self.observed(observation, asked),
             Event::SignOfLife => self.view.pg.worked_at = now,
             Event::Inspected(inspection) => self.inspected(inspection),
+            Event::WalRead(reading) => self.wal_read(reading),
             Event::PostmasterStarted(pid) => self.postmaster_started(pid),
             Event::StartedByHand { standby_signal } => self.started_by_hand(standby_signal),
             Event::PostmasterEnded(pid) => self.postmaster_ended(pid),

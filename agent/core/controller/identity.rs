@@ -6,6 +6,12 @@ use crate::exit;
 
 impl<R: Rules> Controller<R> {
     pub(super) fn check_identity(&mut self, is_restored: bool) {
+        // A new agent takes keys for its own only after the verdict about its data.
+        self.judge_data();
+        if self.is_reading_files() && !self.view.facts.identity.has_used_name {
+            return;
+        }
+
         let was_displaced = self.view.facts.identity.is_displaced();
         self.view.learn_identity(is_restored, self.now);
         if self.view.facts.identity.is_displaced() && !was_displaced {

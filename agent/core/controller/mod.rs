@@ -22,6 +22,7 @@ mod identity;
 mod keys;
 mod lease;
 mod observations;
+mod old_data;
 mod postgres;
 mod requests;
 mod role_settings;
@@ -98,6 +99,8 @@ pub struct Controller<R = InForce> {
     logged_status: String,
     /// The standbys that are ready for an early takeover, according to the log.
     logged_group: HashMap<String, takeover::Readiness>,
+    /// The verdict that lies in the data directory.
+    stored_verdict: Option<decide::OldData>,
     /// The watchdog has the short timeout of an early takeover.
     is_watchdog_short: bool,
     /// The last reason in the log why the DCS is not accessible.
@@ -115,6 +118,7 @@ struct Busy {
     has_written_sync: bool,
     observing: bool,
     inspecting: bool,
+    reading_wal: bool,
     asking_peers: bool,
     answers_are_new: bool,
     asking_leader: bool,
@@ -217,12 +221,16 @@ impl<R: Rules> Controller<R> {
         &mut self.rules
     }
 
+    fn is_reading_files(&self) -> bool {
+        self.need.inspection || self.busy.inspecting || self.busy.reading_wal
+    }
+
     /// All observations that the next decision needs have arrived, or take too long.
     fn is_settled(&self) -> bool {
         let waiting_for_dcs = self.busy.snapshot && self.need.snapshot;
         let observing = self.need.observation || (self.busy.observing && self.is_up());
         let waiting_for_postgres = observing && !self.is_late();
-        let waiting_for_files = self.need.inspection || self.busy.inspecting;
+        let waiting_for_files = self.is_reading_files();
         let waiting_for_others = self.busy.writing || self.busy.checking_for_duplicate;
         !waiting_for_dcs && !waiting_for_others && !waiting_for_postgres && !waiting_for_files
     }

@@ -8,11 +8,16 @@ use crate::exit;
 impl<R: Rules> Controller<R> {
     pub(super) fn inspected(&mut self, inspection: Inspection) {
         self.busy.inspecting = false;
-        let data = self.finish_bootstrap(inspection.data);
         let is_found = inspection.wal_end.is_some() && !self.is_up() && self.view.job.is_none();
-        if is_found {
-            (self.view.facts.found_wal, self.view.peers) = (inspection.wal_end, None);
+        if self.view.job.is_none()
+            && let Some(verdict) = inspection.first_verdict(self.is_up())
+        {
+            self.view.facts.data = verdict;
+            self.view.peers = None;
+            self.stored_verdict = inspection.old_data;
         }
+
+        let data = self.finish_bootstrap(inspection.data);
         let pg = &mut self.view.pg;
         (pg.data, pg.standby_signal) = (data, inspection.standby_signal);
         (pg.saved_sync_names, pg.unknown_server) = (inspection.sync_names, inspection.unknown_server);
@@ -50,6 +55,7 @@ impl<R: Rules> Controller<R> {
 
     /// Its recovery may outlast the pause. A primary must then be stopped before it answers, as it has no lease.
     pub(super) fn started_by_hand(&mut self, standby_signal: bool) {
+        self.inspect_as_at_start();
         if self.is_up() && self.view.pg.server.is_none() {
             self.view.pg.role = if standby_signal { Role::Replica } else { Role::Primary };
         }

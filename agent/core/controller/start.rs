@@ -35,6 +35,7 @@ impl<R: Rules> Controller<R> {
     pub fn new(rules: R, config: Arc<Config>, found: Found, now: Moment) -> Controller<R> {
         let postmaster = found.postmaster;
         let stored_promise = found.failsafe_promise.as_ref().map(|promise| promise.at);
+        let stored_verdict = found.inspection.old_data.clone();
         let view = view(&config, found, now);
         let callbacks = callbacks::Reported::at_start(&view);
         Controller {
@@ -65,6 +66,7 @@ impl<R: Rules> Controller<R> {
             is_disconnected: false,
             former_guards: true,
             stored_promise,
+            stored_verdict,
             applied: None,
             is_config_saved: true,
             rejected: None,
@@ -81,6 +83,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
     let is_renamed = found.former_name.is_some_and(|name| name != config.name);
     let known = KnownConfig::at_start(dynamic, DynamicConfig(config.bootstrap.dcs.clone()));
     let settings = Settings::new(config, &known.value.0);
+    let data = inspection.first_verdict(postmaster.is_some()).unwrap_or_default();
     let pg = Pg {
         process: if postmaster.is_some() { Process::Up } else { Process::Down },
         role: role(&inspection, postmaster.is_some()),
@@ -111,7 +114,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         job: None,
         facts: Facts {
             identity: decide::Identity::new(found.sessions, found.listed_at, is_renamed),
-            found_wal: inspection.wal_end,
+            data,
             config: known,
             initialize_created,
             standby_of,

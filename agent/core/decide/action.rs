@@ -253,6 +253,8 @@ pub enum StopMode {
 pub enum Chore {
     /// Sets `synchronous_standby_names`, and reports the WAL position from which on it applies.
     SyncNames(String),
+    /// Sets `synchronous_standby_names` through the file and a signal. Nothing shows when it applies.
+    SyncNamesWithoutSql(String),
     /// Creates, drops and advances physical slots; also drops logical ones.
     Slots {
         create: Vec<String>,

@@ -5,10 +5,10 @@ use std::time::Duration;
 use indexmap::IndexMap;
 use serde_json::Value;
 
-use super::rewind::{Need, needed, needed_while_running};
+use super::rewind::{Need, divergence, needed};
 use super::view::upstream;
 use super::{
-    Chore, Decision, Job, LeaderTimeline, Server, StopMode, Upstream, View, recover, slots, standby, takeover,
+    Chore, Decision, Job, LeaderTimeline, Server, StopMode, Upstream, View, old_data, recover, slots, standby, takeover,
 };
 use crate::clock::Moment;
 use crate::cluster::{Cluster, MemberData, MemberRole};
@@ -90,6 +90,11 @@ fn stop_if_diverged(
     (leader, source): (&Upstream, Option<&Upstream>),
     now: Moment,
 ) -> Option<Decision> {
+    if old_data::has_forked(view) && recover::can_be_repaired(view) {
+        let status = "the data is old, and has WAL of its own: stopping it for a new copy";
+        return Some(Decision::act(status, Job::Stop { mode: StopMode::Fast { checkpoint: false } }));
+    }
+
     let data = &cluster.leader_member()?.data;
     let theirs = data.timeline?;
     let known = recover::known_timeline(view, cluster, leader);
@@ -104,7 +109,8 @@ fn stop_if_diverged(
         let follows_first = recover::does_without_timeline(view) && server.upstream.as_ref() != source;
         return (!follows_first).then(|| recover::ask_leader(view, leader.clone(), now));
     };
-    if known.shared && needed_while_running(server.timeline, server.position(), known) != Need::Yes {
+    // If the stopped server showed nothing to repair, another stop would not either.
+    if known.shared && divergence(view).is_none_or(|found| view.facts.stopped_for == Some(found)) {
         return None;
     }
     let status = "this standby has diverged from the leader's timeline: stopping it for pg_rewind or a new copy";

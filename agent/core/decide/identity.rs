@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{ControlState, Decision, Job, JobKind, Process, Server, StopMode, View, lease, old_data};
+use super::{ControlState, DataVerdict, Decision, Job, JobKind, Process, Server, StopMode, View, lease, old_data};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn};
 use crate::config::SyncMode;
@@ -166,8 +166,14 @@ fn is_own(view: &View, cluster: &Cluster, claim: &Claim, is_restored: bool) -> b
 
 /// A leader that stops publishes its shutdown checkpoint, and the next one replaces that. So none leads in failsafe mode.
 fn has_stopped_last(view: &View, cluster: &Cluster) -> bool {
-    let control = view.pg.control.as_ref().filter(|_| view.facts.found_wal.is_some());
-    control.is_some_and(|it| it.state == ControlState::ShutDown && it.checkpoint == cluster.optime())
+    let is_as_found =
+        matches!(&view.facts.data, DataVerdict::Open(found) if !found.has_own_wal) && view.pg.process == Process::Down;
+    is_as_found
+        && view
+            .pg
+            .control
+            .as_ref()
+            .is_some_and(|it| it.state == ControlState::ShutDown && it.checkpoint == cluster.optime())
 }
 
 /// What a new agent does instead of taking live keys over, while its data may be older than they are. A clone can have the
@@ -177,7 +183,7 @@ fn check_data(view: &View, cluster: &Cluster) -> Option<Decision> {
         return None;
     }
     let as_leader = Some(cluster).filter(|cluster| cluster.leader_name() == Some(&view.me.name));
-    match old_data::behind_own_key(view, cluster).or_else(|| old_data::behind_cluster(view, as_leader?)) {
+    match old_data::against_member_key(view, cluster).or_else(|| old_data::against_leader_key(view, as_leader?)) {
         Some(reason) => Some(Decision::wait(reason)),
         None => old_data::ask_members(view, as_leader?),
     }
@@ -280,7 +286,8 @@ mod tests {
     fn an_entry_in_the_failsafe_key_needs_the_record_or_the_last_shutdown_checkpoint() {
         let (mut view, former) = (replica(), "http://former/patroni".to_owned());
         view.learn_down();
-        (view.settings.failsafe_mode, view.facts.found_wal) = (true, Some(Default::default()));
+        view.settings.failsafe_mode = true;
+        view.facts.data = DataVerdict::Open(Default::default());
         let cluster = keys(&mut view);
         (cluster.leader, cluster.members) = (None, Default::default());
         cluster.failsafe =

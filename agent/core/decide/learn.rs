@@ -138,6 +138,7 @@ impl View {
         pg.wal_stuck_since = stuck.then(|| pg.wal_stuck_since.unwrap_or(pg.observed));
         pg.role = if server.in_recovery { Role::Replica } else { Role::Primary };
         self.facts.adopted = None;
+        self.facts.data.learn_server(pg.server.as_ref(), &server);
         self.facts.was_found_as_primary &= server.in_recovery && !server.is_streaming();
         self.facts.may_be_promoting &= server.in_recovery;
         if !server.in_recovery || server.is_streaming() {
@@ -158,7 +159,7 @@ impl View {
         self.facts.adopted = self.pg.control.take().filter(|_| self.job.is_none());
         (self.pg.process, self.pg.server) = (Process::Up, None);
         (self.pg.silent_since, self.pg.wal_stuck_since) = (None, None);
-        (self.facts.may_be_promoting, self.facts.found_wal) = (false, None);
+        self.facts.may_be_promoting = false;
     }
 
     /// The postmaster has ended; without having been asked to, unless a job is under way that may stop it.
@@ -179,7 +180,10 @@ impl View {
 
     /// A job begins and replaces the current one, if there is one.
     pub fn learn_job_begins(&mut self, job: &Job, now: Moment) {
-        self.facts.found_wal = None;
+        self.facts.data.learn_job_begins(job.kind());
+        if job.kind() == JobKind::Stop {
+            self.facts.stopped_for = super::rewind::divergence(self).or(self.facts.stopped_for);
+        }
         // A start that was aborted because it took too long counts as failed.
         let started = |kind| kind == JobKind::StartPrimary || (kind == JobKind::Restart && self.pg.is_primary());
         let recovers = self.pg.recovering_since.is_some() && self.pg.is_primary() && job.kind() == JobKind::Stop;
@@ -217,6 +221,7 @@ impl View {
 
     pub fn learn_job_succeeded(&mut self, job: &Job, now: Moment) {
         self.job = None;
+        self.facts.data.learn_job_succeeded(job.kind());
         // The stop that has aborted a start does not make up for it.
         self.facts.failure.take_if(|failure| (failure.kind, job.kind()) != (JobKind::StartPrimary, JobKind::Stop));
         let facts = &mut self.facts;
@@ -272,6 +277,7 @@ impl View {
         };
         self.learn_failure(kind, reason, now);
         match job {
+            Job::Stop { .. } => self.facts.stopped_for = None,
             Job::Discard => self.requests.reinitialize = None,
             Job::Bootstrap { .. } | Job::Clone { created: Some(_), .. } => self.facts.initialize_created = None,
             Job::Start(StartAs::Primary) if self.leads() => self.pg.role = Role::Demoted,
@@ -288,7 +294,7 @@ impl View {
 
     /// A chore begins. Until it is done, it is unknown which standbys commits wait for.
     pub fn learn_chore_begins(&mut self, chore: &Chore) {
-        if let Chore::SyncNames(_) = chore {
+        if let Chore::SyncNames(_) | Chore::SyncNamesWithoutSql(_) = chore {
             (self.facts.sync_setting, self.facts.sync_override) = (None, None);
         }
     }

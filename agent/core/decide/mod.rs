@@ -41,7 +41,7 @@ pub use handover::{HOW_TO_FORCE, Handover, Occasion, Preparation, Successor, nee
 pub use identity::{Identity, Responder};
 pub use lease::{Permit, Standing, Term, margin_of as margin};
 pub use loss::{KnownConfig, Loss};
-pub use old_data::WalEnd;
+pub use old_data::{DataVerdict, FoundData, OldData, WalEnd, WalReading};
 pub use publish::{final_status, member, member_needs_write};
 pub use publish::{pending_restart_reason, replication_state, role, state, tags};
 pub use race::{answers_within, may_report_position, why_race_was_lost};

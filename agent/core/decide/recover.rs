@@ -159,11 +159,11 @@ fn handed_over(view: &View, cluster: &Cluster, now: Moment) -> Option<Decision> 
 /// There is no leader: start as a standby, so that the leader race can determine which node is ahead.
 fn alone(view: &View, now: Moment) -> Decision {
     let cluster = view.dcs.cluster.as_ref();
-    let is_old = |cluster: &Cluster| {
-        old_data::behind_cluster(view, cluster).is_some()
-            || cluster.history.as_ref().is_some_and(|key| old_data::ends_within(view, &key.value))
-    };
-    if crashed_primary(view) && !view.facts.crash_recovered && !cluster.is_some_and(is_old) {
+    if let Some(wait) = cluster.and_then(|cluster| old_data::before_start_without_leader(view, cluster, now)) {
+        return wait;
+    }
+    // After crash recovery, old data could no longer catch up.
+    if crashed_primary(view) && !view.facts.crash_recovered && view.facts.data.old().is_none() {
         if let Some(ask) = cluster.and_then(|cluster| old_data::ask_members(view, cluster)) {
             return ask;
         }
@@ -196,11 +196,11 @@ fn as_standby(view: &View, cluster: &Cluster, source: Option<Upstream>, now: Mom
         }
         return ask_leader(view, leader, now);
     };
-    if !timeline.shared {
+    if !timeline.shared || old_data::has_forked(view) {
         return diverged(view, cluster, timeline, leader, now);
     }
     let need = match needed(control, timeline) {
-        Need::Unknown if old_data::ends_within(view, &timeline.history) => Need::No,
+        Need::Unknown if old_data::only_lacks_the_rest(view, &timeline.history) => Need::No,
         need => need,
     };
     if control.backup_label {
@@ -286,7 +286,7 @@ fn diverged(view: &View, cluster: &Cluster, timeline: &LeaderTimeline, leader: U
     // PostgreSQL would have to be started first, but waits for WAL that no longer exists.
     let unfinished = view.pg.control.as_ref().is_some_and(|control| control.backup_label);
     let given_up = view.facts.rewind_failed && may_replace(&view.settings, true);
-    let possible = timeline.can_be_source && timeline.shared && !given_up && !unfinished;
+    let possible = timeline.can_be_source && timeline.shared && !given_up && !unfinished && !old_data::has_forked(view);
     let rewind = may_rewind(view) && possible;
     if rewind {
         let unready = cluster.leader_member().is_some_and(|m| m.data.checkpoint_after_promote == Some(false));
@@ -303,6 +303,7 @@ fn diverged(view: &View, cluster: &Cluster, timeline: &LeaderTimeline, leader: U
             _ if !timeline.shared => {
                 "the leader has a different timeline with the same number, which pg_rewind cannot detect"
             }
+            _ if old_data::has_forked(view) => "the data was old when it ran as a primary, which pg_rewind cannot undo",
             _ if unfinished => "the data needs WAL of a former leader to be consistent",
             (true, _) => "pg_rewind has failed",
             (false, false) => "pg_rewind fails because of the Unix socket in the leader's data directory",

@@ -37,6 +37,22 @@ pub fn needed_while_running(timeline: u32, position: Lsn, leader: &LeaderTimelin
     diverged(timeline, position, false, leader)
 }
 
+/// A running standby has replayed WAL that a leader does not have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Divergence {
+    /// The transaction that created the leader's key, and its timeline.
+    leader: (i64, u32),
+    replayed: Lsn,
+}
+
+/// Received WAL does not count. It can end with an incomplete record, at whose start the leader's timeline begins.
+pub(super) fn divergence(view: &View) -> Option<Divergence> {
+    let server = view.pg.server.as_ref().filter(|server| server.in_recovery)?;
+    let leader = view.facts.leader_timeline.as_ref()?;
+    let need = needed_while_running(server.timeline, server.replayed, leader);
+    (need == Need::Yes).then_some(Divergence { leader: (leader.created, leader.timeline), replayed: server.replayed })
+}
+
 /// Whether the next pg_rewind or copy would have another source than `from`. Nothing is known about a remote cluster.
 pub fn is_source_replaced(view: &View, from: &Upstream) -> bool {
     let Some(cluster) = &view.dcs.cluster else { return false };

@@ -245,6 +245,9 @@ pub(super) fn watch(postmaster: Postmaster, data_dir: &Path, events: Sender<Even
 /// Runs a chore. Some return a WAL position.
 pub(super) async fn chore(config: &Config, settings: &Settings, chore: &Chore, pid: i32) -> Result<Option<Lsn>, Error> {
     match chore {
+        Chore::SyncNamesWithoutSql(names) => {
+            chores::set_sync_names_without_sql(config, settings, names, pid).await.map(|()| None)
+        }
         Chore::SyncNames(names) => chores::set_sync_names(config, settings, names, pid).await,
         Chore::Slots { create, drop, advance } => {
             slots::physical(config, settings, create, drop, advance).await.map(|()| None)

@@ -13,6 +13,7 @@ mod inquire;
 mod jobs;
 mod key_reader;
 mod node;
+mod old_data;
 mod perform;
 mod platform;
 mod preparation;

@@ -69,6 +69,10 @@ impl Agent {
             Effect::ApplySettings { json, postmaster, force } => self.apply_settings(json, postmaster, force),
             Effect::CheckPendingRestart => self.check_pending_restart(|| ()),
             Effect::RemoveBootstrapMarker => self.remove_bootstrap_marker(),
+            Effect::ReadWal(positions) => self.read_wal(positions),
+            Effect::StoreVerdict(verdict) => {
+                super::old_data::store(&self.controller.config().data_dir, verdict.as_ref())
+            }
             Effect::RemoveOldData => self.remove_old_data(),
             Effect::RemovePromise(given) => {
                 self.promise_flushed = Default::default();

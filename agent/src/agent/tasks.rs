@@ -100,6 +100,11 @@ impl Agent {
         });
     }
 
+    pub(super) fn read_wal(&self, positions: Vec<crate::cluster::Lsn>) {
+        let config = self.controller.config().clone();
+        self.report(async move { Event::WalRead(last_commit::look_for(&config.data_dir, positions).await) });
+    }
+
     pub(super) fn inspect(&self, finds_last_commit: bool, finds_wal_end: bool) {
         let config = self.controller.config().clone();
         self.report(async move {
@@ -203,7 +208,7 @@ pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bo
     let sync_names = crate::postgres::chores::saved_sync_names(config);
     let presence = presence::of(&config.data_dir);
     let wal_end = match (&presence, &data) {
-        (Presence::Absent, DataDir::Present { .. }) if finds_wal_end => {
+        (Presence::Absent | Presence::Running(_), DataDir::Present { .. }) if finds_wal_end => {
             last_commit::wal_end(&config.data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok()
         }
         _ => None,
@@ -219,5 +224,6 @@ pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bo
         sync_names,
         unknown_server,
         wal_end,
+        old_data: if finds_wal_end { super::old_data::stored(&config.data_dir) } else { None },
     }
 }

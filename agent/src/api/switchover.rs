@@ -86,7 +86,13 @@ async fn possible(handover: &Handover, view: &View, cluster: &Cluster, shared: &
     let access = shared.peers.borrow().clone();
     let list = members.into_iter().map(|(name, url)| (peers::LIMIT, name, url)).collect();
     let answers = peers::ask(&access, list).await.answers;
-    let able = answers.values().flatten().any(|peer| peer.may_lead && (peer.position.is_some() || peer.is_primary));
+
+    // A standby with old data withholds its position, but an operator can choose it if nobody leads.
+    let is_forced = !handover.switchover && handover.candidate.is_some() && cluster.leader.is_none();
+    let runs = |peer: &crate::decide::Peer| {
+        peer.position.is_some() || peer.is_primary || (is_forced && peer.timeline.is_some())
+    };
+    let able = answers.values().flatten().any(|peer| peer.may_lead && runs(peer));
     if able { Ok(()) } else { Err(Answer::text(412, &insist)) }
 }
 

@@ -77,6 +77,22 @@ pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, p
     position.parse().map(Some).map_err(|_| Error::Other(format!("`{position}` is not a WAL position")))
 }
 
+/// For a server that the agent cannot query.
+pub async fn set_sync_names_without_sql(
+    config: &Config,
+    settings: &Settings,
+    names: &str,
+    pid: i32,
+) -> Result<(), Error> {
+    if write_sync_names(config, settings, names).await? {
+        tracing::warn!(
+            "commits wait for a lost standby, and PostgreSQL cannot be queried: setting synchronous_standby_names = '{names}'"
+        );
+    }
+    postmaster::signal(pid, Signal::SIGHUP);
+    Ok(())
+}
+
 async fn write_sync_names(config: &Config, settings: &Settings, names: &str) -> Result<bool, Error> {
     let _files = lock_files(config).await;
     let (standby, at_least) = (standby(config), at_least(config).await);

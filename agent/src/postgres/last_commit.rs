@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use super::branch::{HEADER, LONG_HEADER, PAGE, RECORD, segment_size};
 use super::{Error, off_the_loop};
 use crate::cluster::Lsn;
-use crate::decide::WalEnd;
+use crate::decide::{WalEnd, WalReading};
 
 /// Resource managers, and the kinds of their records.
 const XLOG: u8 = 0;
@@ -44,10 +44,54 @@ fn scan(wal: &Path, checkpoint: Lsn) -> io::Result<Lsn> {
     Ok(Lsn(last))
 }
 
-/// The end of the WAL of a stopped server. A torn record counts in full, since a part of it may have been flushed and sent.
+/// The end of the WAL. A torn record counts in full, since a part of it may have been flushed and sent.
 pub async fn wal_end(data_dir: &Path) -> Result<WalEnd, Error> {
     let wal = data_dir.join("pg_wal");
     off_the_loop(move || find_end(&wal).map_err(|error| Error::Other(format!("cannot read the WAL: {error}")))).await
+}
+
+/// Looks for positions that were once the end of this node's flushed WAL.
+pub async fn look_for(data_dir: &Path, positions: Vec<Lsn>) -> WalReading {
+    let end = wal_end(data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok();
+
+    let wal = data_dir.join("pg_wal");
+    let mut passed = positions.clone();
+    passed.retain(|position| end.is_some_and(|end| *position < end.position));
+    let overwritten = off_the_loop(move || {
+        passed.retain(|position| is_overwritten(&wal, position.0).unwrap_or(false));
+        Ok(passed)
+    });
+    WalReading { positions, end, overwritten: overwritten.await.unwrap_or_default() }
+}
+
+/// Whether this WAL cannot have been flushed up to exactly `position`. A flush ends after a record or a page, and never
+/// in the unused rest of a file. False if the file is gone.
+fn is_overwritten(wal: &Path, position: u64) -> io::Result<bool> {
+    let mut reader = Reader::open(wal, Lsn(0))?;
+    let offset = position % reader.segment_size;
+    let start = position - offset;
+    let Some(path) = reader.segments.get(&(position / reader.segment_size)) else { return Ok(false) };
+    let file = File::open(path)?;
+    if offset == 0 || continuation(&file, start, 0).is_none() {
+        return Ok(false);
+    }
+
+    let page = (offset - 1) / PAGE * PAGE;
+    let Some(rest) = continuation(&file, start, page) else { return Ok(true) };
+    reader.position = start + page;
+    reader.skip_page_header();
+    if position.is_multiple_of(PAGE) || position == reader.position {
+        return Ok(false);
+    }
+
+    reader.skip(rest);
+    let mut end = reader.position.next_multiple_of(8);
+    while end < position
+        && let Some(record) = reader.record()?
+    {
+        end = record.end.next_multiple_of(8);
+    }
+    Ok(end != position)
 }
 
 /// Reads only the last pages, however much there is to replay.
@@ -249,6 +293,21 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             self.write(dir.path(), 1);
             scan(dir.path(), Lsn(checkpoint))
+        }
+    }
+
+    #[test]
+    fn a_position_is_overwritten_unless_a_flush_could_have_ended_there() {
+        let mut wal = Wal::after_a_checkpoint(0);
+        let ends = [34, 20_000, 59].map(|length| wal.add(COMMIT, length).0.next_multiple_of(8));
+        let dir = tempfile::tempdir().unwrap();
+        wal.write(dir.path(), 1);
+
+        for position in ends.into_iter().chain([PAGE, SIZE, 3 * SIZE + 96]) {
+            assert!(!is_overwritten(dir.path(), position).unwrap(), "{position}");
+        }
+        for position in ends.map(|end| end + 8).into_iter().chain([PAGE + 96, 10 * PAGE]) {
+            assert!(is_overwritten(dir.path(), position).unwrap(), "{position}");
         }
     }
 

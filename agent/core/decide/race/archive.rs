@@ -1,6 +1,6 @@
 //! Whether the winner of a race needs the WAL archive for its promotion.
 
-use super::super::{View, failover};
+use super::super::{DataVerdict, View, failover};
 use super::is_overtaken;
 use crate::cluster::PgState;
 use crate::config::SyncMode;
@@ -13,9 +13,11 @@ const CHECKPOINT_RECORD: u64 = 200;
 pub(in super::super) fn has_all_commits(view: &View) -> bool {
     let (Some(cluster), Some(server)) = (&view.dcs.cluster, &view.pg.server) else { return false };
     let (sync, name) = (cluster.sync(), &view.me.name);
-    // A key that names this node as the leader may be from a manual failover to it.
+    // A key that names this node as the leader may be from a manual failover to it. And a standby that has not streamed
+    // since its agent started may have been restored, with the last commits only in the archive.
     let is_synchronous = view.settings.sync_mode != SyncMode::Off
         && sync.is_active()
+        && matches!(view.facts.data, DataVerdict::Trusted)
         && !sync.is_leader(name)
         && !failover::is_forced(cluster, name);
     // A leader that hands over publishes where its last record begins.

@@ -62,7 +62,10 @@ pub(super) fn count(
     if named && failover::is_forced(cluster, &view.me.name) {
         return Verdict::Lead("this node is the requested candidate".into());
     }
-    if let Some(reason) = old_data::in_a_race(view, cluster, server, &all) {
+    let doubt = old_data::against_election(view, cluster)
+        .or_else(|| old_data::member_with_more(view, answers))
+        .or_else(|| old_data::awaited_member(view, cluster, &all, now));
+    if let Some(reason) = doubt {
         return Verdict::Defer(reason);
     }
     // A leader in failsafe mode needs the promise of every member in its key, so one answer rules it out. Silence does not.

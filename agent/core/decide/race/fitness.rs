@@ -41,7 +41,7 @@ pub(in super::super) fn unfit(view: &View, cluster: &Cluster, server: &Server, n
     // The timelines of a standby cluster are created in the remote cluster.
     let check_timeline = view.settings.check_timeline && view.settings.standby_cluster.is_none();
     let forced = failover::is_forced(cluster, &view.me.name);
-    if let Some(reason) = old_data::in_a_race(view, cluster, server, &[]).filter(|_| !forced) {
+    if let Some(reason) = old_data::against_election(view, cluster).filter(|_| !forced) {
         return Some(if server.known_position().is_some() { reason } else { "it is still replaying its WAL".into() });
     }
     if !forced && identity::lacks_claimed_wal(view, server) {

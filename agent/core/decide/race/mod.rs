@@ -27,6 +27,11 @@ const ANSWERS_VALID: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 pub(super) fn without_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Decision {
+    if !server.in_recovery
+        && let Some(decision) = old_data::before_free_lease(view, cluster)
+    {
+        return decision;
+    }
     if let Some(reason) = unfit(view, cluster, server, now) {
         if !server.in_recovery {
             let status = format!("no leader, but this primary may not acquire the lease ({reason}): demoting");
@@ -52,7 +57,8 @@ pub(super) fn without_leader(view: &View, cluster: &Cluster, server: &Server, no
     }
     // The other members cannot lead, but may show that this node has old data or another node's name.
     let rivals = peers.clone();
-    if view.facts.was_found_as_primary || (view.settings.failsafe_mode && view.facts.identity.has_unanswered_claim) {
+    let may_be_old = view.facts.was_found_as_primary || old_data::is_ahead_of_the_keys(view, cluster);
+    if may_be_old || (view.settings.failsafe_mode && view.facts.identity.has_unanswered_claim) {
         peers.extend(other_members(view, cluster).into_iter().filter(|member| !rivals.contains(member)));
     }
     let none = Peers::default();
@@ -160,8 +166,9 @@ pub fn may_report_position(view: &View, now: Moment) -> bool {
     let by_votes = |sync: Sync| sync.quorum > 0 || matches!(view.settings.sync_mode, SyncMode::Quorum { .. });
     let votes = view.dcs.cluster.as_ref().is_some_and(|c| c.leader.is_none() && by_votes(c.sync()));
     let is_unsafe = fitness::streams_after_pause(view, server, now) || super::identity::lacks_claimed_wal(view, server);
-    let is_old = || view.dcs.cluster.as_ref().is_some_and(|it| old_data::in_a_race(view, it, server, &[]).is_some());
-    server.known_position().is_some() && !(votes && (is_unsafe || is_old()))
+    let is_old = || view.dcs.cluster.as_ref().is_some_and(|it| old_data::against_election(view, it).is_some());
+    let is_misleading = server.in_recovery && old_data::has_forked(view);
+    server.known_position().is_some() && !is_misleading && !(votes && (is_unsafe || is_old()))
 }
 
 /// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has

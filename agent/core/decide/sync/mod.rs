@@ -14,6 +14,7 @@ mod safety;
 mod senders;
 mod setting;
 mod strict;
+mod unobserved;
 
 use std::time::Duration;
 
@@ -55,6 +56,9 @@ pub(super) fn next_step(view: &View, cluster: &Cluster, server: &Server) -> Step
     let is_bypassed = view.facts.has_foreign_confirmations && !sync.standbys.is_empty();
     if (is_bypassed || !quorum::is_covered(&sync, &server.sync_names)) && view.settings.sync_mode != SyncMode::Off {
         return Step::act(reset(view, cluster));
+    }
+    if let Some(step) = unobserved::remove_lost_standbys(view, cluster, server) {
+        return step;
     }
     // Standbys stop streaming from a primary that hangs, and that is when they must be able to take over.
     if view.pg.silent_since.is_some() {

@@ -3,9 +3,10 @@
 use indexmap::IndexMap;
 
 use super::super::failsafe::FailsafePromise;
+use super::super::rewind::Divergence;
 use super::super::sync::{Clash, SyncOverride};
 use super::super::takeover::{Promise, Succession, Versions};
-use super::super::{FailedWrites, Identity, KnownConfig, Loss, Preparation, StopMode, WalEnd};
+use super::super::{DataVerdict, FailedWrites, Identity, KnownConfig, Loss, Preparation, StopMode};
 use super::{Control, JobKind, Upstream};
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
@@ -26,8 +27,8 @@ pub struct Facts {
     pub member_with_data: Option<String>,
     /// When a write last failed that had failed several times in a row.
     pub write_rejected: Option<Moment>,
-    /// The WAL with which this agent found a stopped PostgreSQL, until something runs in the data directory.
-    pub found_wal: Option<WalEnd>,
+    /// Whether the data directory lacks commits.
+    pub data: DataVerdict,
     /// This agent found a stopped primary and started it as a standby, which has followed no leader since.
     pub was_found_as_primary: bool,
     /// When the leader's key, state, role or timeline last changed.
@@ -49,6 +50,8 @@ pub struct Facts {
     pub leader_asked: Option<Moment>,
     /// How often in a row the leader did not answer this.
     pub leader_unanswered: u32,
+    /// The comparison for which this standby was last stopped as diverged.
+    pub stopped_for: Option<Divergence>,
     /// pg_rewind has failed for the leader's timeline in `leader_timeline`.
     pub rewind_failed: bool,
     /// The leader's timeline for which pg_rewind was successful.

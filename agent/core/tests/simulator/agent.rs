@@ -141,18 +141,33 @@ impl World {
         let data = &self.nodes[node].data;
         let control = data.control(&self.wal).filter(|_| !data.is_damaged).map(|control| (control, true));
         let wal_end = WalEnd { timeline: self.wal.timeline(data.tip), position: self.wal.end(data.tip) };
-        let is_readable =
-            self.nodes[node].server.is_none() && matches!(data.as_data_dir(), decide::DataDir::Present { .. });
-        let ignores_wal =
-            matches!(self.plan.mutation, Some(Mutation::DoubtsItsNameAfterARestart | Mutation::TrustsItsAddress));
+        let is_readable = matches!(data.as_data_dir(), decide::DataDir::Present { .. });
+        let ignores_wal = match self.plan.mutation {
+            Some(Mutation::DoubtsItsNameAfterARestart | Mutation::TrustsItsAddress) => true,
+            Some(Mutation::TrustsARunningServer) => self.nodes[node].server.is_some(),
+            _ => false,
+        };
         Inspection {
             wal_end: (finds_wal_end && is_readable && !ignores_wal).then_some(wal_end),
+            old_data: if finds_wal_end { data.verdict.clone() } else { None },
             unknown_server: None,
             data: data.as_data_dir(),
             control,
             standby_signal: data.standby_signal,
             sync_names: Some(data.sync_names.clone()),
         }
+    }
+
+    /// Looks for positions in the WAL (agent: `last_commit::look_for`).
+    pub fn read_wal(&self, node: usize, positions: Vec<labrun_agent_core::cluster::Lsn>) -> decide::WalReading {
+        let tip = self.nodes[node].data.tip;
+        let end = WalEnd { timeline: self.wal.timeline(tip), position: self.wal.end(tip) };
+        let mut overwritten = positions.clone();
+        overwritten.retain(|at| *at < end.position && self.wal.end(self.wal.at(tip, *at)) != *at);
+        if self.plan.mutation == Some(Mutation::JudgesByTheEndOfWal) {
+            overwritten.clear();
+        }
+        decide::WalReading { positions, end: Some(end), overwritten }
     }
 
     /// SIGKILL. The supervisor restarts the agent after `restart_after` milliseconds.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use labrun_agent_core::cluster::Lsn;
-use labrun_agent_core::decide::{Control, ControlState, DataDir, Phase};
+use labrun_agent_core::decide::{Control, ControlState, DataDir, OldData, Phase};
 
 use crate::wal::{Wal, WalPoint};
 
@@ -51,6 +51,8 @@ pub struct Data {
     pub is_damaged: bool,
     /// An older state of a leader's disk that has not reached a new timeline since.
     pub is_restored: bool,
+    /// The agent's verdict that it is old.
+    pub verdict: Option<OldData>,
 }
 
 impl Data {
@@ -73,6 +75,7 @@ impl Data {
             torn: false,
             is_damaged: false,
             is_restored: false,
+            verdict: None,
         }
     }
 
@@ -89,6 +92,13 @@ impl Data {
             newest_timeline: 1,
             ..Data::empty(wal)
         }
+    }
+
+    /// Becomes a snapshot of a primary whose WAL ended there.
+    pub fn revert_to(&mut self, tip: WalPoint) {
+        self.tip = tip;
+        self.state = ControlState::Unclean;
+        self.is_restored = true;
     }
 
     /// The state that the agent finds.

@@ -116,6 +116,7 @@ pub enum Event {
     },
     /// The observation has no answer yet, but PostgreSQL writes WAL.
     SignOfLife,
+    WalRead(Vec<labrun_agent_core::cluster::Lsn>),
     Inspected {
         finds_last_commit: bool,
         finds_wal_end: bool,

@@ -341,7 +341,10 @@ impl World {
         self.watch_obstacles();
         self.watch_progress();
         for node in 0..self.nodes.len() {
-            if self.nodes[node].is_writable() && self.belongs_to_cluster(node) {
+            if self.nodes[node].is_writable() && self.belongs_to_cluster(node) && !self.is_unattended(node) {
+                if self.nodes[node].data.is_restored {
+                    self.check_new_primary(node);
+                }
                 let size = if self.random.one_in(50) { 1 << 21 } else { self.random.between(4, 40) * 8 };
                 self.insert(node, size);
             }

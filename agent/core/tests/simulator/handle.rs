@@ -36,6 +36,7 @@ impl World {
                 self.end_observation(node, asked, silence);
             }
             Event::SignOfLife => self.inform(node, controller::Event::SignOfLife),
+            Event::WalRead(positions) => self.inform(node, controller::Event::WalRead(self.read_wal(node, positions))),
             Event::Inspected { finds_last_commit, finds_wal_end } => {
                 let mut inspection = self.inspect(node, finds_wal_end);
                 if let Some((control, _)) = inspection.control.as_mut().filter(|_| finds_last_commit) {

@@ -65,6 +65,7 @@ impl World {
                 && !self.has_failsafe_lease(*node)
                 && !self.has_forgotten_lease(*node)
                 && !at.in_pause_mode
+                && !self.is_unattended(*node)
                 && at.is_guarded(self.now)
         })?;
         Some(format!("{} accepts writes while {} holds the lease", self.names[rogue], leader.unwrap_or("nobody")))

@@ -111,6 +111,7 @@ impl World {
     }
 
     pub fn promote(&mut self, node: usize) {
+        self.restore_from_archive(node);
         let tip = self.nodes[node].data.tip;
         let Some(target) = self.server_target(node) else { return };
         // A promotion that a former agent has requested may already be running.
@@ -153,7 +154,10 @@ impl World {
 
     /// A node that begins to accept writes must have all acknowledged commits. (During a bootstrap, clients cannot
     /// write yet.)
-    fn check_new_primary(&mut self, node: usize) {
+    pub fn check_new_primary(&mut self, node: usize) {
+        if self.is_unattended(node) {
+            return;
+        }
         let newest = self.ledger.newest();
         if self.ledger.durable && self.belongs_to_cluster(node) && !self.nodes[node].data.holds(&self.wal, newest) {
             let end = self.wal.end(newest);
@@ -206,6 +210,10 @@ impl World {
                 (data.state, data.min_recovery) = (ControlState::ShutDownInRecovery, server.replayed);
             }
             return self.end_server(node);
+        }
+        // With an archive, a shutdown begins a new WAL file. That makes old data look new.
+        if data.is_restored {
+            server.inserted = self.wal.append(server.inserted, 1 << 24);
         }
         let record = self.wal.append(server.inserted, RECORD);
         (server.inserted, server.shutdown) = (record, Some(record));

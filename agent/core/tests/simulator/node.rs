@@ -20,6 +20,8 @@ pub struct Node {
     pub server: Option<Server>,
     /// How often PostgreSQL was started.
     pub epochs: u64,
+    /// The run of PostgreSQL that no agent has started.
+    pub epoch_by_hand: Option<u64>,
     pub agent: Option<Agent>,
     pub guards: Vec<Guard>,
     /// The dynamic configuration that the agent has stored last (`patroni.dynamic.json`).
@@ -87,6 +89,7 @@ impl Node {
             aside: Vec::new(),
             server: None,
             epochs: 0,
+            epoch_by_hand: None,
             agent: None,
             guards: Vec::new(),
             dynamic: None,

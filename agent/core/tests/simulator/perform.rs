@@ -81,6 +81,8 @@ impl World {
                     self.changed = true;
                 }
             }
+            Effect::ReadWal(positions) => self.after(0, target, Event::WalRead(positions)),
+            Effect::StoreVerdict(verdict) => self.nodes[node].data.verdict = verdict,
             Effect::RemoveOldData => {
                 self.nodes[node].aside.clear();
                 self.changed = true;
@@ -167,7 +169,8 @@ impl World {
     pub fn chore_step(&mut self, node: usize, chore: Chore, epoch: u64) {
         let target = self.agent_target(node);
         let answers = self.server(node).is_some_and(|server| server.epoch == epoch && server.answers());
-        if !answers || !self.connects_for_chore(node) {
+        let needs_sql = !matches!(chore, Chore::SyncNamesWithoutSql(_));
+        if !answers || (needs_sql && !self.connects_for_chore(node)) {
             return self.after(1, target, Event::ChoreEnded { chore, epoch: 0 });
         }
         // A PostgreSQL that hangs does not accept the connection.
@@ -176,7 +179,7 @@ impl World {
         }
         let mut delay = self.random.delay(5, 30);
         match &chore {
-            Chore::SyncNames(names) => {
+            Chore::SyncNames(names) | Chore::SyncNamesWithoutSql(names) => {
                 let (shown, idle) = self.set_names(node, names);
                 delay = shown + idle;
             }

@@ -1,7 +1,6 @@
 //! Upheavals: faults that change what a node is or has, or that hit all nodes. Every random focus has them in some seeds.
 
 use labrun_agent_core::cluster::Lsn;
-use labrun_agent_core::decide::ControlState;
 
 use crate::event::{Event, Target};
 use crate::faults::{Fault, Repair};
@@ -108,23 +107,52 @@ impl World {
     }
 
     /// Only to a state that the status key shows to be old: what nothing shows is a limit in the manual.
+    pub fn can_restore(&self, leader: usize) -> bool {
+        let is_shown = self.wal.end(self.nodes[leader].data.checkpoint) < self.zookeeper.keys.optime();
+        self.is_level() && is_shown && self.server(leader).is_some_and(|server| server.checkpointed)
+    }
+
     fn restore(&mut self, leader: usize) {
-        let (data, published) = (&self.nodes[leader].data, self.zookeeper.keys.optime());
-        let (tip, checkpoint) = (data.tip, self.wal.end(data.checkpoint));
-        if !self.is_level() || checkpoint >= published || self.server(leader).is_none_or(|it| !it.checkpointed) {
+        if !self.can_restore(leader) {
             return;
         }
         let hits_all = self.random.one_in(2);
         (0..self.members()).filter(|node| hits_all || *node == leader).for_each(|node| self.reboot(node));
-        let tip = self.wal.at(tip, Lsn(self.random.between(checkpoint.0, published.0 - 1)));
+        self.give_older_disk(leader);
+    }
+
+    pub fn give_older_disk(&mut self, leader: usize) {
         let data = &mut self.nodes[leader].data;
-        (data.tip, data.state, data.is_restored) = (tip, ControlState::Unclean, true);
+        let end = self.random.between(self.wal.end(data.checkpoint).0, self.zookeeper.keys.optime().0 - 1);
+        data.revert_to(self.wal.at(data.tip, Lsn(end)));
         self.log_node(leader, || "its disk is restored".into());
+    }
+
+    /// Old data that runs without its agent's consent. No agent can prevent that, and no health check sends clients there.
+    pub fn is_unattended(&self, node: usize) -> bool {
+        let at = &self.nodes[node];
+        at.data.is_restored
+            && at.epoch_by_hand == Some(at.epochs)
+            && !at.agent.as_ref().is_some_and(|agent| agent.view().leads())
+    }
+
+    /// A promotion first replays what the archive has.
+    pub fn restore_from_archive(&mut self, node: usize) {
+        let data = &mut self.nodes[node].data;
+        if let Some(archived) = self.archived
+            && !self.is_archive_lost
+            && self.wal.contains(archived, data.tip)
+        {
+            data.tip = archived;
+        }
     }
 
     /// Whether its promotion waits for a lost archive (agent: `postgres::promote`).
     pub fn waits_for_archive(&self, node: usize) -> bool {
         let has_all_commits = self.nodes[node].agent.as_ref().is_some_and(|it| it.view().facts.has_all_commits);
+        if self.plan.mutation == Some(Mutation::HidesArchiveErrors) {
+            return false;
+        }
         self.is_archive_lost && (!has_all_commits || self.plan.mutation == Some(Mutation::WaitsForTheArchive))
     }
 }

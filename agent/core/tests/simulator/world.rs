@@ -32,6 +32,8 @@ pub struct World {
     pub zookeeper: ZooKeeper,
     pub zookeeper_frozen: bool,
     pub is_archive_lost: bool,
+    /// The end of the WAL in the archive, if a scenario relies on it.
+    pub archived: Option<crate::wal::WalPoint>,
     /// No supervisor starts an agent that has ended before this time.
     pub down_until: u64,
     pub trial: Option<crate::progress::Trial>,
@@ -96,6 +98,7 @@ impl World {
             zookeeper: if plan.etcd { ZooKeeper::etcd() } else { ZooKeeper::new(plan.tick) },
             zookeeper_frozen: false,
             is_archive_lost: false,
+            archived: None,
             down_until: 0,
             trial: None,
             backup: None,

@@ -321,6 +321,12 @@ pub enum Mutation {
     DropsStandbysInAHang,
     /// A synchronous standby waits for a lost archive.
     WaitsForTheArchive,
+    /// An error of the archive counts as the end of the WAL on every standby.
+    HidesArchiveErrors,
+    /// Data is judged only if PostgreSQL is not running.
+    TrustsARunningServer,
+    /// WAL that ends after a position counts as containing it.
+    JudgesByTheEndOfWal,
 }
 
 /// The value of LABRUN_SIM_MUTATION.

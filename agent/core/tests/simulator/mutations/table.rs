@@ -3,7 +3,8 @@
 use super::Mutation;
 use crate::focus::Focus;
 use crate::scenarios::{
-    absences, data, elections, identities, others, requests, restarts, restores, standby, stragglers, takeovers,
+    absences, data, elections, identities, old_data, others, requests, restarts, restores, standby, stragglers,
+    takeovers,
 };
 
 impl Mutation {
@@ -23,6 +24,9 @@ impl Mutation {
     pub fn focus(self) -> Focus {
         match self {
             Mutation::NeedsOneVoteLess | Mutation::VotesByAnOldLook => Focus::Votes,
+            Mutation::HidesArchiveErrors => Focus::Scenario(&old_data::ONLY_THE_ARCHIVE_HAS_IT),
+            Mutation::TrustsARunningServer => Focus::Scenario(&old_data::OLD_PRIMARY_RUNS),
+            Mutation::JudgesByTheEndOfWal => Focus::Scenario(&old_data::OLD_DATA_LOOKS_NEW),
             Mutation::VotesUnread => Focus::Scenario(&elections::VOTER_REPLAYS),
             Mutation::TakesASessionForALease => Focus::Scenario(&elections::SESSION_WITHOUT_KEY),
             Mutation::BreaksItsWord | Mutation::ForgetsItsWord | Mutation::TakesSilenceForConsent => Focus::Failsafe,
@@ -309,5 +313,8 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (DoubtsItsNameAfterARestart, "writes do not resume", 12),
         (DropsStandbysInAHang, "writes do not resume", 21),
         (WaitsForTheArchive, "writes do not resume", 32),
+        (TrustsARunningServer, "becomes a primary without the commit", 0),
+        (JudgesByTheEndOfWal, "becomes a primary without the commit", 0),
+        (HidesArchiveErrors, "becomes a primary without the commit", 0),
     ]
 };

@@ -61,6 +61,7 @@ impl Mutation {
             }
             Mutation::LeadsWithOldData if cluster.leader.is_none() && cluster.sync().is_leader(&me) => {
                 cluster.status.iter_mut().for_each(|status| status.value.optime = Lsn(0));
+                seen.facts.data = decide::DataVerdict::Trusted;
             }
             Mutation::DoubtsItsNameAfterARestart if cluster.leader.is_none() && cluster.sync().is_active() => {
                 let answers = seen.peers.iter_mut().flat_map(|peers| &mut peers.answers);

@@ -6,6 +6,7 @@ pub mod absences;
 pub mod data;
 pub mod elections;
 pub mod identities;
+pub mod old_data;
 pub mod others;
 pub mod requests;
 pub mod restarts;
@@ -53,6 +54,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         identities::ALL,
         standby::ALL,
         takeovers::ALL,
+        old_data::ALL,
     ]
     .into_iter()
     .flatten()

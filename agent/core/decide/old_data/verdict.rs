@@ -1,0 +1,234 @@
+//! Whether a data directory lacks commits, and the events that change this verdict.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::evidence::{self, Evidence};
+use crate::cluster::{Cluster, Lsn};
+use crate::decide::{ControlState, JobKind, Server, View};
+
+/// Where the WAL of a data directory ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct WalEnd {
+    pub timeline: u32,
+    pub position: Lsn,
+}
+
+/// What the WAL on the disk says about some positions. It is read after they were published, so that a running primary
+/// cannot seem to be behind its own standbys.
+#[derive(Debug, Clone, Default)]
+pub struct WalReading {
+    pub positions: Vec<Lsn>,
+    /// `None` if the WAL cannot be read.
+    pub end: Option<WalEnd>,
+    /// Those of the positions at which no record ends, although the WAL goes on. It has other records than it had then.
+    pub overwritten: Vec<Lsn>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub enum DataVerdict {
+    /// The agent has made this data, or has seen it lead or catch up with a leader.
+    #[default]
+    Trusted,
+    /// The agent has found this data, and nothing has shown it to be old so far.
+    Open(FoundData),
+    /// It lacks WAL that this node once had. No start or stop changes that.
+    Old(OldData),
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct FoundData {
+    pub end: WalEnd,
+    /// It ran as a primary, or would have started as one.
+    pub was_primary: bool,
+    /// PostgreSQL has run as a primary on it, or in crash recovery, since it was put there.
+    pub has_own_wal: bool,
+    /// The last reading of its WAL.
+    pub reading: WalReading,
+}
+
+/// This is stored in the data directory for the next agent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldData {
+    pub timeline: u32,
+    /// Where its WAL ends; `None` if it has other WAL in place of the missing one.
+    pub end: Option<Lsn>,
+    /// The position that it lacks, and who has that.
+    pub missing: Lsn,
+    pub source: String,
+    /// It has forked within its timeline. It can never catch up, and pg_rewind does not detect that.
+    pub has_own_wal: bool,
+}
+
+impl fmt::Display for OldData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let OldData { missing, source, .. } = self;
+        match self.end {
+            Some(end) => write!(f, "the data is old: its WAL ends at {end}, but {source} has {missing}"),
+            None => write!(f, "the data is old: {source} has {missing}, and its WAL has other records there"),
+        }
+    }
+}
+
+impl DataVerdict {
+    /// For data that the agent has not made. `stored` is the verdict that lies in its directory.
+    pub fn at_first_sight(
+        end: Option<WalEnd>,
+        was_primary: bool,
+        is_running: bool,
+        stored: Option<OldData>,
+    ) -> DataVerdict {
+        let end = end.unwrap_or_default();
+        let has_own_wal = was_primary && is_running;
+        match stored {
+            // An operator who promotes old data means it to lead.
+            Some(old) if !was_primary || end.timeline <= old.timeline => {
+                DataVerdict::Old(OldData { has_own_wal: has_own_wal || old.has_own_wal, ..old })
+            }
+            _ => DataVerdict::Open(FoundData { end, was_primary, has_own_wal, ..FoundData::default() }),
+        }
+    }
+
+    pub fn old(&self) -> Option<&OldData> {
+        match self {
+            DataVerdict::Old(old) => Some(old),
+            DataVerdict::Trusted | DataVerdict::Open(_) => None,
+        }
+    }
+
+    fn set_own_wal(&mut self, has_own_wal: bool) {
+        match self {
+            DataVerdict::Trusted => {}
+            DataVerdict::Open(found) => found.has_own_wal = has_own_wal,
+            DataVerdict::Old(old) => old.has_own_wal = has_own_wal,
+        }
+    }
+
+    pub fn learn_reading(&mut self, reading: WalReading) {
+        if let DataVerdict::Open(found) = self {
+            found.end = reading.end.unwrap_or(found.end);
+            found.reading = reading;
+        }
+    }
+
+    pub(in crate::decide) fn learn_job_begins(&mut self, job: JobKind) {
+        if matches!(job, JobKind::CrashRecover | JobKind::StartPrimary) {
+            self.set_own_wal(true);
+        }
+    }
+
+    pub(in crate::decide) fn learn_job_succeeded(&mut self, job: JobKind) {
+        if matches!(job, JobKind::Bootstrap | JobKind::Clone | JobKind::Rewind | JobKind::SetAside | JobKind::Discard) {
+            *self = DataVerdict::Trusted;
+        }
+    }
+
+    pub(in crate::decide) fn learn_server(&mut self, before: Option<&Server>, server: &Server) {
+        // It could not replay the WAL of its upstream after a fork.
+        if server.is_streaming()
+            && before.is_some_and(|before| before.is_streaming() && server.replayed > before.replayed)
+        {
+            self.set_own_wal(false);
+        }
+
+        let end = WalEnd { timeline: server.timeline, position: server.position() };
+        match self {
+            DataVerdict::Trusted => {}
+            DataVerdict::Open(found) if server.in_recovery => found.end.timeline = found.end.timeline.max(end.timeline),
+            DataVerdict::Open(found) => {
+                *found = FoundData { end, was_primary: true, has_own_wal: true, ..found.clone() }
+            }
+            DataVerdict::Old(old) if !server.in_recovery => {
+                *self = DataVerdict::at_first_sight(Some(end), true, true, Some(old.clone()))
+            }
+            DataVerdict::Old(old) if !old.has_own_wal && server.has_read_all => old.end = Some(server.replayed),
+            DataVerdict::Old(_) => {}
+        }
+    }
+}
+
+impl View {
+    /// Brings the verdict up to date. Returns the positions for which the WAL has to be read first, if there are any.
+    pub fn judge_data(&mut self) -> Option<Vec<Lsn>> {
+        let cluster = self.dcs.cluster.as_ref()?;
+        if let Some(verdict) = lifted_verdict(self, cluster) {
+            self.facts.data = verdict;
+        }
+
+        // A job can be in the middle of replacing the files.
+        let DataVerdict::Open(found) = &self.facts.data else { return None };
+        if self.job.is_some() {
+            return None;
+        }
+
+        let evidence = evidence::collect(self, cluster, found);
+        if evidence.iter().any(|it| !found.reading.positions.contains(&it.position)) {
+            return Some(evidence.iter().map(|it| it.position).collect());
+        }
+        if let Some(mut old) = missing_wal(found, self.pg.server.as_ref(), evidence) {
+            old.has_own_wal |= has_own_shutdown(self, cluster, found);
+            self.facts.data = DataVerdict::Old(old);
+        }
+        None
+    }
+}
+
+/// The verdict if the data lacks one of these positions.
+fn missing_wal(found: &FoundData, server: Option<&Server>, mut evidence: Vec<Evidence>) -> Option<OldData> {
+    // A standby also has what it got from the archive, and cannot use the files after a gap in its WAL.
+    let standby = server.filter(|server| server.in_recovery && !server.is_streaming());
+    let on_disk = found.reading.end.map(|end| end.position);
+    let end = standby.and_then(Server::known_position).or(on_disk)?;
+
+    let is_overwritten = |it: &Evidence| it.is_of_same_wal && found.reading.overwritten.contains(&it.position);
+    let has_other_records = evidence.iter().any(is_overwritten);
+    evidence.retain(|it| it.position > end || is_overwritten(it));
+    let Evidence { position, source, .. } = evidence.into_iter().rev().max_by_key(|it| it.position)?;
+    Some(OldData {
+        timeline: found.end.timeline,
+        end: (position > end).then_some(end),
+        missing: position,
+        source,
+        has_own_wal: found.has_own_wal || has_other_records,
+    })
+}
+
+/// Whether old data ends with a shutdown, although its timeline went on. Somebody may have started and stopped the copy.
+fn has_own_shutdown(view: &View, cluster: &Cluster, found: &FoundData) -> bool {
+    let is_shut_down = view.pg.control.as_ref().is_some_and(|control| control.state == ControlState::ShutDown);
+    let switchpoint = cluster.history.as_ref().and_then(|key| key.value.switchpoint(found.end.timeline));
+    is_shut_down && switchpoint.is_none_or(|switchpoint| switchpoint > found.end.position)
+}
+
+/// The new verdict if the data has caught up, or an operator or an election has decided for it.
+fn lifted_verdict(view: &View, cluster: &Cluster) -> Option<DataVerdict> {
+    let server = view.pg.server.as_ref();
+    let standby = server.filter(|server| server.in_recovery);
+    let follower = standby.filter(|server| cluster.leader.is_some() && server.is_streaming());
+
+    let old = match &view.facts.data {
+        DataVerdict::Trusted => return None,
+        DataVerdict::Open(_) => {
+            let has_caught_up = follower.is_some_and(|server| server.position() >= cluster.optime());
+            return (view.leads() || has_caught_up).then_some(DataVerdict::Trusted);
+        }
+        DataVerdict::Old(old) => old,
+    };
+
+    // Forked data whose promotion fails still needs a new copy.
+    if view.leads() && (!old.has_own_wal || view.pg.is_primary()) {
+        return Some(DataVerdict::Trusted);
+    }
+
+    // The next leader may never have had the missing WAL.
+    let follows_next_leader = follower.is_some_and(|it| it.timeline > old.timeline && it.replayed >= cluster.optime());
+    if !old.has_own_wal
+        && let Some(server) = standby
+        && (server.replayed >= old.missing || follows_next_leader)
+    {
+        let end = WalEnd { timeline: server.timeline, position: server.replayed };
+        return Some(DataVerdict::Open(FoundData { end, ..FoundData::default() }));
+    }
+    None
+}

@@ -1,0 +1,49 @@
+//! The agent cannot query a primary that works: its session waits, or it gets no connection.
+//!
+//! It cannot select standbys then. But commits must not wait for a lost one until the agent sees again, so standbys are
+//! removed by what their own member keys say. None enters the sync key.
+
+use std::time::Duration;
+
+use super::super::{Chore, Server, View, Write, health};
+use super::senders::reports_streaming;
+use super::{Step, names_without_standbys, setting};
+use crate::cluster::{Cluster, Sync};
+
+/// A server without a sign of work for longer may hang. Its standbys must then stay able to take over.
+const RECENT_WORK: Duration = Duration::from_secs(3);
+
+/// `None` unless commits wait in vain. `server` is the last answer.
+pub(super) fn remove_lost_standbys(view: &View, cluster: &Cluster, server: &Server) -> Option<Step> {
+    let now = view.created_at;
+    let is_unobserved = now.since(view.pg.observed) > health::patience(view);
+    let works = view.pg.is_refusing || now.since(view.pg.worked_at) < RECENT_WORK;
+    if !is_unobserved || !works || !view.settings.sync_mode.is_on() {
+        return None;
+    }
+
+    let streams =
+        |name: &&String| cluster.members.values().any(|it| it.name.eq_ignore_ascii_case(name) && reports_streaming(it));
+    let awaited = setting::promise(&server.sync_names);
+    if awaited.of.iter().filter(streams).count() >= awaited.count {
+        return None;
+    }
+
+    // With a quorum, no single standby is known to have all commits. The key changes first, as always.
+    let sync = cluster.sync();
+    let kept = if sync.quorum == 0 { sync.standbys.iter().filter(streams).cloned().collect() } else { Vec::new() };
+    if kept.len() < sync.standbys.len() {
+        let version = cluster.sync.as_ref().map(|key| key.version);
+        return Some(Step::act(Write::Sync { sync: Sync::new(&view.me.name, kept), version }));
+    }
+
+    // Any other standby may confirm the commits, although it does not enter the key.
+    let others = cluster.members.values().filter(|it| it.data.may_be_synchronous() && it.name != view.me.name);
+    let others = setting::Promise { count: 1, of: others.map(|it| &it.name).filter(streams).collect() };
+    let names = match kept.as_slice() {
+        [] if others.of.is_empty() => names_without_standbys(view),
+        [] => setting::any_of(&others),
+        kept => setting::all_of(kept),
+    };
+    Some(Step::act(Chore::SyncNamesWithoutSql(names)))
+}
