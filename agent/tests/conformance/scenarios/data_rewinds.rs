@@ -1,15 +1,14 @@
 //! Diverged data that is hard to recognise, or that pg_rewind does not repair.
 
 use std::process::Command;
-use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use serde_json::json;
 
-use super::data_steps::{diverge, forced, names, reinitialize, rejoins, script};
+use super::data_steps::{diverge, forced, names, pg_ctl, reinitialize, rejoins, script};
 use crate::harness::settings::REPLICATOR;
 use crate::harness::wait::ensure;
-use crate::harness::{Node, Stage, process, until};
+use crate::harness::{Stage, until};
 
 /// A failed pg_rewind costs no data unless the operator allows that. It is repeated if it has changed nothing. Otherwise
 /// the data is not started, not even on request or by the next agent.
@@ -102,13 +101,6 @@ pub async fn adopted_standby_has_diverged(stage: &Stage) {
     node.start();
     rejoins(&cluster, 0).await;
     assert!(node.log().contains("does not answer and has diverged"));
-}
-
-async fn pg_ctl(node: &Node, arguments: &[&str]) {
-    let mut command = node.postgres_program("pg_ctl");
-    command.args(arguments).arg("-D").arg(node.data());
-    let output = process::run(command, Duration::from_secs(120)).await;
-    assert_eq!(output.code, Some(0), "{output:?}");
 }
 
 /// A standby starts with the new timeline's history file, as from an archive, and with WAL beyond the switch that it has

@@ -68,3 +68,21 @@ pub async fn has_files(folder: &Path) {
     let what = format!("{} has files", folder.display());
     until(&what, async || ensure(!names(folder).is_empty(), || "it has none".to_owned())).await;
 }
+
+pub async fn pg_ctl(node: &Node, arguments: &[&str]) {
+    let mut command = node.postgres_program("pg_ctl");
+    command.args(arguments).arg("-D").arg(node.data());
+    let output = process::run(command, Duration::from_secs(120)).await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+}
+
+/// Starts PostgreSQL without its agent, like a unit of systemd or an operator.
+pub async fn start_by_hand(node: &Node) {
+    pg_ctl(node, &["start", "--log=by-hand.log"]).await;
+}
+
+/// Replaces the data directory with this copy.
+pub fn restore(node: &Node, copy: &Path) {
+    std::fs::remove_dir_all(node.data()).unwrap();
+    std::fs::rename(copy, node.data()).unwrap();
+}

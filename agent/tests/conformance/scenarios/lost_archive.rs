@@ -1,17 +1,26 @@
-//! The candidate cannot reach the archive. With Patroni, neither of these failovers ends.
+//! The candidate cannot reach the archive, or has another one than the leader.
+
+use std::time::Duration;
 
 use serde_json::json;
 
+use super::data_steps::restore;
 use super::modes::Mode;
 use super::preparation::is_refused;
+use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
 use super::waits::{is_archived, started, switch_over};
 use crate::harness::archive::end_wal_file;
+use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Stage, obstacles};
 
 /// Like rsync, the command has its own exit code for a missing file.
-async fn with_an_archive(stage: &Stage) -> Cluster {
+fn breakable_archive() -> serde_json::Value {
     let command = "if test -e ../defect; then sh ../defect; else cp ../../archive/%f %p 2>/dev/null || exit 23; fi";
-    started(stage, 2, Mode::Synchronous, json!({"postgresql": {"recovery_conf": {"restore_command": command}}})).await
+    json!({"postgresql": {"recovery_conf": {"restore_command": command}}})
+}
+
+async fn with_an_archive(stage: &Stage) -> Cluster {
+    started(stage, 2, Mode::Synchronous, breakable_archive()).await
 }
 
 /// The archive has timeline 2 already, which the candidate learns only after the repair.
@@ -53,4 +62,43 @@ pub async fn failover_with_a_hung_archive(stage: &Stage) {
 /// ssh ends like this without its host.
 pub async fn failover_with_a_fatal_restore_command(stage: &Stage) {
     fails_over(stage, "echo no route to host >&2; exit 255", "255 / no route to host)").await;
+}
+
+/// The archive has the only copy of the rows.
+pub async fn archive_fails_after_a_restore(stage: &Stage) {
+    let cluster = with_a_backup(stage, breakable_archive()).await;
+    stop_agents(&cluster).await;
+    remove_keys(&cluster).await;
+    let node = &cluster[0];
+    restore(node, &stage.path().join("backup"));
+    std::fs::write(node.data().join("standby.signal"), "").unwrap();
+    std::fs::write(node.dir.join("defect"), "echo the network is down >&2; exit 126").unwrap();
+
+    node.start();
+    let is_no_primary = async || ensure(node.is_primary().await.is_err(), || "it was promoted".into());
+    holds(Duration::from_secs(30), "the node waits for the archive", is_no_primary).await;
+    std::fs::remove_file(node.dir.join("defect")).unwrap();
+    both_have(&cluster, "2").await;
+}
+
+/// The candidate lacks what the leader has archived, and its command has an unusual code for a missing file.
+pub async fn switchover_with_an_archive_on_each_node(stage: &Stage) {
+    let archive = json!({
+        "parameters": {"archive_command": "mkdir -p ../own && gzip < %p > ../own/%f.gz"},
+        "recovery_conf": {"restore_command": "gunzip < ../own/%f.gz > %p || exit 2"},
+    });
+    let cluster = started(stage, 2, Mode::Synchronous, json!({"postgresql": archive})).await;
+    let file = end_wal_file(&cluster[0]).await;
+    cluster.shows(0, &format!("select last_archived_wal >= '{file}' from pg_stat_archiver"), "t").await;
+
+    let answer = cluster[0].call("POST", "/switchover", &json!({"leader": "pg1", "candidate": "pg2"})).await;
+    assert_eq!(answer.status, 200, "{}", answer.body);
+}
+
+pub async fn stop_with_a_hung_archive_of_the_standby(stage: &Stage) {
+    let cluster = with_an_archive(stage).await;
+    std::fs::write(cluster[1].dir.join("defect"), "sleep 3600").unwrap();
+    cluster[0].stop().await;
+    assert!(cluster[0].log().contains("`restore_command` of pg2 has not answered within 10 s"));
+    cluster.leads(1).await;
 }

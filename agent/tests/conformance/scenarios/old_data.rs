@@ -8,6 +8,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use serde_json::json;
 
+use super::data_steps::restore;
 use super::identity::owner;
 use super::pause::pause;
 use crate::harness::wait::{ensure, holds};
@@ -25,7 +26,7 @@ async fn with_a_snapshot(stage: &Stage) -> (Cluster, PathBuf) {
     (cluster, snapshot)
 }
 
-async fn take_snapshot(node: &Node) -> PathBuf {
+pub(super) async fn take_snapshot(node: &Node) -> PathBuf {
     node.execute("create table later ()").await;
     let snapshot = copy_data(node);
     node.execute("insert into later default values").await;
@@ -47,18 +48,13 @@ async fn position(node: &Node) -> u64 {
     node.value("select pg_current_wal_flush_lsn() - '0/0'").await.unwrap().parse().unwrap()
 }
 
-async fn publishes_its_position(cluster: &Cluster) {
+pub(super) async fn publishes_its_position(cluster: &Cluster) {
     let position = position(&cluster[0]).await;
     until("the status key has the position", async || {
         let status = cluster.dcs.json("status").await?;
         ensure(status["optime"].as_u64() >= Some(position), || status.to_string())
     })
     .await;
-}
-
-fn restore(node: &Node, snapshot: PathBuf) {
-    std::fs::remove_dir_all(node.data()).unwrap();
-    std::fs::rename(snapshot, node.data()).unwrap();
 }
 
 async fn starts_and_finds_its_data_old(node: &Node) {
@@ -75,7 +71,7 @@ async fn reports_old_data(node: &Node, before: usize) {
     .await;
 }
 
-async fn standby_leads_and_both_have_the_commit(cluster: &Cluster) {
+pub(super) async fn standby_leads_and_both_have_the_commit(cluster: &Cluster) {
     cluster.leads(1).await;
     cluster.shows(1, ROWS, "1").await;
     cluster.shows(0, ROWS, "1").await;
@@ -91,7 +87,7 @@ pub async fn leader_restored_after_power_cut(stage: &Stage) {
     cluster[0].signal(Signal::SIGSTOP);
     cluster[1].kill();
     cluster.lose_leader(0).await;
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     cluster[0].start();
     cluster.shows(0, ROWS, "0").await;
     let has_no_leader = async || ensure(cluster.leader().await.is_err(), || "old data leads".into());
@@ -107,7 +103,7 @@ pub async fn leader_restored_after_stop(stage: &Stage) {
     cluster[1].stop().await;
     cluster[0].stop().await;
     cluster[1].start();
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     starts_and_finds_its_data_old(&cluster[0]).await;
     // The next agent finds a standby.
     cluster[0].stop().await;
@@ -124,7 +120,7 @@ pub async fn leader_restored_while_its_agent_runs(stage: &Stage) {
     cluster.lose_leader(0).await;
     let control = cluster[0].dir.join("pg_control");
     std::fs::rename(snapshot.join("global/pg_control"), &control).unwrap();
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     cluster[0].start();
     until("the agent waits for a repair", async || {
         ensure(cluster[0].log().contains("repair it"), || "its log does not say so".into())
@@ -142,7 +138,7 @@ pub async fn leader_restored_in_a_pause(stage: &Stage) {
     cluster[0].signal_postmaster(Signal::SIGQUIT);
     until("the lease is free", async || ensure(cluster.leader().await.is_err(), || "there is a leader".into())).await;
     cluster[1].kill();
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     cluster.edit_config(json!({"pause": null})).await;
     reports_old_data(&cluster[0], 0).await;
     cluster[1].start();
@@ -153,7 +149,7 @@ pub async fn leader_restored_in_a_pause(stage: &Stage) {
 pub async fn leader_reverted_within_ttl(stage: &Stage) {
     let (cluster, snapshot) = with_a_snapshot(stage).await;
     cluster[0].kill();
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     starts_and_finds_its_data_old(&cluster[0]).await;
     standby_leads_and_both_have_the_commit(&cluster).await;
 }
@@ -165,7 +161,7 @@ pub async fn leader_reverted_behind_its_standby(stage: &Stage) {
     cluster[0].signal(Signal::SIGSTOP);
     let snapshot = take_snapshot(&cluster[0]).await;
     cluster[0].kill();
-    restore(&cluster[0], snapshot);
+    restore(&cluster[0], &snapshot);
     starts_and_finds_its_data_old(&cluster[0]).await;
     standby_leads_and_both_have_the_commit(&cluster).await;
 }
@@ -185,7 +181,7 @@ pub async fn standby_restored_after_power_cut(stage: &Stage) {
     cluster[0].signal(Signal::SIGSTOP);
     cluster[1].kill();
     cluster.lose_leader(0).await;
-    restore(&cluster[1], snapshot);
+    restore(&cluster[1], &snapshot);
     starts_and_finds_its_data_old(&cluster[1]).await;
     cluster[0].start();
     cluster.leads(0).await;

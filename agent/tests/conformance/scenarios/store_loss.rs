@@ -256,3 +256,21 @@ async fn leader_goes_on_alone(stage: &Stage, fills_new_store: bool) {
     assert_eq!(cluster.ready().await, 0);
     cluster.nothing_lost(writer, 0).await;
 }
+
+/// No agent sees the keys go back. They name a leader that has been a standby since, and lacks a commit.
+pub async fn store_restored_while_the_agents_are_stopped(stage: &Stage) {
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let backup = back_up(stage);
+    super::waits::switch_over(&cluster, 0, 1).await;
+    cluster.synchronous(1, &[0]).await;
+    cluster[0].stop().await;
+    cluster[1].execute("create table later as select 1").await;
+    cluster[1].stop().await;
+
+    stage.store.stop();
+    replace_store(stage, Some(&backup)).await;
+    cluster.nodes.iter().for_each(|node| node.start());
+    let leader = cluster.ready().await;
+    assert_eq!(cluster[leader].value("select count(*) from later").await.as_deref(), Ok("1"));
+}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use crate::harness::wait::{LIMIT, ensure, until};
 use crate::harness::{Node, Stage};
 
 async fn alter_system(node: &Node, change: &str) {
@@ -40,4 +41,24 @@ pub async fn strict_mode_does_not_count_on_nosync(stage: &Stage) {
     assert_eq!(cluster[1].call("POST", "/reload", &json!({})).await.status, 202);
     cluster.synchronous(0, &[1]).await;
     cluster[0].execute("create table second ()").await;
+}
+
+/// The agent cannot query a server that works, and the synchronous standby is lost.
+pub async fn standby_lost_while_the_agent_gets_no_answers(stage: &Stage) {
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let leader = &cluster[0];
+    let client = crate::harness::sql::connect(leader.address, crate::harness::sql::PORT, LIMIT).await.unwrap();
+
+    // No new session can log in, and the agent loses its own.
+    std::fs::write(leader.data().join("pg_hba.conf"), "host all all all reject\n").unwrap();
+    client.batch_execute("select pg_reload_conf()").await.unwrap();
+    until("logins are rejected", async || ensure(leader.value("select 1").await.is_err(), || "one succeeds".into()))
+        .await;
+    let others = "from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()";
+    client.batch_execute(&format!("select pg_terminate_backend(pid) {others}")).await.unwrap();
+
+    cluster[1].kill();
+    let commit = tokio::time::timeout(LIMIT, client.batch_execute("create table later ()")).await;
+    commit.expect("the commit ends").unwrap();
 }
