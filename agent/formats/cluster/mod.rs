@@ -92,11 +92,6 @@ impl Cluster {
         self.sync.as_ref().map(|sync| sync.value.clone()).unwrap_or_default()
     }
 
-    /// Whether the standbys in the sync key form a quorum, so that not each of them is synchronous.
-    pub fn is_quorum_mode(&self) -> bool {
-        self.config.as_ref().is_some_and(|config| crate::config::SyncMode::written_in(&config.value.0).is_quorum())
-    }
-
     /// Whether this is a standby cluster: its `standby_cluster` section names a primary.
     pub fn is_standby_cluster(&self) -> bool {
         let section = self.config.as_ref().and_then(|config| config.value.get("standby_cluster"));

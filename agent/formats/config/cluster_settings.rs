@@ -9,6 +9,7 @@ use super::flag;
 use super::standby::StandbyCluster;
 use super::timing::Timing;
 use super::units::{Quantity, whole};
+use crate::cluster::Cluster;
 
 /// Patroni's `synchronous_mode` and `synchronous_mode_strict`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +23,14 @@ pub enum SyncMode {
     Quorum {
         strict: bool,
     },
+}
+
+impl Cluster {
+    /// Whether the standbys in the sync key form a quorum, so that not each of them is synchronous.
+    pub fn is_quorum_mode(&self) -> bool {
+        self.config.as_ref().is_some_and(|config| SyncMode::written_in(&config.value.0).is_quorum())
+    }
+
 }
 
 impl SyncMode {
