@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 90
     steps:
       # The history shows which paths have changed.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           persist-credentials: false
@@ -29,7 +29,7 @@ jobs:
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /opt/ghc
       - uses: ./.github/actions/rust
       # It saves the build of the dependencies. The project's own crates are built again, because their files are newer.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           key: cargo-ubuntu-24.04-${{ hashFiles('.github/actions/rust/action.yml', 'Cargo.lock', 'Cargo.toml') }}
           path: |
