@@ -13,20 +13,21 @@ pub const BASE: &str = "labrun/debian:bookworm";
 pub struct StandIn {
     /// The official image's name.
     pub image: &'static str,
-    /// The folder below `templates/images/`.
+    /// The folder below `templates/images/`. `NAME-VERSION` also has the programs of the folder `NAME`.
     folder: &'static str,
     /// A description of its contents.
     pub inside: &'static str,
 }
 
 /// All replacements.
-pub const STAND_INS: [StandIn; 6] = [
+pub const STAND_INS: [StandIn; 7] = [
     StandIn { image: "haproxy:2.4", folder: "haproxy", inside: "HAProxy 2.6" },
     StandIn { image: "confluentinc/cp-zookeeper:7.7.1", folder: "zookeeper", inside: "ZooKeeper 3.8" },
     StandIn { image: "quay.io/coreos/etcd:v3.5.21", folder: "etcd", inside: "etcd 3.4" },
     StandIn { image: "edoburu/pgbouncer:v1.23.1-p3", folder: "pgbouncer", inside: "PgBouncer 1.18" },
     StandIn { image: labrun_lab::kinds::service::BASE_IMAGE, folder: "debian", inside: "Debian 12" },
     StandIn { image: "postgres:15", folder: "postgres", inside: "PostgreSQL 15" },
+    StandIn { image: "postgres:17", folder: "postgres-17", inside: "PostgreSQL 17" },
 ];
 
 /// The name under which the engine has an image. `LABRUN_IMAGE_PREFIX` precedes the names that have a replacement.
@@ -49,7 +50,11 @@ pub fn base_files() -> Vec<File> {
 impl StandIn {
     /// The files of its build context.
     pub fn files(&self) -> Vec<File> {
+        let shared = self.folder.split_once('-').map(|(name, _)| files(name)).unwrap_or_default();
         files(self.folder)
+            .into_iter()
+            .chain(shared.into_iter().filter(|(_, text)| is_program(text.as_bytes())))
+            .collect()
     }
 
     /// The digest of its sources, including the digest of the base.
