@@ -42,6 +42,7 @@ impl Instruction {
 /// The instructions of all stages, without comments and empty lines.
 pub fn instructions(content: &str) -> Vec<Instruction> {
     let (mut all, mut is_continued, mut next) = (Vec::<Instruction>::new(), false, 0);
+    let escape = escape_character(content);
     // The words that end the here-documents of the last instruction.
     let mut ends = VecDeque::<String>::new();
     let last_lines: HashMap<_, _> = content.lines().map(|line| line.trim_start_matches('\t')).zip(0..).collect();
@@ -64,7 +65,7 @@ pub fn instructions(content: &str) -> Vec<Instruction> {
         if line.is_empty() || line.starts_with('#') || (line == "\\" && !is_continued) {
             continue;
         }
-        let text = line.strip_suffix('\\').unwrap_or(line).trim_end();
+        let text = line.strip_suffix(escape).unwrap_or(line).trim_end();
         if let Some(last) = all.last_mut().filter(|_| is_continued) {
             last.append(' ', text);
             last.end = end;
@@ -73,12 +74,26 @@ pub fn instructions(content: &str) -> Vec<Instruction> {
             let (keyword, arguments) = (word.to_ascii_uppercase(), rest.trim_start().to_owned());
             all.push(Instruction { keyword, arguments, first_line: begin..end, end });
         }
-        is_continued = line.ends_with('\\');
-        if let Some(last) = all.last().filter(|_| !is_continued) {
+        is_continued = line.ends_with(escape);
+        if !is_continued
+            && let Some(last) = all.last()
+            && ["RUN", "COPY", "ADD", "ONBUILD"].contains(&last.keyword.as_str())
+        {
             ends = here_documents(&last.arguments, is_later);
         }
     }
     all
+}
+
+/// The character that continues a line. A directive at the top can replace the backslash.
+fn escape_character(content: &str) -> char {
+    let mut directives =
+        content.trim_start_matches('\u{feff}').lines().map_while(|line| line.trim().strip_prefix('#')?.split_once('='));
+    if directives.any(|(name, value)| name.trim().eq_ignore_ascii_case("escape") && value.trim() == "`") {
+        '`'
+    } else {
+        '\\'
+    }
 }
 
 /// The words that end the here-documents which an instruction starts. `is_later` tells whether a later line has this text.
@@ -139,6 +154,15 @@ mod tests {
         assert_eq!(bases, [("python", Some("Base")), ("base", None)]);
         assert!(text[..stages[0].end].ends_with("as Base"));
         assert_eq!(instructions(text)[1].arguments, "python <<END\nfrom os import path");
+    }
+
+    #[test]
+    fn a_label_begins_no_document_and_a_directive_changes_the_escape() {
+        let text = "# escape = `\nFROM a\nLABEL by=\"<<Ivan>>\"\nRUN one `\n  two\nWORKDIR C:\\\nUSER b";
+        assert_eq!(
+            Vec::from_iter(instructions(text).into_iter().map(|it| it.keyword)),
+            ["FROM", "LABEL", "RUN", "WORKDIR", "USER"]
+        );
     }
 
     #[test]

@@ -30,7 +30,6 @@ impl Cluster {
     pub fn is_quorum_mode(&self) -> bool {
         self.config.as_ref().is_some_and(|config| SyncMode::written_in(&config.value.0).is_quorum())
     }
-
 }
 
 impl SyncMode {

@@ -70,6 +70,7 @@ fn service(
         depends_on: node.get("depends_on").map(|needs| depends_on(file, needs)).unwrap_or_default(),
         networks: node.get("networks").map(names).unwrap_or_default(),
         network_mode: text("network_mode"),
+        shares_with: shares_with(node),
         aliases: node.get("networks").map(aliases).unwrap_or_default(),
         other_hosts: other_hosts(node),
         profiles: node.get("profiles").map(names).unwrap_or_default(),
@@ -120,6 +121,14 @@ fn extended(node: &Node) -> Option<Extended> {
     let file = node.get("file").and_then(Node::text).map(within_project);
     let service = node.text().or(node.get("service").and_then(Node::text))?.to_owned();
     Some(Extended { file, service })
+}
+
+fn shares_with(service: &Node) -> Vec<String> {
+    let modes = ["pid", "ipc"].into_iter().filter_map(|key| service.get(key)?.text()?.strip_prefix("service:"));
+    let volumes = service.get("volumes_from").map(names).unwrap_or_default();
+    let owners =
+        volumes.iter().filter(|from| !from.starts_with("container:")).filter_map(|from| from.split(':').next());
+    modes.chain(owners).map(str::to_owned).collect()
 }
 
 /// The aliases and fixed addresses of a service in its networks.

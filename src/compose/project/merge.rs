@@ -221,6 +221,7 @@ impl Service {
         self.depends_on.retain(|need| !needed.contains(&need.service));
         self.depends_on.extend(over.depends_on);
         self.networks.extend(over.networks);
+        self.shares_with.extend(over.shares_with);
         self.discard_addresses(|key| over.written.addresses.contains_key(key));
         self.written.addresses.extend(over.written.addresses);
         self.aliases.extend(over.aliases);

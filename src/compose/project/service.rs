@@ -70,6 +70,9 @@ pub struct Service {
     /// `network_mode`, which replaces the project's networks.
     #[serde(skip)]
     pub network_mode: Option<String>,
+    /// The services whose processes, IPC or volumes it shares. They have to start first.
+    #[serde(skip)]
+    pub shares_with: Vec<String>,
     /// Its aliases and fixed addresses in the networks.
     #[serde(skip)]
     pub aliases: Vec<String>,

@@ -16,6 +16,16 @@ use crate::topology::ConfigFile;
 const LONGEST_RANGE: usize = 100;
 const LONGEST_LINE: usize = 160;
 
+/// The name that the project gives to its default network.
+fn default_network_name(project: &Project, files: &[ConfigFile]) -> Option<String> {
+    let is_compose =
+        |file: &&ConfigFile| project.compose.as_ref() == Some(&file.path) || project.parts.contains(&file.path);
+    files.iter().filter(is_compose).find_map(|file| {
+        let tree = yaml::parse(&Arc::new(File::new(file.path.clone(), file.content.clone()))).ok()?;
+        tree.find(&["networks", "default", "name"])?.scalar()
+    })
+}
+
 /// The fields of the step `container` that come from the files. `node_of` gives the lab's name for a service.
 /// Passwords are also looked for in `folder`.
 pub fn as_written(
@@ -46,10 +56,14 @@ pub fn as_written(
     let volumes = service.volumes.iter().filter(|volume| volume.kind != MountKind::Memory).map(volume);
     let written_value = |name: &str| texts.variable(name, service.variables.get(name)?);
     let passwords = lines_with_passwords(service, written_value, files, folder);
-    let networks = match &service.network_mode {
+    let default_name = default_network_name(&project, files);
+    let mut networks = match &service.network_mode {
         None if service.networks.is_empty() => IndexSet::from(["default"]),
         _ => service.networks.iter().map(String::as_str).collect(),
     };
+    if networks.contains("default") {
+        networks.extend(default_name.as_deref());
+    }
     let base =
         if service.dockerfile.is_some() { built.and_then(|it| it.base.as_ref()) } else { service.image.as_ref() };
     Some(json!({

@@ -27,12 +27,18 @@ pub enum Dependency {
     Failed(Text),
 }
 
-/// `depends_on`, and the service whose network it shares.
+/// `depends_on`, and the services whose network, processes or volumes it shares.
 pub fn needs(service: &Service) -> Vec<Need> {
     let shared = service.network_mode.as_deref().and_then(|mode| mode.strip_prefix("service:"));
     let need =
         |name: &str| Need { service: name.to_owned(), condition: None, is_optional: false, at: service.at.clone() };
-    service.depends_on.iter().cloned().chain(shared.map(need)).collect()
+    service
+        .depends_on
+        .iter()
+        .cloned()
+        .chain(shared.map(need))
+        .chain(service.shares_with.iter().map(|name| need(name)))
+        .collect()
 }
 
 /// Groups whose containers need only those of earlier groups.

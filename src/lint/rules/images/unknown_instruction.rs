@@ -26,8 +26,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context, built: &Dockerfile) -> Option<Problem> {
-    // This directive replaces the backslash.
-    let step = built.invalid.first().filter(|step| !context.file(&step.at).text.contains("escape="))?;
+    let step = built.invalid.first()?;
     let help = text!(
         "исправьте слово или закончите предыдущую строку знаком `\\`",
         "correct the word, or end the previous line with `\\`"
