@@ -35,7 +35,24 @@ pub fn decode(bytes: &[u8]) -> String {
 pub fn decode_sql(bytes: &[u8]) -> String {
     let likely = detect(bytes);
     let declared = if likely.is_single_byte() { client_encoding(&String::from_utf8_lossy(bytes)) } else { None };
+    if likely.is_single_byte()
+        && let Some(text) = decode_mixed(bytes, declared)
+    {
+        return text;
+    }
     declared.unwrap_or(likely).decode(bytes).0.into_owned()
+}
+
+/// The text of a file that has lines in UTF-8 beside lines in a code page, as after joining two files.
+fn decode_mixed(bytes: &[u8], declared: Option<&'static Encoding>) -> Option<String> {
+    let lines = || bytes.split_inclusive(|byte| *byte == b'\n');
+    // A short word in a code page can be one character of UTF-8 by chance.
+    let is_unicode = |line: &str| line.chars().filter(|c| !c.is_ascii() && c.is_alphabetic()).count() > 2;
+    lines().find(|line| str::from_utf8(line).is_ok_and(is_unicode))?;
+
+    let page = declared
+        .unwrap_or_else(|| detect(&Vec::from_iter(lines().filter(|line| str::from_utf8(line).is_err())).concat()));
+    Some(lines().map(|line| str::from_utf8(line).map_or_else(|_| page.decode(line).0, Into::into)).collect())
 }
 
 fn client_encoding(script: &str) -> Option<&'static Encoding> {
@@ -68,6 +85,12 @@ mod tests {
         ] {
             assert_eq!(decode_sql(&page.encode(text).0), text);
         }
+    }
+
+    #[test]
+    fn a_comment_in_a_code_page_does_not_garble_the_queries() {
+        assert_eq!(decode_sql(&[b"-- \xe4\xe0\n", "SELECT 'Омск'".as_bytes()].concat()), "-- да\nSELECT 'Омск'");
+        assert_eq!(decode_sql(&WINDOWS_1251.encode("-- да\n'Её'").0), "-- да\n'Её'");
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub mod run;
 pub mod schema;
 pub mod secrets;
 pub mod series;
+pub mod sql_file;
 pub mod survival;
 pub mod texts;
 pub mod verdict;

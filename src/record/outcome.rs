@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 pub enum StepOutcome {
     /// The submission lacks the file or the service.
     Absent,
+    /// The server has rejected the student's statements, so they have no result that could be right or wrong.
+    NotRun,
     /// A file of the submission is wrong: a setting in it, or the result of its SQL. No log can say more.
     WrongFile,
     /// A node has given a wrong answer at once.
@@ -26,6 +28,6 @@ pub enum StepOutcome {
 impl StepOutcome {
     /// Whether the submission's files alone decide it, so that the machine and the other nodes do not matter.
     pub fn is_in_files(self) -> bool {
-        matches!(self, StepOutcome::Absent | StepOutcome::WrongFile | StepOutcome::Unsupported)
+        matches!(self, StepOutcome::Absent | StepOutcome::NotRun | StepOutcome::WrongFile | StepOutcome::Unsupported)
     }
 }

@@ -142,9 +142,9 @@ fn with_errors_of_file(reason: Text, expression: &str, context: &Value) -> Text 
     if crate::steps::evidence::has_word(expression, "errors") {
         return reason;
     }
-    let errors = context["result"]["errors"].as_array().into_iter().flatten();
-    errors.take(MOST).fold(reason, |reason, error| {
-        let (line, message) = (&error["line"], error["error"].as_str().unwrap_or_default());
+    labrun_record::sql_file::FileError::all_in(&context["result"]).iter().take(MOST).fold(reason, |reason, error| {
+        let line = error.line;
+        let message = error.message();
         text!("{reason}; ошибка в строке {line}: {message}", "{reason}; error in line {line}: {message}")
     })
 }

@@ -4,13 +4,13 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::homework::with_lab;
+use super::homework::with_one_query;
 use super::services::write;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/projects/sql-files");
 
 pub fn an_sql_file_runs_as_with_psql() {
-    let (project, root) = with_lab("sql");
+    let (project, root) = with_one_query();
     let given = |path: &str| fs::read_to_string(format!("{FOLDER}/{path}")).unwrap();
     let (lab, check) = (given("lab.yaml"), given("checks/script.yaml"));
     write(&root.join("lab/checks"), &[("script.yaml", &check)]);

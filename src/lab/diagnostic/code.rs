@@ -94,6 +94,8 @@ pub enum Code {
     FatalLoss = 145,
     /// LR0146: a parameter with which a node may not come back after a crash.
     NotCrashSafe = 146,
+    /// LR0147: a student's SQL file that runs as the superuser.
+    FileAsSuperuser = 147,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -164,7 +166,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 77] = [
+    pub const ALL: [Code; 78] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -208,7 +210,7 @@ impl Code {
         Code::EndlessExtends,
         Code::NotInherited,
         Code::FatalLoss,
-        Code::NotCrashSafe,
+        Code::NotCrashSafe, Code::FileAsSuperuser,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,

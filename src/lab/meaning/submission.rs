@@ -65,6 +65,12 @@ impl Meaning<'_> {
             for step in check.check.steps.iter().chain(&check.check.finally) {
                 let StepAction::Sql(sql) = &step.action else { continue };
                 let Some(written) = &sql.file else { continue };
+                let known = serde_json::json!({"params": check.known_params(), "vars": *check.vars});
+                if let Some(Err(why)) = sql.model.as_ref().and_then(|model| model.options(&known)) {
+                    let help = text!("исправьте это в проверке `{}`", "correct that in the check `{}`", check.id);
+                    self.error_at_file(source, written, why, help);
+                }
+
                 let path = sql.file_in(check);
                 if let Some((message, help)) = unknown_file(lab, written, path.as_deref())
                     && seen.insert(path.unwrap_or_else(|| written.clone()))

@@ -98,6 +98,33 @@ pub struct Properties {
     pub waits: bool,
     /// Whether roles can change because of it.
     pub changes_roles: bool,
+    /// Whether it can talk to other nodes than those that it names.
+    pub reaches_any_node: bool,
+    /// The fields of its result in which a missing value is a mistake of the student's work, and not of the lab.
+    pub answer_fields: &'static [&'static str],
+    /// What its result shows.
+    pub subject: Subject,
+}
+
+/// What the result of a step shows. Grading decides by this what a false condition proves.
+#[derive(Debug, Default)]
+pub enum Subject {
+    /// The answer of a node.
+    #[default]
+    Answer,
+    /// Times and counts that depend on the speed of the machine.
+    Speed,
+    /// The project's files, except in these fields.
+    Files(&'static [ChangingField]),
+}
+
+/// A field that changes while a node runs.
+#[derive(Debug)]
+pub struct ChangingField {
+    /// Its name.
+    pub name: &'static str,
+    /// The field and the value which show that it could be different on a faster machine.
+    pub unsettled_while: (&'static str, &'static str),
 }
 
 /// The numbers of nodes that a step needs.

@@ -1,6 +1,7 @@
 //! The step `container`.
 
 use super::prelude::*;
+use super::{ChangingField, Subject};
 use crate::text;
 
 /// Read a node's container: its compose service as it is written, its image and its state.
@@ -16,7 +17,28 @@ const HEALTH: &[&str] = &["starting", "healthy", "unhealthy"];
 
 impl Action for ContainerStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on"], ..default() }
+        const RUNNING: (&str, &str) = ("state", "running");
+        Properties {
+            targets: &["on"],
+            answer_fields: &[
+                "environment",
+                "image",
+                "ports",
+                "volumes",
+                "networks",
+                "depends_on",
+                "restart",
+                "health",
+                "exit_code",
+            ],
+            subject: Subject::Files(&[
+                ChangingField { name: "health", unsettled_while: ("health", "starting") },
+                ChangingField { name: "state", unsettled_while: RUNNING },
+                ChangingField { name: "exit_code", unsettled_while: RUNNING },
+                ChangingField { name: "restarts", unsettled_while: RUNNING },
+            ]),
+            ..default()
+        }
     }
 
     fn result_type() -> Type {

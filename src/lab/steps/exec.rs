@@ -21,7 +21,14 @@ pub struct ExecStep {
 
 impl Action for ExecStep {
     fn properties(&self) -> Properties {
-        Properties { targets: &["on", "to"], templates: &["argv"], runs_once: self.once, is_long: true, ..default() }
+        Properties {
+            targets: &["on", "to"],
+            templates: &["argv"],
+            runs_once: self.once,
+            is_long: true,
+            reaches_any_node: true,
+            ..default()
+        }
     }
 
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {

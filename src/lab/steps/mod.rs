@@ -16,6 +16,7 @@ mod fault;
 mod haproxy;
 mod http;
 mod logs;
+mod model_query;
 mod operate;
 mod roles;
 mod setting;
@@ -30,7 +31,8 @@ use std::ops::{Deref, DerefMut};
 use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
 pub use self::{
     action::*, chaos::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*, exec::*, fault::*, haproxy::*,
-    http::*, logs::*, operate::*, roles::*, setting::*, sql::*, survival::*, targets::*, wait::*, workload::*,
+    http::*, logs::*, model_query::*, operate::*, roles::*, setting::*, sql::*, survival::*, targets::*, wait::*,
+    workload::*,
 };
 
 /// What the file of a step uses.
@@ -169,6 +171,11 @@ impl StepAction {
             targets.extend(each.into_iter().map(|on| (path.clone(), on.to_owned())));
         }
         targets
+    }
+
+    /// The texts of the options that are templates.
+    pub fn template_texts(&self) -> Vec<String> {
+        self.options(self.properties().templates).into_iter().map(|(_, value)| value.to_string()).collect()
     }
 
     /// Whether the action can be repeated until the expectations hold.

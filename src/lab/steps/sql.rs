@@ -1,7 +1,7 @@
 //! The step `sql`.
 
-use super::WorkloadStart;
 use super::prelude::*;
+use super::{ModelQuery, WorkloadStart};
 use crate::model::{Node, Topology};
 use crate::pooler;
 use crate::{Text, expr, text};
@@ -23,6 +23,13 @@ pub struct SqlStep {
     /// Whether statements of the `file` may fail without failing the step [default: false].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_errors: bool,
+    /// Whether a statement of the `file` can also end without a semicolon, where the next one begins on a new line
+    /// [default: false].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_missing_semicolons: bool,
+    /// A query whose rows one of the queries in the `file` must return. Its other statements may fail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model: Option<Box<ModelQuery>>,
     /// The database; a template [default: that of the `session`, or `postgres`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
@@ -86,11 +93,18 @@ fn file_type() -> Type {
         or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected it"),
         or_none("error", Type::Text, "the message of that error"),
     ]);
+    let cause = Type::record([
+        field("kind", Type::Word(&["semicolon", "version", "extension", "locale"]), "what is missing"),
+        optional("next_line", Type::Number, "the line before which a semicolon is missing"),
+        optional("since", Type::Number, "the version of PostgreSQL that may be needed"),
+        optional("server", Type::Number, "the server's version"),
+    ]);
     let error = Type::record([
         field("line", Type::Number, "the line to which PostgreSQL points, or else the first line of the statement"),
         field("last_line", Type::Number, "the last line of the statement, which psql names"),
         or_none("sqlstate", Type::Text, "the SQLSTATE, if the error is from PostgreSQL"),
         field("error", Type::Text, "the message"),
+        optional("cause", cause, "why it may have worked for its author"),
     ]);
     let own = [
         field("statements", Type::list(statement.clone()), "the statements that were sent, in order"),
@@ -98,12 +112,48 @@ fn file_type() -> Type {
         field("errors", Type::list(error), "the errors, in order"),
         field("text", Type::Text, "these statements without comments, psql's commands and the data of `COPY`"),
         field("database", Type::Text, "the database in which the file ended"),
+        field("sql_file", Type::Text, "its path"),
+        field(
+            "missing_semicolons",
+            Type::list(Type::Number),
+            "the lines before which a missing semicolon was accepted",
+        ),
+        optional("comparison", ModelQuery::result_type(), "the comparison with the `model`"),
     ];
     let common = SqlStep::result_type().fields().map(|fields| (**fields).clone()).unwrap_or_default();
     Type::record(common.into_iter().chain(own))
 }
 
 impl SqlStep {
+    fn mistakes_about_file(&self) -> Vec<Mistake> {
+        let mut found = Vec::new();
+        for (key, is_set) in
+            [("model", self.model.is_some()), ("allow_missing_semicolons", self.allow_missing_semicolons)]
+        {
+            if is_set && self.file.is_none() {
+                let message = text!("с `{key}` нужен `file`", "`{key}` requires a `file`");
+                found.push(
+                    Mistake::new(Code::MissingKey, &[key], message, text!("уберите `{key}`", "remove `{key}`"))
+                        .at_key(),
+                );
+            }
+        }
+
+        // A session has the user of its first step.
+        if self.file.is_some() && self.user.is_none() && self.session.is_none() {
+            let message = text!(
+                "без `user` файл студента выполняет суперпользователь: он может менять любые данные и запускать программы",
+                "without `user`, the student's file runs as the superuser, who can change any data and run programs"
+            );
+            let help = text!(
+                "укажите роль с нужными правами или, если так задумано, `user: postgres`",
+                "name a role with the rights that the task needs, or write `user: postgres` if you mean that"
+            );
+            found.push(Mistake { is_warning: true, ..Mistake::new(Code::FileAsSuperuser, &["file"], message, help) });
+        }
+        found
+    }
+
     /// The path of its `file` in this use of a check, if it is known before the run.
     pub fn file_in(&self, check: &crate::Check) -> Option<String> {
         expr::render(self.file.as_ref()?, &json!({"params": check.known_params(), "vars": *check.vars})).ok()
@@ -114,7 +164,8 @@ impl Action for SqlStep {
     fn properties(&self) -> Properties {
         Properties {
             targets: &["on"],
-            templates: &["run", "file", "database", "user", "password"],
+            templates: &["run", "file", "database", "user", "password", "model"],
+            answer_fields: &["rows", "first", "columns", "queries", "statements", "errors"],
             runs_once: self.once || self.blocks || self.awaits,
             is_long: true,
             ..default()
@@ -190,7 +241,8 @@ impl Action for SqlStep {
 
     fn expectations(&self) -> Vec<String> {
         let error = self.expect_error.iter().map(|state| format!("sqlstate == '{state}'"));
-        error.chain(self.blocks.then(|| "blocked_by != []".to_owned())).collect()
+        let model = self.model.is_some().then(|| "comparison.matches".to_owned());
+        error.chain(self.blocks.then(|| "blocked_by != []".to_owned())).chain(model).collect()
     }
 
     fn mask(&mut self) {
@@ -263,6 +315,14 @@ impl Action for SqlStep {
             let help = text!("уберите `allow_errors`", "remove `allow_errors`");
             conflict("allow_errors", if self.blocks { "blocks" } else { "expect_error" }, help);
         }
+        if self.model.is_some() && (self.blocks || self.expect_error.is_some()) {
+            conflict(
+                "model",
+                if self.blocks { "blocks" } else { "expect_error" },
+                text!("уберите `model`", "remove `model`"),
+            );
+        }
+        found.extend(self.mistakes_about_file());
         if self.allow_errors && self.file.is_none() {
             let message = text!("с `allow_errors` нужен `file`", "`allow_errors` requires a `file`");
             let help = text!(

@@ -15,11 +15,17 @@ pub struct Settings {
     pub has_other_encoding: bool,
     /// Whether `standard_conforming_strings` is off.
     pub has_backslash_escapes: bool,
+    /// The server's major and minor version.
+    pub version: Option<(u32, u32)>,
 }
 
 impl Settings {
     pub(super) fn set(&mut self, name: &str, value: &str) {
         match name {
+            "server_version" => {
+                let mut numbers = value.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse().ok());
+                self.version = numbers.next().flatten().map(|major| (major, numbers.next().flatten().unwrap_or(0)));
+            }
             "client_encoding" => self.has_other_encoding = value != "UTF8",
             "standard_conforming_strings" => self.has_backslash_escapes = value == "off",
             _ => {}

@@ -9,44 +9,23 @@ use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::Lab;
 use labrun_lab::expr::{self, Answer};
 use labrun_lab::model::{Step, StepAction};
-use labrun_lab::steps::TIMES;
+use labrun_lab::steps::{Subject, TIMES};
 use labrun_record::{StepOutcome, Verdict};
 
 /// A step that takes longer may have reached a time limit of its program or its connection.
 const PROMPT: Duration = Duration::from_secs(2);
-/// The fields of a container that change while it runs. The others are in the project's files.
-const CONTAINER_STATE: [&str; 4] = ["state", "health", "exit_code", "restarts"];
 
 /// The answer of a student's work in a result, if the step is graded and has got one.
 pub(super) fn answer_of(step: &Step, seen: &ActionResult, scope: &Scope) -> Option<Answer> {
     if !scope.is_graded || seen.reply == Reply::Silence {
         return None;
     }
-    let is_complete = seen.observation.value["partial"].is_null();
+    let fields = step.action.properties().answer_fields;
     match &step.action {
-        StepAction::Http(_) if is_complete => {
-            Some(Answer { fields: &["json", "body", "headers"], includes_none: true })
-        }
-        // All its fields are the student's, and these can lack a value.
-        StepAction::Container(_) => Some(Answer {
-            fields: &[
-                "environment",
-                "image",
-                "ports",
-                "volumes",
-                "networks",
-                "depends_on",
-                "restart",
-                "health",
-                "exit_code",
-            ],
-            includes_none: true,
-        }),
-        StepAction::Sql(_) => Some(Answer {
-            fields: &["rows", "first", "columns", "queries", "statements", "errors"],
-            includes_none: seen.reply == Reply::OwnText,
-        }),
-        _ => None,
+        _ if fields.is_empty() => None,
+        // A NULL in the result of the lab's own query can be the lab's mistake.
+        StepAction::Sql(_) => Some(Answer { fields, includes_none: seen.reply != Reply::Answer }),
+        _ => seen.observation.value["partial"].is_null().then_some(Answer { fields, includes_none: true }),
     }
 }
 
@@ -70,12 +49,21 @@ pub(super) fn outcome(step: &Step, attempt: &Attempt, ruling: &Ruling, timing: T
         Err(_) => return StepOutcome::NotAsked,
     };
     let expression = ruling.expression.as_deref().unwrap_or_default();
-    let is_about_time =
-        matches!(step.action, StepAction::Workload(_)) || reads_any(expression, |name| timing.times.contains(name));
-    let is_container = matches!(step.action, StepAction::Container(_));
-    let is_setting = is_container && !reads_any(expression, |name| CONTAINER_STATE.contains(&name));
-    if !is_about_time && (is_setting || (seen.reply == Reply::OwnText && !timing.has_waited)) {
-        return if has_failed { StepOutcome::WrongFile } else { StepOutcome::Unsupported };
+    let subject = step.action.properties().subject;
+    let is_about_time = matches!(subject, Subject::Speed) || reads_any(expression, |name| timing.times.contains(name));
+    let changing_field = match subject {
+        Subject::Files(changing) => changing.iter().find(|field| reads_any(expression, |name| name == field.name)),
+        Subject::Answer | Subject::Speed => None,
+    };
+
+    let is_setting = matches!(subject, Subject::Files(_)) && changing_field.is_none();
+    let is_own_text = matches!(seen.reply, Reply::OwnText | Reply::OwnTextRejected) && !timing.has_waited;
+    if !is_about_time && (is_setting || is_own_text) {
+        return match seen.reply {
+            _ if !has_failed => StepOutcome::Unsupported,
+            Reply::OwnTextRejected => StepOutcome::NotRun,
+            _ => StepOutcome::WrongFile,
+        };
     }
     if !has_failed {
         return StepOutcome::NotAsked;
@@ -84,13 +72,9 @@ pub(super) fn outcome(step: &Step, attempt: &Attempt, ruling: &Ruling, timing: T
         return StepOutcome::NoAnswer;
     }
     // On a faster machine, a job would have ended, or a server become healthy.
-    let value = &seen.observation.value;
-    let is_in_progress = is_container
-        && if reads_any(expression, |name| name == "health") {
-            value["health"] == "starting"
-        } else {
-            value["state"] == "running"
-        };
+    let is_in_progress = changing_field
+        .map(|it| it.unsettled_while)
+        .is_some_and(|(field, value)| seen.observation.value[field] == value);
     if is_about_time || is_in_progress || timing.has_waited || timing.took >= PROMPT {
         return StepOutcome::Late;
     }
@@ -102,7 +86,9 @@ pub(super) fn names_of_times(lab: &Lab) -> HashSet<String> {
     let mut names: HashSet<_> = TIMES.iter().map(|(name, _)| *name).chain(["workload"]).map(str::to_owned).collect();
     for step in lab.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.check.steps) {
         for (name, expression) in &step.capture {
-            if matches!(step.action, StepAction::Workload(_)) || reads_any(expression, |name| names.contains(name)) {
+            if matches!(step.action.properties().subject, Subject::Speed)
+                || reads_any(expression, |name| names.contains(name))
+            {
                 names.insert(name.clone());
             }
         }
@@ -134,6 +120,7 @@ mod tests {
             (&sql, "first == 2", Reply::Answer, 0, WrongResult),
             (&sql, "first == 2", Reply::Answer, 3, Late),
             (&sql, "first == 'a'", Reply::OwnText, 3, WrongFile),
+            (&sql, "first == 2", Reply::OwnTextRejected, 0, NotRun),
             (&sql, "ms < 5", Reply::OwnText, 0, Late),
             (&sql, "first == 2", Reply::Silence, 0, NoAnswer),
             (&sql, "typo == 2", Reply::Answer, 0, NotAsked),

@@ -67,6 +67,8 @@ pub enum Reply {
     Answer,
     /// It has answered the statements in a student's file.
     OwnText,
+    /// It has rejected statements in a student's file whose results the step may need.
+    OwnTextRejected,
     /// The connection failed or was lost, or the time ran out.
     Silence,
 }

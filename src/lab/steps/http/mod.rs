@@ -182,6 +182,7 @@ impl Action for HttpStep {
             targets: &["on"],
             templates: templates!(""),
             runs_once: self.is_sent_once(),
+            answer_fields: &["json", "body", "headers"],
             is_long: true,
             ..default()
         }

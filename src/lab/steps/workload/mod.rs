@@ -131,8 +131,8 @@ fn table() -> String {
     "labrun_workload".to_owned()
 }
 
-impl Action for WorkloadStep {
-    fn properties(&self) -> Properties {
+impl WorkloadStep {
+    fn client_properties(&self) -> Properties {
         let WorkloadStep::Start(start) = self else { return Properties::default() };
         if start.commands.is_some() {
             return WorkloadCommands::properties();
@@ -159,6 +159,12 @@ impl Action for WorkloadStep {
             runs_once: true,
             ..default()
         }
+    }
+}
+
+impl Action for WorkloadStep {
+    fn properties(&self) -> Properties {
+        Properties { subject: super::Subject::Speed, reaches_any_node: true, ..self.client_properties() }
     }
 
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {

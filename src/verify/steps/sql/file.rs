@@ -4,16 +4,18 @@ use std::sync::Arc;
 
 use super::super::limit::{Limit, TRY_LIMIT};
 use super::super::{StepEnv, Trouble};
-use super::Request;
 use super::results::{Lines, Results};
 use super::script::{Item, RowUse, Script, Statement};
+use super::semicolons::{Parser, SYNTAX_ERROR};
 use super::send::{Failure, KEPT, MAX_SESSIONS, open};
+use super::{Request, model, server_limits};
 use crate::world::Session;
 use labrun_deploy::GiveUp;
 use labrun_lab::model::SqlStep;
 use labrun_lab::{Text, text};
 use labrun_observe::SqlOutput;
 use labrun_observe::sql::{GivenUp, Login, database};
+use labrun_record::sql_file::ErrorCause;
 
 const UNDEFINED_FILE: &str = "58P01";
 
@@ -21,6 +23,8 @@ const UNDEFINED_FILE: &str = "58P01";
 enum Stop {
     /// The results have the error.
     Error,
+    /// A query has the model's rows, which nothing after it can change.
+    Match,
     Trouble(Trouble),
 }
 
@@ -33,6 +37,11 @@ struct Execution<'a, 'limit> {
     deadline: &'a mut GiveUp<'limit>,
     user: &'a str,
     session: Arc<dyn Session>,
+    /// The second session, once a statement has needed it.
+    parser: Option<Box<dyn Session>>,
+    /// The server's major version.
+    version: Option<u32>,
+    allows_missing_semicolons: bool,
     script: Script<'a>,
     results: &'a mut Results,
 }
@@ -45,6 +54,10 @@ pub(super) async fn run(
     env: &StepEnv<'_>,
     limit: &Limit,
 ) -> Result<Result<Results, Failure>, Trouble> {
+    if let Some(model) = &step.model {
+        results.search = Some(model::begin_search(model, request, env, limit).await?);
+    }
+
     let credentials = request.login.applied_to(env.world.deployment().credentials());
     let user = credentials.superuser.as_str();
     let mut deadline: GiveUp<'_> = Box::pin(limit.reached());
@@ -55,13 +68,24 @@ pub(super) async fn run(
         };
         results.database = database(&credentials).to_owned();
         let script = Script::new(&request.statement);
-        let execution =
-            Execution { request, env, limit, deadline: &mut deadline, user, session, script, results: &mut results };
+        let execution = Execution {
+            request,
+            env,
+            limit,
+            deadline: &mut deadline,
+            user,
+            session,
+            parser: None,
+            version: None,
+            allows_missing_semicolons: step.allow_missing_semicolons,
+            script,
+            results: &mut results,
+        };
         let end = execution.run().await;
         results.end_session();
         match end {
             Ok(()) => {}
-            Err(Stop::Error) => break,
+            Err(Stop::Error | Stop::Match) => break,
             Err(Stop::Trouble(trouble)) => return Err(trouble),
         }
     }
@@ -74,7 +98,7 @@ impl Execution<'_, '_> {
         self.begin_session();
         while let Some(item) = self.script.next() {
             match item {
-                Item::Statement(statement, rows) => self.statement(&statement, &rows).await?,
+                Item::Statement(statement, rows) => self.statements(statement, &rows).await?,
                 Item::Connect { database, user } => self.connect(database, user).await?,
                 Item::Mistake(why) => self.mistake(&why)?,
                 Item::Unsupported(why) => return Err(self.unsupported(&why)),
@@ -85,7 +109,57 @@ impl Execution<'_, '_> {
 
     fn begin_session(&mut self) {
         self.script.variables.set("DBNAME", Some(&self.results.database));
-        self.script.has_backslash_escapes = self.session.remarks().settings.has_backslash_escapes;
+        self.script.variables.set("ENCODING", Some("UTF8"));
+
+        let settings = self.session.remarks().settings;
+        self.script.has_backslash_escapes = settings.has_backslash_escapes;
+        if let Some((major, minor)) = settings.version {
+            self.version = Some(major);
+            self.script.variables.set("SERVER_VERSION_NAME", Some(&format!("{major}.{minor}")));
+            self.script.variables.set("SERVER_VERSION_NUM", Some(&format!("{major}{minor:04}")));
+        }
+    }
+
+    /// `None` if this text cannot be several statements, or the server gives no second session.
+    async fn parser_for(&mut self, statement: &Statement) -> Option<Parser<'_>> {
+        statement.possible_starts().first()?;
+        if self.parser.is_none() {
+            self.parser = self.env.world.dial().open_as(&self.request.at, &self.request.login, TRY_LIMIT).await.ok();
+        }
+        Some(Parser { session: self.parser.as_deref()?, limit: self.limit })
+    }
+
+    /// Runs the text up to a semicolon.
+    async fn statements(&mut self, text: Statement, rows: &RowUse) -> Result<(), Stop> {
+        if server_limits::is_newer_dump_setting(text.without_comments(), self.version) {
+            return Ok(());
+        }
+        let parts = if self.allows_missing_semicolons
+            && let Some(parser) = self.parser_for(&text).await
+        {
+            parser.split(&text).await
+        } else {
+            vec![text]
+        };
+
+        let Some((last, earlier)) = parts.split_last() else { return Ok(()) };
+        self.results.add_missing_semicolons(parts.iter().skip(1).map(Statement::first_line));
+        for part in earlier {
+            self.send(part, &RowUse::Result, part.last_line()).await?;
+        }
+        self.statement(last, rows).await
+    }
+
+    async fn cause(&mut self, statement: &Statement, failure: &Failure) -> Option<ErrorCause> {
+        let (sqlstate, message) = failure.refusal()?;
+        if sqlstate == SYNTAX_ERROR
+            && let Some(parser) = self.parser_for(statement).await
+            && let Some(cut) = parser.next_cut(statement, 0).await
+            && cut.follows_valid_statement
+        {
+            return Some(ErrorCause::Semicolon { next_line: statement.line_at(cut.at) });
+        }
+        server_limits::cause(message, statement.without_comments(), self.version)
     }
 
     fn unsupported(&self, why: &Text) -> Stop {
@@ -105,7 +179,7 @@ impl Execution<'_, '_> {
     }
 
     async fn statement(&mut self, statement: &Statement, rows: &RowUse) -> Result<(), Stop> {
-        let output = self.send(statement, rows).await?;
+        let output = self.send(statement, rows, self.script.line()).await?;
         let Some(output) = output.filter(|output| !output.columns.is_empty()) else { return Ok(()) };
         match (rows, &output.rows[..]) {
             (RowUse::Result, _) => {}
@@ -126,7 +200,7 @@ impl Execution<'_, '_> {
             (RowUse::Statements, all) => {
                 for text in Vec::from_iter(all.iter().flatten().flatten()) {
                     let generated = Statement::generated(text, self.script.line());
-                    self.send(&generated, &RowUse::Result).await?;
+                    self.send(&generated, &RowUse::Result, self.script.line()).await?;
                 }
             }
         }
@@ -134,16 +208,20 @@ impl Execution<'_, '_> {
     }
 
     /// Sends a statement and records its end. `None` if it has failed, and the file continues.
-    async fn send(&mut self, statement: &Statement, rows: &RowUse) -> Result<Option<SqlOutput>, Stop> {
-        let line_before_data = self.script.line();
+    async fn send(
+        &mut self,
+        statement: &Statement,
+        rows: &RowUse,
+        last_line: usize,
+    ) -> Result<Option<SqlOutput>, Stop> {
         let data = statement.has_copy_data().then(|| self.script.take_copy_data());
         self.session.offer_copy_data(data);
         let mut answer = self.ask(statement.written()).await;
         self.session.offer_copy_data(None);
         let remarks = self.session.remarks();
-        let mut lines = Lines { place: statement.first_line(), last: line_before_data };
+        let mut lines = Lines { place: statement.first_line(), last: last_line };
         if remarks.has_asked_for_data {
-            lines.place = remarks.data_line.map_or(lines.place, |line| line_before_data.saturating_add(line));
+            lines.place = remarks.data_line.map_or(lines.place, |line| last_line.saturating_add(line));
             lines.last = self.script.line();
         } else if let Some(position) = remarks.position {
             lines.place = statement.line_of(position);
@@ -163,9 +241,11 @@ impl Execution<'_, '_> {
         self.set_status(refusal, answer.as_ref().map_or(0, |output| output.count));
         self.results.add_statement(statement, &answer, &remarks, *rows == RowUse::Result);
         match answer {
+            Ok(_) if self.results.has_match() => Err(Stop::Match),
             Ok(output) => Ok(Some(output)),
             Err(failure) => {
-                self.results.add_failure(lines, failure);
+                let cause = self.cause(statement, &failure).await;
+                self.results.add_failure(lines, failure, cause);
                 self.after_error().map(|()| None)
             }
         }
@@ -218,7 +298,7 @@ impl Execution<'_, '_> {
             }
             // psql also stops here, so that the rest does not run in the wrong database.
             Err(failure) => {
-                self.results.add_failure(Lines::single(self.script.line()), failure);
+                self.results.add_failure(Lines::single(self.script.line()), failure, None);
                 Err(Stop::Error)
             }
         }

@@ -1,10 +1,13 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
 mod file;
+mod model;
 mod request;
 mod results;
 mod script;
+mod semicolons;
 mod send;
+mod server_limits;
 mod waiting;
 mod words;
 

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::super::truncated::{self, Missing};
 use super::super::{ActionResult, Reply, Unmet, bounded};
 use super::script::Statement;
+use super::semicolons::SYNTAX_ERROR;
 use super::send::{Failure, KEPT};
 use super::{Request, add_notices, typed_rows, unmet, value};
 use labrun_lab::model::SqlStep;
@@ -14,6 +16,7 @@ use labrun_lab::{Text, text};
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
+use labrun_record::sql_file::{ErrorCause, FileError, Query, Search};
 use labrun_record::texts::and;
 
 /// The most items of a list.
@@ -95,6 +98,9 @@ pub(super) struct Results {
     pub database: String,
     /// The failure after which the file could not continue.
     pub interruption: Option<Failure>,
+    /// The search for the rows of the step's model.
+    pub search: Option<Search>,
+    missing_semicolons: Vec<usize>,
     /// Whether the connection or the time has failed any statement.
     lacks_an_answer: bool,
     shows_notices: bool,
@@ -135,6 +141,16 @@ impl Results {
                 ["select", "with", "values", "table", "explain", "show"].iter().any(|it| statement.begins_with(it))
             }
         };
+        // The first word itself can be misspelled.
+        let may_be_query = is_query || item["sqlstate"] == SYNTAX_ERROR;
+        if may_be_query
+            && are_rows_shown
+            && let Some(search) = &mut self.search
+        {
+            let mut query = Query::deserialize(&item).unwrap_or_default();
+            query.error = query.error.or(answer.as_ref().err().map(|failure| Text::of(failure).en().to_owned()));
+            search.add(query);
+        }
         if is_query && are_rows_shown {
             self.queries.push(item.clone());
             self.last = answer.as_ref().cloned().unwrap_or_default();
@@ -158,11 +174,19 @@ impl Results {
         }
     }
 
-    pub(super) fn add_mistake(&mut self, line: usize, why: &Text) {
-        self.add_error(Lines::single(line), None, why);
+    pub(super) fn has_match(&self) -> bool {
+        self.search.as_ref().is_some_and(Search::has_match)
     }
 
-    pub(super) fn add_failure(&mut self, lines: Lines, failure: Failure) {
+    pub(super) fn add_missing_semicolons(&mut self, lines: impl Iterator<Item = usize>) {
+        self.missing_semicolons.extend(lines.take(MAX_ITEMS - self.missing_semicolons.len()));
+    }
+
+    pub(super) fn add_mistake(&mut self, line: usize, why: &Text) {
+        self.add_error(Lines::single(line), None, why, None);
+    }
+
+    pub(super) fn add_failure(&mut self, lines: Lines, failure: Failure, cause: Option<ErrorCause>) {
         let is_unanswered = failure.reply() == Reply::Silence;
         self.lacks_an_answer |= is_unanswered;
         let ends_file = failure.refusal().is_none_or(|(sqlstate, _)| is_unanswered && sqlstate != STATEMENT_TIMEOUT);
@@ -170,11 +194,11 @@ impl Results {
             // The reason must have room for this one.
             self.named_errors.truncate(MAX_NAMED - 1);
         }
-        self.add_error(lines, failure.refusal(), &Text::of(&failure));
+        self.add_error(lines, failure.refusal(), &Text::of(&failure), cause);
         self.interruption = ends_file.then_some(failure);
     }
 
-    fn add_error(&mut self, lines: Lines, refusal: Option<(&str, &str)>, why: &Text) {
+    fn add_error(&mut self, lines: Lines, refusal: Option<(&str, &str)>, why: &Text, cause: Option<ErrorCause>) {
         let (sqlstate, message) = refusal.unzip();
         let message = bounded(message.unwrap_or(why.en()), MAX_MESSAGE);
         let place = format!("{}:{}", self.file, lines.place);
@@ -184,9 +208,17 @@ impl Results {
         }
         let is_consequence = sqlstate == Some(ABORTED_TRANSACTION) && self.errors.count > 0;
         if self.named_errors.len() < MAX_NAMED && !is_consequence {
-            self.named_errors.push(Text::each(|lang| format!("{place}: {}", bounded(why.get(lang), MAX_MESSAGE))));
+            let named = Text::each(|lang| format!("{place}: {}", bounded(why.get(lang), MAX_MESSAGE)));
+            self.named_errors.push(cause.iter().fold(named, |named, cause| and(named, "; ", &cause.text())));
         }
-        self.errors.push(json!({"line": lines.place, "last_line": lines.last, "sqlstate": sqlstate, "error": message}));
+        let sqlstate = sqlstate.map(str::to_owned);
+        self.errors.push(json!(FileError {
+            line: lines.place,
+            last_line: lines.last,
+            sqlstate,
+            error: message,
+            cause
+        }));
     }
 
     pub(super) fn end_session(&mut self) {
@@ -205,6 +237,15 @@ impl Results {
     /// Adds the fields that only the result of a file has.
     pub(super) fn add_fields(&self, mut result: Value) -> Value {
         result["database"] = json!(self.database);
+        result["sql_file"] = json!(self.file);
+        result["missing_semicolons"] = json!(self.missing_semicolons);
+        if let Some(search) = &self.search {
+            let Query { columns, rows, count, .. } = &search.model;
+            result["comparison"] = json!({
+                "matches": search.has_match(), "nearest": search.nearest(), "difference": search.difference(),
+                "model": {"columns": columns, "rows": rows, "count": count},
+            });
+        }
         result["text"] = json!(self.text.trim_end());
         if self.text_bytes > MAX_BYTES {
             result = truncated::note(result, "text", Missing::Text, self.text.len() as u64, self.text_bytes as u64);
@@ -215,6 +256,14 @@ impl Results {
     }
 
     fn unmet(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Option<Text> {
+        if self.interruption.is_none()
+            && let Some(search) = &self.search
+        {
+            let why = search.explanation(&self.file).or_else(|| self.named_errors.first().cloned());
+            let missing = text!("ни один запрос не возвращает нужные строки", "no query returns the expected rows");
+            return (!search.has_match()).then(|| why.iter().fold(missing, |missing, why| and(missing, "; ", why)));
+        }
+
         let Some(mut errors) = self.named_errors.iter().cloned().reduce(|all, next| and(all, "; ", &next)) else {
             return unmet(step, asked, &Ok(SqlOutput::default())).map(|words| text!("{}: {words}", self.file));
         };
@@ -234,6 +283,23 @@ impl Results {
         }
     }
 
+    fn reply(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Reply {
+        if self.lacks_an_answer && !self.has_match() {
+            return Reply::Silence;
+        }
+
+        let is_rejected = match self.search.as_ref().and_then(Search::nearest) {
+            Some(nearest) => nearest.error.is_some(),
+            None if self.unmet(step, asked).is_some() => self.errors.count > 0,
+            // The step allows errors. Those of `DROP TABLE`, for example, leave no query without its result.
+            None => {
+                self.queries.items.iter().any(|query| !query["error"].is_null())
+                    || self.errors.items.iter().any(|error| error["sqlstate"] == SYNTAX_ERROR)
+            }
+        };
+        if is_rejected { Reply::OwnTextRejected } else { Reply::OwnText }
+    }
+
     pub(super) fn of_step(&self, step: &SqlStep, asked: &BTreeSet<String>, request: &Request) -> ActionResult {
         let shown = (self.output.trim_end().to_owned(), self.value(&request.target.node));
         let (output, value) = add_notices(shown, &self.notices, self.shows_notices);
@@ -242,7 +308,7 @@ impl Results {
             unmet: self.unmet(step, asked).map(Unmet::from),
             caveat: self.interruption.as_ref().and_then(|failure| failure.caveat(step, &request.statement)),
             answer: None,
-            reply: if self.lacks_an_answer { Reply::Silence } else { Reply::OwnText },
+            reply: self.reply(step, asked),
         }
     }
 }
@@ -310,13 +376,17 @@ mod tests {
         let (strict, tolerant) = (SqlStep::default(), SqlStep { allow_errors: true, ..SqlStep::default() });
         let (mut results, nothing) = (Results::new("a.sql", false), BTreeSet::new());
         for (line, sqlstate) in [(2, "23505"), (3, ABORTED_TRANSACTION), (7, "42601")] {
-            results.add_failure(Lines::single(line), refused(sqlstate));
+            results.add_failure(Lines::single(line), refused(sqlstate), None);
         }
         let reason = results.unmet(&strict, &nothing).unwrap();
         assert_eq!(reason.en(), "a.sql:2: no (SQLSTATE 23505); a.sql:7: no (SQLSTATE 42601); 3 errors in all");
         assert_eq!(results.unmet(&tolerant, &nothing), None);
         assert_eq!(results.unmet(&strict, &BTreeSet::from(["errors".to_owned()])), None);
-        results.add_failure(Lines::single(9), Failure::GivenUp(GivenUp::Cancelled, std::time::Duration::from_secs(5)));
+        results.add_failure(
+            Lines::single(9),
+            Failure::GivenUp(GivenUp::Cancelled, std::time::Duration::from_secs(5)),
+            None,
+        );
         assert!(results.unmet(&tolerant, &nothing).unwrap().en().contains("a.sql:9: the statement did not end"));
     }
 }

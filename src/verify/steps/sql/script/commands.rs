@@ -11,14 +11,15 @@ use super::{Item, RowUse, Script, Statement};
 use labrun_lab::text;
 
 /// The commands that only change what psql prints, or where. The script is already decoded, so `encoding` is one of them.
-const DISPLAY: &str = "? a C conninfo copyright echo encoding errverbose f h H help html l l+ list list+ lo_list o out p \
-                       print pset qecho s sf sf+ sv sv+ t T timing warn x z";
+/// So are `cd` and `setenv`, because no file is read and no program runs.
+const DISPLAY: &str = "? a C cd conninfo copyright echo encoding errverbose f h H help html l l+ list list+ lo_list o out p \
+                       print pset qecho s setenv sf sf+ sv sv+ t T timing warn x z";
 /// The letters that can follow `\d` in the commands that describe objects.
 const DESCRIBED: &str = "+SAabcCdDeEfFgilLmnoOpPrRstTuvxXy";
 /// The commands that need files, programs, a terminal or another protocol.
-const UNSUPPORTED: &str = "! bind bind_named cd close_prepared crosstabview e edit ef endpipeline ev flush flushrequest gdesc \
+const UNSUPPORTED: &str = "! bind bind_named close_prepared crosstabview e edit ef endpipeline ev flush flushrequest gdesc \
                            getenv getresults i include include_relative ir lo_export lo_import lo_unlink parse password prompt \
-                           sendpipeline setenv startpipeline syncpipeline w watch write";
+                           sendpipeline startpipeline syncpipeline w watch write";
 /// The variables that change how statements are sent, each with the only value that is supported.
 const FIXED: [(&str, bool); 4] =
     [("AUTOCOMMIT", true), ("ON_ERROR_ROLLBACK", false), ("SINGLELINE", false), ("SINGLESTEP", false)];
@@ -46,6 +47,14 @@ fn only_displays(name: &str) -> bool {
     is_among(DISPLAY, name) || name.strip_prefix('d').is_some_and(describes)
 }
 
+/// Whether a command of the shell can have no effect on the database.
+fn only_changes_the_terminal(command: &str) -> bool {
+    let command = command.trim().trim_end_matches(';').to_lowercase();
+    let program = command.split_whitespace().next().unwrap_or_default();
+    is_among("chcp clear cls color date echo pause pwd title", program)
+        && !command.contains(['|', '&', ';', '$', '`', '('])
+}
+
 impl Script<'_> {
     /// Carries out the command in `text`, which follows a backslash. Also returns the number of its bytes.
     pub(super) fn command(&mut self, text: &str) -> (Option<Item>, usize) {
@@ -64,6 +73,9 @@ impl Script<'_> {
         } else if is_among("if elif else endif", name) {
             self.branch(name, &arguments.values.join(" "))
         } else if !self.is_running() {
+            None
+        } else if line.strip_prefix('!').is_some_and(only_changes_the_terminal) {
+            length = line.len();
             None
         } else if name.eq_ignore_ascii_case("copy") {
             length = line.len();

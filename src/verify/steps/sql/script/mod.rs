@@ -14,7 +14,7 @@ mod variables;
 use std::sync::Arc;
 
 use self::commands::Branch;
-pub(super) use self::statement::Statement;
+pub(super) use self::statement::{PossibleStart, Statement};
 use self::tokens::{Inside, Token};
 use self::variables::{Form, Reference, Variables};
 use labrun_lab::{Text, text};

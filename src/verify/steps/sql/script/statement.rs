@@ -5,6 +5,27 @@ use super::tokens::{Inside, Token};
 /// The most words that tell the kind of a statement: `CREATE OR REPLACE FUNCTION`.
 const FIRST_WORDS: usize = 4;
 
+/// The words with which the statements of a homework begin.
+const COMMANDS: &str = "alter analyze begin call comment commit create delete do drop explain grant insert merge refresh revoke \
+                        rollback savepoint select set show start table truncate update vacuum values with";
+/// Those that also begin a clause, so that they count only after an empty line or a comment.
+const CLAUSES: &str = "set table values do";
+/// The words after which a statement always continues.
+const CONNECTIVES: &str = "all as except intersect then union";
+
+fn is_among(words: &str, word: &str) -> bool {
+    words.split(' ').any(|known| known.eq_ignore_ascii_case(word))
+}
+
+/// A keyword at the start of a line, outside parentheses. Another statement begins there if a semicolon is missing.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PossibleStart {
+    /// Its byte in the written text.
+    pub at: usize,
+    /// Whether an empty line or a comment is above it.
+    pub follows_gap: bool,
+}
+
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Statement {
     written: String,
@@ -20,21 +41,65 @@ pub(crate) struct Statement {
     open_blocks: usize,
     is_after_from: bool,
     has_copy_data: bool,
+    possible_starts: Vec<PossibleStart>,
+    /// The line of its last token that is no comment.
+    last_line: usize,
+    is_after_connective: bool,
 }
 
 impl Statement {
     /// One that a command in this line has made.
-    pub(crate) fn generated(mut text: &str, line: usize) -> Statement {
-        let (mut statement, mut inside) = (Statement::default(), Inside::Code);
-        while !text.is_empty() {
-            let (token, length) = inside.token(text, false);
-            statement.push(token, &text[..length], line);
-            text = &text[length..];
+    pub(crate) fn generated(text: &str, line: usize) -> Statement {
+        Statement::from_text(text, |_| line)
+    }
+
+    /// These bytes of its written text, as a statement of their own.
+    pub(crate) fn part(&self, bytes: std::ops::Range<usize>) -> Statement {
+        Statement::from_text(&self.written[bytes.clone()], |at| self.line_at(bytes.start + at))
+    }
+
+    fn from_text(text: &str, line_at: impl Fn(usize) -> usize) -> Statement {
+        let mut statement = Statement::default();
+        let mut inside = Inside::Code;
+        let mut at = 0;
+        while at < text.len() {
+            let (token, length) = inside.token(&text[at..], false);
+            statement.push(token, &text[at..at + length], line_at(at));
+            at += length;
         }
         statement
     }
 
+    fn note_possible_start(&mut self, token: Token, text: &str, line: usize) {
+        let begins_line = token == Token::Word && line > self.last_line && !self.is_empty();
+        if begins_line && self.can_end() && !self.is_after_connective && is_among(COMMANDS, text) {
+            let follows_gap = line > self.last_line + 1;
+            if follows_gap || !is_among(CLAUSES, text) {
+                self.possible_starts.push(PossibleStart { at: self.written.len(), follows_gap });
+            }
+        }
+
+        // Before `DROP COLUMN`, it is a comma that is missing.
+        if token == Token::Word && is_among("column constraint", text) {
+            let written = &self.written;
+            self.possible_starts.pop_if(|start| is_among("alter drop", written[start.at..].trim_end()));
+        }
+        self.last_line = line;
+        self.is_after_connective = token == Token::Word && is_among(CONNECTIVES, text);
+    }
+
+    pub(crate) fn possible_starts(&self) -> &[PossibleStart] {
+        &self.possible_starts
+    }
+
+    pub(crate) fn last_line(&self) -> usize {
+        self.last_line
+    }
+
     pub(super) fn push(&mut self, token: Token, text: &str, line: usize) {
+        if !matches!(token, Token::Space | Token::Comment) {
+            self.note_possible_start(token, text, line);
+        }
         if token != Token::Space && self.lines.last().is_none_or(|(_, last)| *last != line) {
             self.lines.push((self.written.len(), line));
         }
@@ -105,7 +170,12 @@ impl Statement {
     /// The line of a character, which PostgreSQL counts from 1.
     pub(crate) fn line_of(&self, position: u32) -> usize {
         let character = self.written.char_indices().nth((position as usize).saturating_sub(1));
-        let at = character.map_or(self.written.len(), |(at, _)| at);
-        self.lines.iter().rfind(|(start, _)| *start <= at).or(self.lines.first()).map_or(1, |(_, line)| *line)
+        self.line_at(character.map_or(self.written.len(), |(at, _)| at))
+    }
+
+    /// The line of a byte.
+    pub(crate) fn line_at(&self, at: usize) -> usize {
+        let begun = self.lines.partition_point(|(start, _)| *start <= at);
+        self.lines.get(begun.saturating_sub(1)).map_or(1, |(_, line)| *line)
     }
 }

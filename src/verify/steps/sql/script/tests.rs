@@ -106,3 +106,21 @@ fn any_text_is_read_to_its_end() {
         assert_eq!(script.line(), text.lines().count(), "{text}");
     }
 }
+
+#[test]
+fn commands_for_the_terminal_are_skipped() {
+    assert_eq!(items("\\! chcp 1251\n\\!cls\n\\cd C:/work\nSELECT 1"), ["SELECT 1"]);
+    assert_eq!(items("\\! echo 'DROP TABLE t' | psql"), ["unsupported"]);
+}
+
+#[test]
+fn another_statement_can_begin_only_with_a_keyword_on_a_new_line() {
+    let text =
+        "SELECT (\nSELECT 1) UNION\nSELECT '\nSELECT'\n-- next\nUPDATE t\nSET a = 1\nALTER TABLE t\nDROP COLUMN a";
+    let Some(Item::Statement(whole, _)) = Script::new(text).next() else { panic!() };
+    let starts = whole.possible_starts();
+    assert_eq!(Vec::from_iter(starts.iter().map(|it| (whole.line_at(it.at), it.follows_gap))), [(6, true), (8, false)]);
+
+    let second = whole.part(starts[0].at..starts[1].at);
+    assert_eq!((second.written(), second.first_line(), second.last_line()), ("UPDATE t\nSET a = 1", 6, 7));
+}

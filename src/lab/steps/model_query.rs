@@ -1,0 +1,69 @@
+//! The option `model` of the step `sql`.
+
+use super::prelude::*;
+use crate::{Text, expr, text};
+
+/// The instructor's query, and what the task leaves open. All texts are templates.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ModelQuery {
+    /// The query. The superuser runs it before the file. It must return between 1 and 1,000 rows.
+    pub run: String,
+    /// The order of the rows: `any`, or the `same` as the model's [default: any].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order: Option<String>,
+    /// The names or numbers of the model's columns that determine the order, separated by commas. Rows that tie in them can
+    /// have any order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sorted_by: Option<String>,
+    /// The order of the columns: `any`, or the `same` as the model's [default: same].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub columns: Option<String>,
+}
+
+/// The options with the values of their templates.
+#[derive(Debug)]
+pub struct ModelOptions {
+    /// Whether the rows must have the model's order, even without `sorted_by`.
+    pub is_ordered: bool,
+    /// The names or numbers of columns.
+    pub sorted_by: Vec<String>,
+    /// Whether the columns may have any order.
+    pub allows_any_column_order: bool,
+}
+
+impl ModelQuery {
+    /// Its options. `None` if a template has no value in this context.
+    pub fn options(&self, context: &Value) -> Option<Result<ModelOptions, Text>> {
+        let fill = |option: &Option<String>, default| expr::render(option.as_deref().unwrap_or(default), context).ok();
+        let order = fill(&self.order, "any")?;
+        let columns = fill(&self.columns, "same")?;
+        let sorted_by = fill(&self.sorted_by, "")?;
+
+        for (key, value) in [("order", &order), ("columns", &columns)] {
+            if value != "any" && value != "same" {
+                return Some(Err(text!(
+                    "`{key}` может быть `any` или `same`, но не `{value}`",
+                    "`{key}` can be `any` or `same`, but not `{value}`"
+                )));
+            }
+        }
+        let sorted_by =
+            sorted_by.split(',').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
+        Some(Ok(ModelOptions { is_ordered: order == "same", sorted_by, allows_any_column_order: columns == "any" }))
+    }
+
+    pub(super) fn result_type() -> Type {
+        let differences = Type::Word(&["row_order", "column_order", "extra_columns", "values"]);
+        Type::record([
+            field("matches", Type::Bool, "whether a query has the model's rows"),
+            or_none(
+                "nearest",
+                Type::Any,
+                "that query, or the nearest one: its `line`, `text`, `columns`, `rows`, `count` and `error`",
+            ),
+            or_none("difference", differences, "how the nearest one differs"),
+            field("model", Type::Any, "the model's `columns`, `rows` and `count`"),
+        ])
+    }
+}

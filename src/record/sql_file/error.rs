@@ -1,0 +1,91 @@
+//! An error in a file, with what the server's message does not say.
+
+use labrun_lab::{Text, text};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// An item of the field `errors`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileError {
+    /// The line to which the server points, or else the first of the statement.
+    pub line: usize,
+    /// The last line of the statement.
+    pub last_line: usize,
+    /// `None` if the error is not from the server.
+    pub sqlstate: Option<String>,
+    /// The message.
+    pub error: String,
+    /// What labrun has found out about it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<ErrorCause>,
+}
+
+/// Why a statement that may have worked for its author fails here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum ErrorCause {
+    /// Graphical clients run the selected text, so they need no semicolons.
+    Semicolon {
+        /// The line in which the next statement begins.
+        next_line: usize,
+    },
+    /// A later version of PostgreSQL has such a feature.
+    Version {
+        /// The first major version that has it.
+        since: u32,
+        /// That of the lab's server.
+        server: u32,
+    },
+    /// The server lacks an extension.
+    Extension,
+    /// The server lacks a locale, such as one of Windows.
+    Locale,
+}
+
+impl ErrorCause {
+    /// Whether it lies in the lab's server, so that a person has to decide.
+    pub fn is_in_server(self) -> bool {
+        !matches!(self, ErrorCause::Semicolon { .. })
+    }
+
+    /// The cause in words.
+    pub fn text(self) -> Text {
+        match self {
+            ErrorCause::Semicolon { next_line } => text!(
+                "перед строкой {next_line} не хватает точки с запятой",
+                "a semicolon is missing before line {next_line}"
+            ),
+            ErrorCause::Version { since, server } => text!(
+                "возможно, нужен PostgreSQL {since}, а у сервера лабораторной версия {server}",
+                "this may need PostgreSQL {since}, and the lab's server has version {server}"
+            ),
+            ErrorCause::Extension => text!(
+                "возможно, на сервере лабораторной не хватает расширения",
+                "the lab's server may lack an extension"
+            ),
+            ErrorCause::Locale => {
+                text!("на сервере лабораторной нет такой локали", "the lab's server lacks that locale")
+            }
+        }
+    }
+}
+
+impl FileError {
+    /// The errors in the result of a step.
+    pub fn all_in(result: &Value) -> Vec<FileError> {
+        Vec::deserialize(&result["errors"]).unwrap_or_default()
+    }
+
+    /// Whether the server could not parse the statement.
+    pub fn is_syntax_error(&self) -> bool {
+        self.sqlstate.as_deref() == Some("42601")
+    }
+
+    /// The message with its cause.
+    pub fn message(&self) -> Text {
+        match self.cause {
+            Some(cause) => text!("{} ({})", self.error, cause.text()),
+            None => Text::Same(self.error.clone()),
+        }
+    }
+}

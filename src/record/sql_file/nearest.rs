@@ -1,0 +1,157 @@
+//! Looks through a file's queries for one with the model's rows, or else for the one that was probably meant to have them.
+
+use std::collections::HashSet;
+use std::hash::Hash;
+
+use labrun_lab::{Text, text};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::difference::{Difference, Mismatch, Tolerance, comparable, compare};
+
+/// A query that has failed has no values, so it counts as if it had this share of the model's.
+const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
+/// The most characters of a query in a message.
+const LONGEST_QUOTE: usize = 100;
+
+/// A statement with its result, as in the field `statements`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Query {
+    /// The line in which it begins.
+    pub line: usize,
+    /// Its text without comments.
+    pub text: String,
+    /// The names of its columns.
+    pub columns: Vec<String>,
+    /// The rows that were kept.
+    pub rows: Vec<Vec<Value>>,
+    /// The number of all rows.
+    pub count: u64,
+    /// Why it has no result.
+    pub error: Option<String>,
+}
+
+impl Query {
+    /// Its rows in the form in which they are compared.
+    pub fn comparable_rows(&self) -> Vec<Vec<Option<String>>> {
+        self.rows.iter().map(|row| row.iter().map(comparable).collect()).collect()
+    }
+
+    fn words(&self) -> HashSet<String> {
+        let words = self.text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        words.filter(|word| word.len() > 2).map(str::to_lowercase).collect()
+    }
+
+    fn values(&self) -> HashSet<Option<String>> {
+        self.rows.iter().flatten().map(comparable).collect()
+    }
+
+    fn quote(&self) -> String {
+        let text = Vec::from_iter(self.text.split_whitespace()).join(" ").replace('`', "'");
+        match text.char_indices().nth(LONGEST_QUOTE) {
+            Some((end, _)) => format!("{}…", &text[..end]),
+            None => text,
+        }
+    }
+}
+
+/// From 0 for nothing in common to 1 for equal sets.
+fn overlap<T: Eq + Hash>(one: &HashSet<T>, other: &HashSet<T>) -> f64 {
+    one.intersection(other).count() as f64 / one.union(other).count().max(1) as f64
+}
+
+#[derive(Debug)]
+struct Candidate {
+    query: Query,
+    mismatch: Option<Mismatch>,
+    likeness: f64,
+}
+
+/// The best query so far.
+#[derive(Debug)]
+pub struct Search {
+    /// The instructor's query with all its rows.
+    pub model: Query,
+    tolerance: Tolerance,
+    best: Option<Candidate>,
+}
+
+impl Search {
+    /// No query was seen yet.
+    pub fn new(model: Query, tolerance: Tolerance) -> Search {
+        Search { model, tolerance, best: None }
+    }
+
+    /// Considers the next query.
+    pub fn add(&mut self, query: Query) {
+        let mismatch = match &query.error {
+            Some(error) => Some(Mismatch { difference: Difference::Values, text: Text::Same(error.clone()) }),
+            None => compare(&query, &self.model, &self.tolerance),
+        };
+        let likeness_of_result = match mismatch.as_ref().map(|it| it.difference) {
+            None => f64::INFINITY,
+            _ if query.error.is_some() => LIKENESS_WITHOUT_VALUES,
+            Some(Difference::Values) => overlap(&query.values(), &self.model.values()),
+            Some(Difference::ExtraColumns) => 1.0,
+            Some(Difference::RowOrder | Difference::ColumnOrder) => 3.0,
+        };
+
+        let likeness = likeness_of_result + 2.0 * overlap(&query.words(), &self.model.words());
+        if self.best.as_ref().is_none_or(|best| likeness > best.likeness) {
+            self.best = Some(Candidate { query, mismatch, likeness });
+        }
+    }
+
+    /// Whether a query has the model's rows.
+    pub fn has_match(&self) -> bool {
+        self.best.as_ref().is_some_and(|best| best.mismatch.is_none())
+    }
+
+    /// That query, or else the nearest one.
+    pub fn nearest(&self) -> Option<&Query> {
+        Some(&self.best.as_ref()?.query)
+    }
+
+    /// How the nearest query differs.
+    pub fn difference(&self) -> Option<Difference> {
+        Some(self.best.as_ref()?.mismatch.as_ref()?.difference)
+    }
+
+    /// The nearest query and what is wrong with it. This never quotes the model's text.
+    pub fn explanation(&self, file: &str) -> Option<Text> {
+        let Candidate { query, mismatch, .. } = self.best.as_ref()?;
+        let why = &mismatch.as_ref()?.text;
+        Some(text!(
+            "ближе всего запрос в {file}:{}, `{}`: {why}",
+            "the nearest query is at {file}:{}, `{}`: {why}",
+            query.line,
+            query.quote()
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn query(line: usize, text: &str, value: Option<i64>) -> Query {
+        let rows = Vec::from_iter(value.map(|value| vec![value.into()]));
+        let error = value.is_none().then(|| "syntax error".to_owned());
+        Query { line, text: text.into(), columns: vec!["n".into()], count: rows.len() as u64, rows, error }
+    }
+
+    #[test]
+    fn the_error_of_another_task_is_not_the_nearest() {
+        let mut search =
+            Search::new(query(0, "SELECT max(amount) FROM orders WHERE is_paid", Some(9)), Tolerance::default());
+        search.add(query(1, "SELECT city FROM orders GROUP city", None));
+        search.add(query(2, "SELECT max(amount) FROM orders", Some(12)));
+        assert_eq!(search.nearest().unwrap().line, 2);
+
+        search.add(query(3, "SELECT max(amount) FROM orders WHERE is_paid =", None));
+        assert!(search.nearest().unwrap().line == 3 && !search.has_match());
+        search.add(query(4, "TABLE best", Some(9)));
+        assert!(search.has_match() && search.explanation("a.sql").is_none());
+    }
+}
