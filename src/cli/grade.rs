@@ -215,6 +215,7 @@ fn print(report: &Report, to: &Path) -> Result<(), CliError> {
             )
         );
     }
+    print_review(&report.results);
     print_decisions(&report.results, to);
     let (all, graded) = (outcomes.len(), outcomes.iter().filter(|outcome| outcome.points.is_some()).count());
     let attention = outcomes.iter().filter(|outcome| outcome.needs_person()).count();
@@ -223,6 +224,38 @@ fn print(report: &Report, to: &Path) -> Result<(), CliError> {
         "{all} submissions, {graded} with a mark, {attention} need attention"
     ))?;
     output::line(&output::path(&to.join("overview.html")).to_string())
+}
+
+/// The causes that have cost most, unless the instructor has decided about them.
+fn print_review(results: &Results) {
+    const LARGEST: usize = 5;
+    let open = Vec::from_iter(results.review.iter().filter(|group| !group.is_decided()));
+    if !open.is_empty() {
+        output::message!("{}", localized!("за что потеряны баллы:", "where points were lost:"));
+    }
+    for group in open.iter().take(LARGEST) {
+        output::message!("  {}", group.summary().get(locale::lang()).replace(char::is_control, " "));
+    }
+    if open.len() > LARGEST {
+        output::message!(
+            "  {}",
+            localized!(
+                "других причин в overview.html: {}",
+                "further causes in overview.html: {}",
+                open.len() - LARGEST
+            )
+        );
+    }
+
+    for item in &results.unused_decisions {
+        output::message!(
+            "{}",
+            localized!(
+                "строка `{item}` в points.csv не учтена: ни у одной из этих работ нет такой причины",
+                "the row `{item}` in points.csv does not count: none of these submissions has that cause"
+            )
+        );
+    }
 }
 
 /// What the instructor has to do.
@@ -277,6 +310,7 @@ fn summary(report: &Report) -> serde_json::Value {
     json!({
         "results": report.results.outcomes,
         "changed": report.changed.iter().map(change).collect::<Vec<_>>(),
+        "review": report.results.review,
         "replaced": report.is_replaced,
         "missing": report.results.missing(),
     })

@@ -16,6 +16,7 @@ use crate::examine::mistake;
 use crate::intake::unpack::files;
 use crate::mark::{AnswerMark, Mistake, Outcome, Points};
 use crate::model_answers;
+use crate::score::Score;
 use crate::store::Folder;
 
 /// What earlier versions stored as a reason for attention. Such answers are now listed separately.
@@ -27,8 +28,13 @@ const LARGEST_SEARCHED: u64 = 64 << 10;
 pub fn add(outcome: &mut Outcome, folder: &Folder, course: &Course) {
     let Some(dir) = outcome.project.as_ref().map(|project| folder.files().join(project)) else { return };
     let questions = &course.graded().lab.file.questions;
-    let run = outcome.run.as_ref().and_then(|run| labrun_report::read_run(&folder.runs().join(run)).ok());
-    let facts = facts_of(&dir, run.as_ref(), course);
+    // Reading the run and the project would take most of the time of a call that only applies decisions.
+    let mut run = None;
+    let mut facts = Value::Null;
+    if !questions.is_empty() {
+        run = outcome.run.as_ref().and_then(|run| labrun_report::read_run(&folder.runs().join(run)).ok());
+        facts = facts_of(&dir, run.as_ref(), course);
+    }
     let (graded, mistakes) = read(&dir, folder, course, &facts);
     // The line with the error may be the answer that is missing, or a part of the wrong one.
     let has_errors = mistakes.iter().any(|mistake| !mistake.is_warning);
@@ -49,11 +55,11 @@ pub fn add(outcome: &mut Outcome, folder: &Folder, course: &Course) {
         run.answers = graded;
         model_answers::add(outcome, &run, course);
     }
-    let reached = |answers: &[AnswerMark]| answers.iter().map(|answer| answer.points.reached).sum::<u32>();
-    outcome.points = outcome.points.map(|points| Points {
-        reached: points.reached.saturating_sub(reached(&before)) + reached(&outcome.answers),
-        of: course.maximum(),
-    });
+    let reached = |answers: &[AnswerMark]| answers.iter().map(|answer| answer.points.reached).sum::<Score>();
+    for points in outcome.points.iter_mut().chain(&mut outcome.provisional) {
+        let for_checks = (points.reached - reached(&before)).max(Score::ZERO);
+        *points = Points { reached: for_checks + reached(&outcome.answers), of: course.maximum() };
+    }
     outcome.answer_mistakes = mistakes;
     outcome.attention.retain(|text| text.get(Lang::En) != FORMER_ATTENTION);
 }

@@ -17,16 +17,16 @@ use crate::first_leader::{chance_reason, lucky_pass_reason};
 use crate::intake::project::Chosen;
 use crate::mark::{Attempt, Mistake, Outcome, Points};
 use crate::run::admission::Admission;
-use crate::run::assess::{Doubt, Explains, assess};
-use crate::run::decide::{Decision, Ending, Load, Observed, Prediction, decide};
+use crate::run::assess::{Doubt, Explains, Finding, assess, relevant_doubts};
+use crate::run::decide::{Decision, Load, Observed, Prediction, decide};
 use crate::run::evidence::Sources;
-use crate::run::outline::{checked, ending, first_reason, passed_steps, sign};
+use crate::run::outline::{checked, circumstances, first_reason, passed_steps};
 use crate::run::{MOST_ORDERS, Place, Ran, Subject, attempt};
 use crate::start_mistakes::{
     can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation, withdraw_disproved,
 };
 use crate::store::Folder;
-use crate::{handed_lab, model_answers};
+use crate::{handed_lab, model_answers, review};
 
 /// If programs waited for a processor for more than this part of a run, in percent, the machine was overloaded.
 const OVERLOADED: u64 = 80;
@@ -176,19 +176,19 @@ impl Running<'_> {
         let cause = ran.diagnosis().map_or(Origin::Unknown, |found| found.origin);
         let run = ran.run();
         let chance = run.and_then(|run| chance_reason(run, errors)).filter(|_| !is_uncorrected);
-        let assessment = assess(&checked(ran), &[]);
-        let (ending, verdict, reason) = match ran {
-            Ran::Run { run, .. } if chance.is_some() => (Ending::Undecided, run.verdict, chance),
-            Ran::Run { run, .. } => (ending(ran, &assessment, self.course.work), run.verdict, first_reason(run)),
-            Ran::Broken { diagnosis, .. } => (Ending::NothingWorks, Verdict::Fail, Some(diagnosis.brief())),
-            Ran::Failed(why) | Ran::Unsuitable(why) => (Ending::Undecided, Verdict::InfraError, Some(why.clone())),
-            Ran::Unmapped { why, .. } => (Ending::Undecided, Verdict::Inconclusive, Some(why.clone())),
-            Ran::Interrupted => (Ending::Undecided, Verdict::Inconclusive, None),
+        let checks = if chance.is_some() { Vec::new() } else { checked(ran) };
+        let finding = |is_predicted| assess(&checks, circumstances(ran, self.course.work, is_predicted));
+        let (verdict, reason) = match ran {
+            Ran::Run { run, .. } => (run.verdict, chance.or_else(|| first_reason(run))),
+            Ran::Broken { diagnosis, .. } => (Verdict::Fail, Some(diagnosis.brief())),
+            Ran::Failed(why) | Ran::Unsuitable(why) => (Verdict::InfraError, Some(why.clone())),
+            Ran::Unmapped { why, .. } => (Verdict::Inconclusive, Some(why.clone())),
+            Ran::Interrupted => (Verdict::Inconclusive, None),
         };
-        let predicts = |error: &&Mistake| match (run.filter(|_| ran.start_failure().is_none()), ending) {
+        let predicts = |error: &&Mistake| match (run.filter(|_| ran.start_failure().is_none()), finding(false)) {
             (None, _) if cause == Origin::Build => can_prevent_build(error),
             (None, _) => can_prevent_start(error),
-            (Some(_), Ending::NothingWorks) => can_prevent_replication(error),
+            (Some(_), Finding::NothingWorks(_)) => can_prevent_replication(error),
             (Some(_), _) => error.component != Component::Other,
         };
         let prediction = match errors.iter().any(predicts) {
@@ -196,10 +196,16 @@ impl Running<'_> {
             true => Prediction::Error,
             false => Prediction::None,
         };
-        let points = run.map_or(self.course.nothing(), |run| Points { reached: run.points.0, of: run.points.1 });
-        let (sign, passed_steps) =
-            (sign(ran, assessment.proof, prediction == Prediction::Error), run.map_or(0, passed_steps));
-        let observed = Observed { ending, points, cause, sign, passed_steps, prediction, load };
+        let points = run.map_or(self.course.nothing(), |run| Points::new(run.points.0, run.points.1));
+        let passed_steps = run.map_or(0, passed_steps);
+        let observed = Observed {
+            finding: finding(prediction == Prediction::Error),
+            points,
+            cause,
+            passed_steps,
+            prediction,
+            load,
+        };
         let overloaded = text!("компьютер был перегружен", "the machine was overloaded");
         let attempt = Attempt {
             run: run.map(|run| run.id.clone()),
@@ -229,13 +235,17 @@ impl Running<'_> {
         let (mut outcome, caveats) = match last {
             Ran::Run { run, notes, mut caveats, .. } => {
                 outcome.details.extend(notes);
-                (self.with_run(outcome, &run, caveats.has_all_started, &mut caveats.doubts), caveats)
+                let mut outcome = self.with_run(outcome, &run, caveats.has_all_started, &mut caveats.doubts);
+                review::add_causes(&mut outcome, &run, caveats.start_failure.as_deref(), decision != Decision::Person);
+                self.restore_maximums(&mut outcome);
+                (outcome, caveats)
             }
             Ran::Broken { caveats, .. } if decision != Decision::Person => {
                 (outcome.graded(self.course.nothing()), caveats)
             }
             Ran::Unmapped { why, diagnosis } => {
                 outcome.diagnosis = diagnosis.map(|found| *found);
+                outcome.is_rerun_useless = true;
                 outcome.notes.push(why.clone());
                 return outcome.open(why);
             }
@@ -243,14 +253,24 @@ impl Running<'_> {
             _ => return outcome.open(reason),
         };
         outcome.notes.extend(caveats.notes);
-        for doubt in assess(&checks, &caveats.doubts).doubts {
+        for doubt in relevant_doubts(&checks, &caveats.doubts) {
             // The student can remove it with a label.
             if matches!(doubt.explains, Explains::Choice(_)) {
                 outcome.notes.push(doubt.text.clone());
             }
             outcome.attention.push(doubt.text.clone());
         }
-        if decision == Decision::Person {
+        // The lab's server can be the cause of an error in a file.
+        let undecided = outcome.checks.iter().find(|check| check.is_undecided());
+        if decision == Decision::Person || undecided.is_some() {
+            let reason = match undecided {
+                Some(check) if decision != Decision::Person => {
+                    text!("{}: {}", check.id, check.reason.as_ref().unwrap_or(&reason))
+                }
+                _ => reason,
+            };
+            outcome.is_rerun_useless =
+                decision != Decision::Person || assess(&checks, Default::default()) == Finding::Unsupported;
             outcome.provisional =
                 outcome.points.map(|points| Points { reached: points.reached, ..self.course.nothing() });
             return outcome.open(reason);
@@ -276,6 +296,15 @@ impl Running<'_> {
             ));
         }
         outcome
+    }
+
+    /// A run counts no points for a check that the machine has failed, but the instructor can give them.
+    fn restore_maximums(&self, outcome: &mut Outcome) {
+        for wanted in self.course.graded().lab.parts.iter().flat_map(|part| &part.checks) {
+            if let Some(check) = outcome.checks.iter_mut().find(|check| check.id == wanted.id && check.is_undecided()) {
+                check.points.of = wanted.points;
+            }
+        }
     }
 
     fn with_run(&self, outcome: Outcome, run: &Run, has_all_started: bool, doubts: &mut Vec<Doubt>) -> Outcome {

@@ -197,6 +197,11 @@ impl Course {
         digest(json!(all).to_string().as_bytes())
     }
 
+    /// The digest of the nodes that are looked for in a project.
+    pub fn digest_of_nodes(&self) -> String {
+        digest(json!(self.visible.lab.file.topology).to_string().as_bytes())
+    }
+
     /// The digest of the points and accepted answers. They can be applied to a stored run.
     pub fn digest_of_rules(&self) -> String {
         let checks = self.graded.lab.parts.iter().flat_map(|part| &part.checks);
@@ -228,7 +233,7 @@ impl Course {
 
     /// No points.
     pub fn nothing(&self) -> Points {
-        Points { reached: 0, of: self.maximum() }
+        Points::new(0, self.maximum())
     }
 }
 

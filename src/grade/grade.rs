@@ -145,6 +145,7 @@ pub async fn grade(
     let maximum = course.map(Course::maximum);
     let with_entries =
         |outcome: &Outcome| final_mark(outcome.clone(), course.map_or(&[], |_| entries.as_slice()), maximum);
+    let is_decided = |outcome: &Outcome| !with_entries(outcome).needs_person();
     let owner = format!("g{}", &digest(to.as_os_str().as_encoded_bytes())[..6]);
     let place = match course {
         Some(course) if course.work == Work::Lab => Some(Place::Local),
@@ -162,6 +163,7 @@ pub async fn grade(
         rules: course.map(Course::digest_of_rules).unwrap_or_default(),
         place: place.as_ref().map_or(ONLY_FILES, Place::name).to_owned(),
         method: course.map_or(0, |_| METHOD),
+        nodes: course.map(Course::digest_of_nodes).unwrap_or_default(),
     };
     let own: Vec<usize> = (0..deliveries.len()).filter(|place| options.partition.has(*place)).collect();
     let in_sheet =
@@ -199,8 +201,9 @@ pub async fn grade(
         match prepared {
             Prepared::Done(outcome) => settled.push((place, finish(&folder, *outcome)?)),
             Prepared::Ready(outcome, chosen) => {
-                let known =
-                    course.filter(|_| !again.contains(&place)).and_then(|course| reused(&folder, &outcome, course));
+                let known = course
+                    .filter(|_| !again.contains(&place))
+                    .and_then(|course| reused(&folder, &outcome, course, is_decided));
                 match known {
                     Some(known) => settled.push((place, finish(&folder, known)?)),
                     None => running.push((place, *outcome, chosen)),
@@ -361,7 +364,7 @@ mod tests {
     #[test]
     fn a_regrading_without_a_result_keeps_the_run_on_which_the_mark_rests() {
         let dir = tempfile::tempdir().unwrap();
-        let (folder, mark) = (Folder::of(dir.path(), "anna"), Points { reached: 4, of: 5 });
+        let (folder, mark) = (Folder::of(dir.path(), "anna"), Points::new(4, 5));
         let delivery =
             Delivery { student: "Anna".into(), identity: Identity::Name, late: false, submitted: None, parts: vec![] };
         let open = Outcome::new("anna", &delivery, Basis::default());
@@ -380,9 +383,9 @@ mod tests {
             Delivery { student: "Anna".into(), identity: Identity::Name, late: false, submitted: None, parts: vec![] };
         let settled = |files: &str, reached| {
             let basis = Basis { files: files.into(), place: ONLY_FILES.into(), ..Basis::default() };
-            let outcome = Outcome::new("anna", &delivery, basis).graded(Points { reached, of: 1 });
+            let outcome = Outcome::new("anna", &delivery, basis).graded(Points::new(reached, 1));
             let (current, changed) = settle(&folder, outcome, false, Outcome::clone).unwrap();
-            (current.points.unwrap().reached, changed.is_some())
+            (current.points.unwrap().reached.value() as u32, changed.is_some())
         };
         fs::create_dir_all(folder.path()).unwrap();
         assert_eq!([settled("a", 1), settled("a", 0), settled("b", 0)], [(1, false), (1, true), (0, false)]);

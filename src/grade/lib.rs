@@ -17,11 +17,13 @@
 
 mod answer_marks;
 mod attempts;
+pub mod cause;
 pub mod check;
 pub mod copies;
 pub mod corrections;
 pub mod course;
 mod doubt;
+mod env_template;
 mod error;
 pub mod examine;
 mod first_leader;
@@ -37,8 +39,10 @@ pub mod pages;
 pub mod partition;
 mod publish;
 mod regrade;
+pub mod review;
 pub mod run;
 pub mod same_answers;
+pub mod score;
 pub mod sheet;
 mod start_mistakes;
 mod store;

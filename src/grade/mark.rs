@@ -10,8 +10,10 @@ use labrun_record::{Run, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::cause::{Cause, CauseKind, ShownWork};
 use crate::intake::Delivery;
 use crate::intake::identity::Identity;
+use crate::score::Score;
 
 /// The format of `result.json`.
 pub const FORMAT: &str = "labrun-result/v1";
@@ -19,13 +21,30 @@ pub const FORMAT: &str = "labrun-result/v1";
 /// The name of the page for the student.
 pub const FEEDBACK: &str = "feedback.html";
 
+/// The item for the whole mark.
+pub const TOTAL: &str = "total";
+/// The item for points to add or deduct.
+pub const ADJUSTMENT: &str = "adjustment";
+
 /// Points.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Points {
     /// The points that the student has.
-    pub reached: u32,
+    pub reached: Score,
     /// The maximum.
     pub of: u32,
+}
+
+impl Points {
+    /// Whole points.
+    pub const fn new(reached: u32, of: u32) -> Points {
+        Points { reached: Score::whole(reached), of }
+    }
+
+    /// The points that are missing to the maximum.
+    pub fn lost(self) -> Score {
+        Score::from(self.of) - self.reached
+    }
 }
 
 /// What became of a submission.
@@ -118,6 +137,9 @@ pub struct Outcome {
     pub outages: Vec<Outage>,
     /// All runs.
     pub attempts: Vec<Attempt>,
+    /// Whether it has no mark for a reason that another run would not change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rerun_useless: bool,
     /// The name of the run that decided.
     pub run: Option<String>,
     /// What the result is based on.
@@ -153,6 +175,9 @@ pub struct Basis {
     /// The version of labrun's way to run and judge projects; 0 in earlier results, and without a run.
     #[serde(default)]
     pub method: u32,
+    /// The digest of the lab's nodes. Changing them can give a result to a project that had none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub nodes: String,
 }
 
 /// A mistake in a file.
@@ -199,10 +224,10 @@ impl Mistake {
 /// Points that the instructor gave.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Correction {
-    /// The name of a question or check, `total` or `adjustment`.
+    /// The name of a question, a check or a cause, `total` or `adjustment`.
     pub item: String,
     /// The points. Only an adjustment can be negative.
-    pub points: i64,
+    pub points: Score,
     /// The comment for the student.
     pub comment: String,
 }
@@ -227,6 +252,19 @@ pub struct CheckMark {
     pub points: Points,
     /// Whether students do not have it.
     pub hidden: bool,
+    /// Why it has lost points. Results of earlier versions do not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
+    /// The student's SQL on which it has failed, for the instructor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub work: Option<ShownWork>,
+}
+
+impl CheckMark {
+    /// Whether only a person can give its points.
+    pub fn is_undecided(&self) -> bool {
+        self.cause.as_ref().is_some_and(|cause| cause.kind == CauseKind::Undecided)
+    }
 }
 
 /// The student's answer to a control question.
@@ -263,7 +301,7 @@ impl AnswerMark {
             grade: answer.grade,
             explain: explain.map(|text| explained(text, facts)),
             model: None,
-            points: Points { reached: answer.points.0, of: answer.points.1 },
+            points: Points::new(answer.points.0, answer.points.1),
         }
     }
 }
@@ -325,6 +363,7 @@ impl Outcome {
             answer_mistakes: Vec::new(),
             outages: Vec::new(),
             attempts: Vec::new(),
+            is_rerun_useless: false,
             run: None,
             basis,
         }
@@ -346,7 +385,7 @@ impl Outcome {
     /// With the mark and the checks of a run.
     pub fn of_run(mut self, run: &Run) -> Outcome {
         let shown = labrun_report::for_students(run);
-        let points = |(reached, of): (u32, u32)| Points { reached, of };
+        let points = |(reached, of): (u32, u32)| Points::new(reached, of);
         let of_run = run.parts.iter().flat_map(|part| &part.checks);
         let for_student = shown.parts.iter().flat_map(|part| &part.checks);
         self.checks = of_run
@@ -359,6 +398,8 @@ impl Outcome {
                 hint: shown.reason.clone(),
                 points: points(check.points),
                 hidden: check.hidden,
+                cause: None,
+                work: None,
             })
             .collect();
         let facts = facts(&run.project);
@@ -379,6 +420,17 @@ impl Outcome {
     /// Whether something is wrong, so that a person should look at it. Answers that are only to be read do not count.
     pub fn needs_person(&self) -> bool {
         matches!(self.status, Status::Open | Status::Rejected) || !self.attention.is_empty()
+    }
+
+    /// Whether its first reason for attention is that some checks have no result.
+    pub fn waits_for_checks(&self) -> bool {
+        self.points.is_none() && !self.attention.is_empty() && self.checks.iter().any(CheckMark::is_undecided)
+    }
+
+    /// The points for checks that it lacks, also if they have not run. `maximum` is that of the lab.
+    pub fn lost_in_checks(&self, maximum: u32) -> Score {
+        let for_answers = self.answers.iter().map(|answer| answer.points.of).sum();
+        Score::from(maximum.saturating_sub(for_answers)) - self.checks.iter().map(|check| check.points.reached).sum()
     }
 
     /// Why a person should look at it.

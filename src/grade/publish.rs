@@ -6,12 +6,13 @@ use labrun_lab::locale;
 use labrun_lab::text;
 use labrun_report::put;
 
-use crate::corrections::{Entry, PointsFile, final_mark};
+use crate::cause::Cause;
+use crate::corrections::{PointsFile, final_mark};
 use crate::grade::{ONLY_FILES, Options};
 use crate::mark::Outcome;
 use crate::sheet::{Assignment, Sheet};
 use crate::tables::{self, Results, UPLOAD};
-use crate::{GradeError, pages, same_answers};
+use crate::{GradeError, pages, review, same_answers};
 
 /// Writes everything that is made from labrun's own results, and returns the final ones. `parts` are further folders of results
 /// with points of the instructor.
@@ -36,12 +37,10 @@ pub fn publish(
             .zip(outcome(&pair.students[1]))
             .is_some_and(|(one, other)| one.is_teammate_of(other))
     });
-    let entries = match results.lab {
-        Some(_) => entries(to, &results, options, parts)?,
-        None => Vec::new(),
-    };
-    let outcomes = std::mem::take(&mut results.outcomes).into_iter();
-    results.outcomes = outcomes.map(|outcome| final_mark(outcome, &entries, results.maximum)).collect();
+    match results.lab {
+        Some(_) => apply_decisions(to, &mut results, options, parts)?,
+        None => results.outcomes = results.outcomes.drain(..).map(|outcome| final_mark(outcome, &[], None)).collect(),
+    }
     if let (Some(sheet), Some(path)) = (&mut sheet, &options.sheet) {
         fill(sheet, &assignments, &mut results);
         put(&to.join(UPLOAD).join(path.file_name().unwrap_or("sheet.csv".as_ref())), &sheet.content())?;
@@ -52,8 +51,8 @@ pub fn publish(
     Ok(results)
 }
 
-/// Reads the instructor's points, who may have entered them during the runs, and asks for the missing ones.
-fn entries(to: &Path, results: &Results, options: &Options, parts: &[PathBuf]) -> Result<Vec<Entry>, GradeError> {
+/// Applies the instructor's points, which may have been entered during the runs, and asks for the missing ones.
+fn apply_decisions(to: &Path, results: &mut Results, options: &Options, parts: &[PathBuf]) -> Result<(), GradeError> {
     let known = results.outcomes.iter().map(|outcome| (outcome.folder.as_str(), outcome.student.as_str()));
     let students: Vec<(&str, &str)> =
         known.chain(results.missing().into_iter().map(|name| (name.as_str(), name.as_str()))).collect();
@@ -65,8 +64,15 @@ fn entries(to: &Path, results: &Results, options: &Options, parts: &[PathBuf]) -
         own.retain(|entry| !entries.contains(entry));
         entries.extend(own);
     }
+
+    let decided = Vec::from_iter(results.outcomes.iter().map(|own| final_mark(own.clone(), &entries, results.maximum)));
+    results.review = review::groups(&results.outcomes, &decided, results.maximum.unwrap_or_default());
+    let is_unused = |item: &&String| Cause::is_id(item) && results.review.iter().all(|group| group.id != **item);
+    results.unused_decisions = entries.iter().map(|entry| &entry.item).filter(is_unused).cloned().collect();
+
     file.write(results, &entries)?;
-    Ok(entries)
+    results.outcomes = decided;
+    Ok(())
 }
 
 /// Enters the marks. A row that two submissions claim gets neither.
@@ -114,6 +120,12 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
 fn comment(outcome: &Outcome) -> String {
     let lang = locale::lang();
     let mistake = outcome.errors().next().map(|mistake| mistake.with_place().get(lang).to_owned());
-    let failed = || outcome.checks.iter().find_map(|check| Some(check.hint.as_ref()?.get(lang).to_owned()));
+    let failed = || {
+        outcome
+            .checks
+            .iter()
+            .filter(|check| outcome.correction(&check.id).is_none())
+            .find_map(|check| Some(check.hint.as_ref()?.get(lang).to_owned()))
+    };
     mistake.or_else(failed).unwrap_or_default()
 }

@@ -5,21 +5,30 @@ use labrun_lint::Expected;
 use labrun_record::{Run, StepResult, Verdict};
 
 use crate::course::Course;
-use crate::mark::Outcome;
+use crate::mark::{CheckMark, Outcome};
 use crate::model_answers;
 use crate::store::Folder;
 
 /// The version of the way in which projects are run and judged. Raise it when a correction can give points back.
-pub const METHOD: u32 = 1;
+pub const METHOD: u32 = 2;
 
 /// A stored result that is still valid. If only the points or accepted answers changed, they are applied to the stored run.
-pub fn reused(folder: &Folder, outcome: &Outcome, course: &Course) -> Option<Outcome> {
+/// `is_decided` says whether the instructor has settled a result without a mark.
+pub fn reused(
+    folder: &Folder,
+    outcome: &Outcome,
+    course: &Course,
+    is_decided: impl Fn(&Outcome) -> bool,
+) -> Option<Outcome> {
     // Versions before 0.3.0 ran such a project with the paths as they are written.
     let has_resolved_paths = |it: &Outcome| it.mistakes.iter().any(|one| one.rule.as_deref() == Some("path-spelling"));
     let is_same_run = |known: &Outcome| {
         let (old, new) = (&known.basis, &outcome.basis);
-        known.points.is_some()
-            && !may_be_misjudged(known, course)
+        let is_settled = match known.points {
+            Some(_) => !may_be_misjudged(known, course),
+            None => old.rules == new.rules && ((known.is_rerun_useless && old == new) || is_decided(known)),
+        };
+        is_settled
             && has_resolved_paths(known) == has_resolved_paths(outcome)
             && (&old.files, &old.checks, &old.place) == (&new.files, &new.checks, &new.place)
     };
@@ -38,7 +47,11 @@ pub fn reused(folder: &Folder, outcome: &Outcome, course: &Course) -> Option<Out
     }
     let mut run = labrun_report::read_run(&folder.runs().join(known.run.as_ref()?)).ok()?;
     course.apply_rules(&mut run);
+    let explained = known.checks.clone();
     let mut outcome = Outcome { basis: outcome.basis.clone(), ..known }.of_run(&run);
+    for (check, explained) in outcome.checks.iter_mut().zip(explained) {
+        *check = CheckMark { points: check.points, ..explained };
+    }
     model_answers::add(&mut outcome, &run, course);
     Some(outcome)
 }

@@ -8,12 +8,12 @@ use labrun_lint::Expected;
 
 use crate::course::{Course, Work};
 use crate::examine::{Examined, examine};
-use crate::handed_lab;
 use crate::intake::assemble::Supplied;
 use crate::intake::project::Chosen;
 use crate::intake::{Delivery, project};
 use crate::mark::{Basis, Outcome, Points, Status};
 use crate::store::Folder;
+use crate::{env_template, handed_lab};
 
 /// A submission whose files were checked.
 pub enum Prepared {
@@ -109,6 +109,13 @@ fn with_files_of_lab(
 /// Checks the files of a project.
 fn examined(mut outcome: Outcome, chosen: Chosen, course: Option<&Course>, expected: &Expected) -> Prepared {
     let done = |outcome: Outcome| Prepared::Done(Box::new(outcome));
+    if course.is_some() {
+        match env_template::complete(&chosen.dir, &chosen.root) {
+            Ok(notes) => outcome.notes.extend(notes),
+            Err(error) => return done(outcome.open(Text::of(error))),
+        }
+    }
+
     let Examined { mistakes, access, has_invalid_key, skipped } = match examine(&chosen.dir, &chosen.root, expected) {
         Ok(examined) => examined,
         Err(mut mistake) => {
@@ -138,7 +145,7 @@ fn examined(mut outcome: Outcome, chosen: Chosen, course: Option<&Course>, expec
             // No run makes up for what the files did not show.
             outcome.notes.extend(skipped);
             let reached = u32::from(outcome.errors().next().is_none());
-            done(outcome.graded(Points { reached, of: 1 }))
+            done(outcome.graded(Points::new(reached, 1)))
         }
     }
 }

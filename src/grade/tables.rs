@@ -12,7 +12,9 @@ use zip::write::SimpleFileOptions;
 use crate::GradeError;
 use crate::copies::Pair;
 use crate::mark::{FEEDBACK, Outcome};
+use crate::review::Group;
 use crate::same_answers::SameAnswer;
+use crate::score::Score;
 use crate::sheet::{Table, as_text};
 use crate::store::Folder;
 
@@ -50,6 +52,12 @@ pub struct Results {
     /// The submissions that contradict the grade sheet or each other, so that their marks were not entered.
     #[serde(default)]
     pub conflicts: Vec<String>,
+    /// The lost points and open decisions by cause, the costliest first.
+    #[serde(default)]
+    pub review: Vec<Group>,
+    /// The causes that have points in `points.csv`, but no students.
+    #[serde(skip)]
+    pub unused_decisions: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -95,13 +103,13 @@ pub fn write(to: &Path, results: &Results, separator: u8) -> Result<(), GradeErr
     put(&to.join(MARKS), format!("{:#}\n", serde_json::json!(file)).as_bytes())?;
     let mut table = Table::new(TITLES.map(str::to_owned).into(), separator);
     for outcome in &results.outcomes {
-        let number = |number: Option<u32>| number.map(|number| number.to_string()).unwrap_or_default();
+        let number = |number: Option<Score>| number.map(|number| number.cell(separator)).unwrap_or_default();
         let yes = |is: bool| if is { "yes" } else { "no" }.to_owned();
         let so_far = outcome.points.or(outcome.provisional);
         table.rows.push(vec![
             as_text(&outcome.student),
             number(outcome.points.map(|points| points.reached)),
-            number(so_far.map(|points| points.of).or(results.maximum)),
+            number(so_far.map(|points| points.of).or(results.maximum).map(Score::from)),
             outcome.status.word().to_owned(),
             yes(outcome.needs_person()),
             as_text(&outcome.why(locale::lang())),

@@ -8,6 +8,7 @@ use labrun_report::put;
 
 use crate::GradeError;
 use crate::mark::Outcome;
+use crate::score::Score;
 use crate::sheet::{Table, as_text};
 use crate::tables::Results;
 
@@ -33,17 +34,19 @@ fn table(labs: &BTreeMap<String, Results>, separator: u8) -> Table {
     }
     let head = [localized!("студент", "student")].into_iter().chain(labs.keys().cloned());
     let mut table = Table::new(head.chain([localized!("сумма", "sum")]).collect(), separator);
-    let mut row = |name: String, points: Vec<Option<u32>>, is_complete: bool| {
-        let sum = Some(points.iter().flatten().sum::<u32>()).filter(|_| is_complete);
-        let cells =
-            points.into_iter().chain([sum]).map(|points| points.map(|points| points.to_string()).unwrap_or_default());
+    let mut row = |name: String, points: Vec<Option<Score>>, is_complete: bool| {
+        let sum = Some(points.iter().flatten().copied().sum::<Score>()).filter(|_| is_complete);
+        let cells = points
+            .into_iter()
+            .chain([sum])
+            .map(|points| points.map(|points| points.cell(separator)).unwrap_or_default());
         table.rows.push([name].into_iter().chain(cells).collect());
     };
     // The results of earlier versions have the maximum only in the marks.
     let of_marks = |results: &Results| results.outcomes.iter().filter_map(|outcome| Some(outcome.points?.of)).max();
     row(
         localized!("максимум", "maximum"),
-        labs.values().map(|results| results.maximum.or(of_marks(results))).collect(),
+        labs.values().map(|results| results.maximum.or(of_marks(results)).map(Score::from)).collect(),
         true,
     );
     for (student, marks) in students.values() {

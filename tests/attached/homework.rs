@@ -21,6 +21,15 @@ pub(super) fn with_lab(from: &str) -> (Project, PathBuf) {
     (project, root)
 }
 
+/// An SQL lab that compares the rows with its own steps, on PostgreSQL 15.
+pub(super) fn with_one_query() -> (Project, PathBuf) {
+    let (project, root) = with_lab("sql");
+    fs::copy(format!("{FOLDER}/one-query.yaml"), root.join("lab/lab.yaml")).unwrap();
+    fs::copy(format!("{FOLDER}/one-query.sql"), root.join("lab/project/schema.sql")).unwrap();
+    replace(&root.join("lab/project/compose.yaml"), "postgres:17", "postgres:15");
+    (project, root)
+}
+
 fn replace(file: &Path, old: &str, new: &str) {
     let text = fs::read_to_string(file).unwrap();
     assert!(text.contains(old), "{old}");
@@ -97,8 +106,7 @@ pub fn a_project_is_started_again_and_asked_as_by_its_author() {
     // It starts slowly, answers only as `localhost`, and shares its network with a container that is no node.
     edit("right", "notes.pl", "my $server", "sleep 8;\nmy $server");
     edit("right", "notes.pl", "    read $client", "    $head =~ /host: localhost:8080/i or next;\n    read $client");
-    let beside =
-        "  beside: {image: 'postgres:15', command: sleep 999, stop_signal: SIGKILL, network_mode: 'service:app'}";
+    let beside = "  beside: {image: 'postgres:15', command: sleep 999, stop_signal: SIGKILL, network_mode: 'service:app'}\n  watcher: {image: 'postgres:15', command: sleep 999, stop_signal: SIGKILL, pid: 'service:app'}";
     edit("right", "compose.yaml", "\nvolumes:", &format!("\n{beside}\nvolumes:"));
     edit("drops", "compose.yaml", "CREATE TABLE IF NOT EXISTS", "DROP TABLE IF EXISTS notes; CREATE TABLE");
     edit("drops", "notes.pl", "my $server", "my $word = 'Plum-4711-tree';\nmy $server");
@@ -126,7 +134,7 @@ pub fn an_attached_project_keeps_its_containers() {
 }
 
 pub fn a_class_hands_in_only_a_query() {
-    let (project, root) = with_lab("sql");
+    let (project, root) = with_one_query();
     let cases = [
         ("right", QUERY.to_owned(), 2, "right rows"),
         ("wrong", QUERY.replace("WHERE is_paid", ""), 0, "140"),
@@ -178,7 +186,7 @@ pub fn a_lab_brings_the_compose_file_for_a_dockerfile() {
 }
 
 pub fn mutate_names_conditions_that_cannot_fail_and_continues() {
-    let (project, root) = with_lab("sql");
+    let (project, root) = with_one_query();
     let planted = ["count >= 0", "'Omsk' not in columns", "rows | length == count"];
     let last = "wanted | sort";
     replace(&root.join("lab/lab.yaml"), last, &format!("{last}, \"{}\"", planted.join("\", \"")));

@@ -16,6 +16,7 @@ mod mistakes;
 mod outcomes;
 mod own_assignment;
 pub mod project;
+mod review;
 mod services;
 mod sql_files;
 mod variants;
@@ -31,7 +32,17 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 48] = [
+const LIVE: [Test; 52] = [
+    ("review::each_task_finds_its_query", review::each_task_finds_its_query),
+    (
+        "review::decisions_settle_groups_and_checks_without_a_run",
+        review::decisions_settle_groups_and_checks_without_a_run,
+    ),
+    (
+        "review::the_error_of_a_script_stands_beside_a_later_failure",
+        review::the_error_of_a_script_stands_beside_a_later_failure,
+    ),
+    ("review::check_and_grade_give_the_same_mark", review::check_and_grade_give_the_same_mark),
     (
         "homework::mutate_changes_a_project_that_builds_its_image",
         homework::mutate_changes_a_project_that_builds_its_image,

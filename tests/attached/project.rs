@@ -214,7 +214,8 @@ fn find_missing() -> Option<&'static str> {
 pub fn with_base_images() {
     static MADE: Once = Once::new();
     MADE.call_once(|| {
-        for image in ["postgres:15", "haproxy:2.4", "debian:12-slim", "confluentinc/cp-zookeeper:7.7.1"] {
+        for image in ["postgres:15", "postgres:17", "haproxy:2.4", "debian:12-slim", "confluentinc/cp-zookeeper:7.7.1"]
+        {
             let exists = || !docker(&["images", "--quiet", image]).is_empty();
             if !exists() {
                 docker(&["pull", "--quiet", image]);

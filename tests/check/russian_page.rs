@@ -11,7 +11,8 @@ use crate::tested_image::IMAGE;
 const PAGE: &str = include_str!("../../README.ru.md");
 const RIGHT: &str = "option httpchk";
 const WRONG: &str = "option httpchk GET /health";
-const SOLUTION: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC;\n";
+const SOLUTION: &str = "SELECT DISTINCT city FROM orders; SELECT min(amount), max(amount) FROM orders; \
+                        SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC;\n";
 
 /// Runs the command in the student's folder, with the image under test and without a terminal.
 fn follow(desktop: &Desktop, quote: &Quote<'_>) {

@@ -121,12 +121,14 @@ fn an_asynchronous_standby_is_named_as_such() {
     let mut run = fixture::passed();
     for cluster in run.facts.iter_mut().filter_map(|fact| fact.value.get_mut("cluster")) {
         cluster["sync_standbys"] = serde_json::json!([]);
-}
-assert!(report(&run, Lang::En).markdown.contains("**pg-slave** is synchronous through `synchronous_standby_names`"));
+    }
+    assert!(
+        report(&run, Lang::En).markdown.contains("**pg-slave** is synchronous through `synchronous_standby_names`")
+    );
 
-for members in run.facts.iter_mut().filter_map(|fact| fact.value.pointer_mut("/cluster/members")?.as_array_mut()) {
-members.iter_mut().filter(|it| it["sync_state"] == "sync").for_each(|it| it["sync_state"] = "async".into());
-}
+    for members in run.facts.iter_mut().filter_map(|fact| fact.value.pointer_mut("/cluster/members")?.as_array_mut()) {
+        members.iter_mut().filter(|it| it["sync_state"] == "sync").for_each(|it| it["sync_state"] = "async".into());
+    }
     for (lang, words) in
         [(Lang::En, "**pg-slave** replicates asynchronously"), (Lang::Ru, "асинхронная реплика — **pg-slave**")]
     {

@@ -141,7 +141,7 @@ fn unread_points(outcome: &Outcome) -> u32 {
 pub fn code(outcome: &Outcome) -> u8 {
     match (outcome.status, outcome.points) {
         (_, Some(_)) if !outcome.attention.is_empty() && outcome.errors().next().is_some() => exit::CHECK_FAILED,
-        (_, Some(Points { reached, of })) if reached + unread_points(outcome) >= of => exit::OK,
+        (_, Some(Points { reached, of })) if reached + unread_points(outcome).into() >= of.into() => exit::OK,
         (Status::Rejected, _) | (_, Some(_)) => exit::CHECK_FAILED,
         _ if outcome.attempts.is_empty() && outcome.errors().next().is_some() => exit::CHECK_FAILED,
         _ if outcome.attempts.last().is_some_and(|attempt| attempt.verdict == Verdict::InfraError) => exit::FAILURE,

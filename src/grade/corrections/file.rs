@@ -1,23 +1,20 @@
-//! `points.csv`. labrun adds a row for each decision that it needs, and never changes a row that the instructor has filled in.
+//! `points.csv`. labrun adds a row for each decision that it offers, and never changes a row that the instructor has filled in.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use labrun_lab::{locale, localized};
+use labrun_lab::localized;
 use labrun_report::put;
 
-use super::{Entry, TOTAL, by_hand, rows, version};
+use super::{Entry, offers, rows};
 use crate::GradeError;
-use crate::grade::ONLY_FILES;
-use crate::mark::Outcome;
-use crate::sheet::{Table, as_text, title};
+use crate::sheet::{Table, title};
 use crate::tables::Results;
 
 /// The name of the file.
 pub const FILE: &str = "points.csv";
 /// The titles of its columns.
 const TITLES: [&str; 9] = ["student", "item", "points", "maximum", "comment", "answer", "note", "folder", "version"];
-/// The longest answer in a cell, in characters. Excel allows 32,767.
-const LONGEST: usize = 4_000;
 
 /// The file.
 #[derive(Debug)]
@@ -63,7 +60,7 @@ impl PointsFile {
         rows::entries(&self.table, students).map_err(|why| GradeError::Points { path: self.path.clone(), why })
     }
 
-    /// Writes the file with a row for each open decision. `results` are labrun's own, without the `entries`.
+    /// Writes the file with a row for each decision that is left. `results` are labrun's own, without the `entries`.
     pub fn write(mut self, results: &Results, entries: &[Entry]) -> Result<(), GradeError> {
         let is_own = |row: usize| {
             self.cell(row, "points").is_empty()
@@ -73,28 +70,28 @@ impl PointsFile {
         let kept = (0..self.table.rows.len()).filter(|row| !is_own(*row));
         let kept: Vec<usize> = kept.collect();
         let mut rows: Vec<Vec<String>> = kept.iter().map(|row| self.table.rows[*row].clone()).collect();
-        for outcome in results.outcomes.iter().filter(|outcome| outcome.basis.place != ONLY_FILES) {
-            for cells in decisions(outcome, results) {
-                let [_, item, .., folder, version] = &cells;
-                let is_entered = |entry: &Entry| {
-                    entry.folder == *folder && (entry.item == *item || entry.item == TOTAL) && entry.is_current(outcome)
-                };
-                let has_row = |row: &usize| {
-                    ["folder", "item", "version"].map(|title| self.cell(*row, title)) == [folder, item, version]
-                };
-                if !entries.iter().any(is_entered) && !kept.iter().any(has_row) {
-                    rows.push(self.arranged(&cells));
-                }
+let key = |row: usize| ["folder", "item", "version"].map(|title| self.cell(row, title));
+let known = HashSet::<_>::from_iter((0..self.table.rows.len()).map(key));
+let filled = HashSet::<_>::from_iter(kept.iter().copied().map(key));
+let mut has_new_rows = self.before.is_empty();
+        for cells in offers::rows(results, entries) {
+            let [_, item, .., folder, version] = &cells;
+            let key = [folder, item, version].map(String::as_str);
+if !filled.contains(&key) {
+has_new_rows |= !known.contains(&key);
+rows.push(self.arranged(&cells));
             }
         }
         self.table.rows = rows;
         let content = self.table.content();
-        // A spreadsheet may have the file open.
-        if content != self.before {
-            put(&self.path, &content)?;
-        }
-        Ok(())
-    }
+if content == self.before {
+return Ok(());
+}
+
+// A spreadsheet may have the file open. That must not keep the marks from being written only for newer notes.
+let written = put(&self.path, &content);
+if has_new_rows { Ok(written?) } else { Ok(()) }
+}
 
     /// Cells in the order of [`TITLES`] as a row of the file, whose columns the instructor may have moved.
     fn arranged(&self, cells: &[String; 9]) -> Vec<String> {
@@ -110,39 +107,4 @@ pub fn workbook(to: &Path) -> Option<PathBuf> {
         .map(|end| to.join(FILE).with_extension(end))
         .into_iter()
         .find(|path| path.exists())
-}
-
-/// The rows for what labrun cannot decide about a submission.
-fn decisions(outcome: &Outcome, results: &Results) -> Vec<[String; 9]> {
-    let lang = locale::lang();
-    let row = |item: &str, maximum: u32, answer: &str, note: String| {
-        let answer: String = answer.chars().take(LONGEST).collect();
-        [
-            as_text(&outcome.student),
-            item.to_owned(),
-            String::new(),
-            maximum.to_string(),
-            String::new(),
-            as_text(&answer),
-            as_text(&note),
-            outcome.folder.clone(),
-            version(outcome, item),
-        ]
-    };
-    if outcome.points.is_none() || !outcome.attention.is_empty() {
-        let maximum = outcome.points.map(|points| points.of).or(results.maximum).unwrap_or_default();
-        return vec![row(TOTAL, maximum, "", outcome.why(lang))];
-    }
-    let error = outcome.answer_mistakes.iter().find(|mistake| !mistake.is_warning);
-    let note = |question: &str| {
-        let copies = results.same_answers.iter().filter(|pair| pair.question == question);
-        let copies = copies.filter_map(|pair| pair.other_than(&outcome.folder));
-        let copies =
-            copies.map(|other| localized!("почти тот же ответ у {other}", "{other} has almost the same answer"));
-        copies.chain(error.map(|error| error.with_place().get(lang).to_owned())).collect::<Vec<_>>().join("; ")
-    };
-    let rows = by_hand(outcome).map(|answer| {
-        row(&answer.question, answer.points.of, answer.text.as_deref().unwrap_or_default(), note(&answer.question))
-    });
-    rows.collect()
 }

@@ -3,27 +3,29 @@
 
 mod apply;
 mod file;
+mod groups;
+mod offers;
 mod rows;
 
+pub use crate::mark::{ADJUSTMENT, TOTAL};
 pub use apply::final_mark;
 pub use file::{FILE, PointsFile, workbook};
 
 use labrun_lab::answers::Grade;
 
+use crate::cause::Cause;
 use crate::course::digest;
 use crate::mark::{AnswerMark, Outcome};
 
-/// The item for the whole mark.
-pub const TOTAL: &str = "total";
-/// The item for points to add or deduct.
-pub const ADJUSTMENT: &str = "adjustment";
+/// The `student` of a row that decides a whole group.
+const EVERYBODY: &str = "*";
 
 /// A row in which the instructor has entered points.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Entry {
-    /// The student's folder.
+    /// The student's folder; `*` for all students with a cause.
     pub folder: String,
-    /// The name of a question or check, [`TOTAL`] or [`ADJUSTMENT`].
+    /// The name of a question, a check or a cause, [`TOTAL`] or [`ADJUSTMENT`].
     pub item: String,
     /// The points as they were written.
     pub points: String,
@@ -36,24 +38,36 @@ pub struct Entry {
 impl Entry {
     /// Whether it is about the submission as it is now.
     fn is_current(&self, outcome: &Outcome) -> bool {
-        self.version.is_empty() || self.version == version(outcome, &self.item)
+        // Before labrun offered rows for checks, instructors made them from that for the total.
+        let is_from_total = is_check(outcome, &self.item) && self.version == version(outcome, TOTAL);
+        let current = version(outcome, &self.item);
+        self.version.is_empty() || is_from_total || self.version.split(' ').any(|graded| graded == current)
     }
 
-    /// Whether a version that is not current comes from another row. labrun writes rows only for totals and answers.
+    /// Whether a version that is not current comes from another row. labrun writes no rows for adjustments.
     fn is_copied(&self, outcome: &Outcome) -> bool {
         let mut items = outcome.answers.iter().map(|answer| answer.question.as_str()).chain([TOTAL]);
         self.item == ADJUSTMENT
-            || outcome.checks.iter().any(|check| check.id == self.item)
+            || (is_check(outcome, &self.item) && !self.version.starts_with('c'))
             || items.any(|item| version(outcome, item) == self.version)
     }
+}
+
+/// A question can have the name of a check, and then counts.
+fn is_check(outcome: &Outcome, item: &str) -> bool {
+    outcome.checks.iter().any(|check| check.id == item) && outcome.answers.iter().all(|answer| answer.question != item)
 }
 
 /// Identifies what an item's points were given for: the text of an answer, or else the files. The letter keeps spreadsheets
 /// from reading it as a number.
 fn version(outcome: &Outcome, item: &str) -> String {
+    if Cause::is_id(item) {
+        return format!("g{}", &digest(format!("{} {}", outcome.folder, outcome.basis.files).as_bytes())[..8]);
+    }
+    let letter = if is_check(outcome, item) { 'c' } else { 'v' };
     let answer = outcome.answers.iter().find(|answer| answer.question == item);
     let graded = answer.and_then(|answer| answer.text.as_deref()).unwrap_or(&outcome.basis.files);
-    format!("v{}", &digest(graded.as_bytes())[..8])
+    format!("{letter}{}", &digest(graded.as_bytes())[..8])
 }
 
 /// The answers for which only a person can give points. Earlier versions did not store the names of the questions, and did not

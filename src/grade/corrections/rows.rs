@@ -2,7 +2,8 @@
 
 use labrun_lab::localized;
 
-use super::{ADJUSTMENT, Entry};
+use super::{ADJUSTMENT, EVERYBODY, Entry};
+use crate::cause::Cause;
 use crate::sheet::Table;
 
 /// The folders and names of all students of the course.
@@ -46,7 +47,13 @@ fn entry(table: &Table, row: usize, students: &Students<'_>) -> Result<Option<En
             "it has more cells than the header; put a text with {separator:?} in quotes"
         ));
     }
-    let folder = owner(student, folder, students)?;
+    if student == EVERYBODY && !(folder.is_empty() && Cause::is_id(item)) {
+        return Err(localized!(
+            "строке для группы нужны `item` из overview.html и пустой `folder`; текст с {separator:?} возьмите в кавычки",
+            "a row for a group needs its `item` from overview.html, and no `folder`; put a text with {separator:?} in quotes"
+        ));
+    }
+    let folder = if student == EVERYBODY { EVERYBODY } else { owner(student, folder, students)? };
     let [folder, item, points, comment, version] = [folder, item, points, comment, version].map(str::to_owned);
     Ok(Some(Entry { folder, item, points, comment, version }))
 }

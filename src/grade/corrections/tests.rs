@@ -3,16 +3,17 @@ use std::fs;
 use labrun_lab::model::{Lang, Text};
 
 use super::*;
+use crate::cause::CauseKind;
 use crate::intake::Delivery;
 use crate::intake::identity::Identity;
-use crate::mark::{Basis, Points, Status};
+use crate::mark::{Basis, CheckMark, Points, Status};
 use crate::tables::Results;
 
 /// Six of ten points, one of them for `port`, and an answer to `why` that is worth two more.
 fn outcome(why: &str) -> Outcome {
     let student = "Анна".to_owned();
     let delivery = Delivery { student, identity: Identity::Name, late: false, submitted: None, parts: Vec::new() };
-    let mut outcome = Outcome::new("anna", &delivery, Basis::default()).graded(Points { reached: 6, of: 10 });
+    let mut outcome = Outcome::new("anna", &delivery, Basis::default()).graded(Points::new(6, 10));
     outcome.project = Some(String::new());
     let answer = |question: &str, text: &str, grade, reached, of| AnswerMark {
         question: question.to_owned(),
@@ -21,7 +22,7 @@ fn outcome(why: &str) -> Outcome {
         grade,
         explain: None,
         model: None,
-        points: Points { reached, of },
+        points: Points::new(reached, of),
     };
     outcome.answers = vec![answer("port", "5432", Grade::Correct, 1, 1), answer("why", why, Grade::ByHand, 0, 2)];
     outcome
@@ -41,7 +42,7 @@ fn with(outcome: Outcome, rows: &[(&str, &str)]) -> Outcome {
 fn there_is_no_mark_until_the_answers_are_read() {
     let unread = with(outcome("because"), &[]);
     assert_eq!((unread.status, unread.points, unread.needs_person()), (Status::Unread, None, false));
-    assert_eq!((unread.provisional, unread.unread), (Some(Points { reached: 6, of: 10 }), vec!["why".to_owned()]));
+    assert_eq!((unread.provisional, unread.unread), (Some(Points::new(6, 10)), vec!["why".to_owned()]));
     for (rows, reached) in [
         (&[("why", "2")][..], 8),
         (&[("why", "0")], 6),
@@ -52,7 +53,7 @@ fn there_is_no_mark_until_the_answers_are_read() {
         (&[(TOTAL, "3")], 3),
     ] {
         let read = with(outcome("because"), rows);
-        assert_eq!((read.status, read.points), (Status::Graded, Some(Points { reached, of: 10 })), "{rows:?}");
+        assert_eq!((read.status, read.points), (Status::Graded, Some(Points::new(reached, 10))), "{rows:?}");
     }
 }
 
@@ -60,7 +61,7 @@ fn there_is_no_mark_until_the_answers_are_read() {
 fn an_entry_that_is_not_clear_leaves_the_mark_open() {
     for (rows, cause) in [
         (&[("why", "3")][..], "from 0 to 2"),
-        (&[("why", "1,5")], "whole number"),
+        (&[("why", "1,3")], "whole or half number"),
         (&[("why", "-1")], "`-1`"),
         (&[("why", "1"), ("why", "2")], "different points"),
         (&[("why", "1"), ("prot", "0")], "only: total, adjustment, port, why"),
@@ -79,7 +80,7 @@ fn a_doubt_needs_a_total() {
     assert_eq!(with(doubtful.clone(), &[("why", "2")]).points, None);
     for outcome in [doubtful, outcome("because").open(doubt())] {
         let decided = with(outcome, &[(TOTAL, "7")]);
-        assert_eq!((decided.points, decided.needs_person()), (Some(Points { reached: 7, of: 10 }), false));
+        assert_eq!((decided.points, decided.needs_person()), (Some(Points::new(7, 10)), false));
     }
 }
 
@@ -90,8 +91,9 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
     let graded = |why: &str| {
         let file = PointsFile::read(dir.path(), b';').unwrap();
         let entries = file.entries(&[("anna", "Анна")]).unwrap();
-        file.write(&Results { outcomes: vec![outcome(why)], ..Results::default() }, &entries).unwrap();
-        final_mark(outcome(why), &entries, None).points.map(|points| points.reached)
+        let passed = CheckMark { points: Points::new(7, 7), ..with_cause("anna", CauseKind::Wrong).checks.remove(0) };
+file.write(&Results { outcomes: vec![Outcome { checks: vec![passed], ..outcome(why) }], ..Results::default() }, &entries).unwrap();
+        final_mark(outcome(why), &entries, None).points.map(|points| points.reached.value())
     };
     assert_eq!(graded("=так"), None);
     let text = fs::read_to_string(&path).unwrap();
@@ -100,12 +102,12 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
     let edited = text.trim_start_matches('\u{feff}').replace("why;;2;", "why;2;2;верно") + "анна;adjustment;-1\n";
     let saved = encoding_rs::WINDOWS_1251.encode(&edited.replace('\n', "\r\n")).0.into_owned();
     fs::write(&path, &saved).unwrap();
-    assert_eq!(graded("=так"), Some(7));
+    assert_eq!(graded("=так"), Some(7.0));
     assert_eq!(fs::read(&path).unwrap(), saved);
     assert_eq!(graded("иначе"), None);
     let longer = fs::read(&path).unwrap();
     assert!(longer.starts_with(&saved) && labrun_lab::encoding::decode(&longer).contains("why;;2;;иначе;"));
-    assert_eq!(graded("=так"), Some(7));
+    assert_eq!(graded("=так"), Some(7.0));
     assert!(PointsFile::read(dir.path(), b';').unwrap().entries(&[("bo", "Bo")]).is_err());
 }
 
@@ -124,4 +126,65 @@ fn a_copied_row_and_a_second_adjustment_are_not_ignored() {
         let open = final_mark(outcome("so"), &entries, None);
         assert!(open.status == Status::Open && open.why(Lang::En).contains(cause), "{entries:?}");
     }
+}
+
+/// A student who has lost the checks `one` and `two`, with 3 points each, for one cause.
+fn with_cause(folder: &str, kind: CauseKind) -> Outcome {
+    let check = |id: &str| CheckMark {
+        id: id.to_owned(),
+        title: Text::default(),
+        verdict: labrun_record::Verdict::Fail,
+        reason: None,
+        hint: None,
+        points: Points::new(0, 3),
+        hidden: false,
+        cause: Some(kind.titled(Text::Same("no semicolon".into()))),
+        work: None,
+    };
+    let checks = vec![check("one"), check("two")];
+    Outcome { folder: folder.into(), student: folder.into(), answers: Vec::new(), checks, ..outcome("") }
+        .graded(Points::new(0, 6))
+}
+
+#[test]
+fn one_row_decides_the_submissions_that_its_group_had() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(FILE);
+    let marks = |names: &[&str]| {
+        let outcomes = Vec::from_iter(names.iter().map(|name| with_cause(name, CauseKind::NotRun)));
+        let file = PointsFile::read(dir.path(), b',').unwrap();
+        let entries = file.entries(&[("bo", "bo")]).unwrap();
+        let decided = Vec::from_iter(outcomes.iter().map(|own| final_mark(own.clone(), &entries, None)));
+        let review = crate::review::groups(&outcomes, &decided, 6);
+        file.write(&Results { outcomes, review, ..Results::default() }, &entries).unwrap();
+        Vec::from_iter(decided.iter().map(|it| it.points.map_or(-1.0, |points| points.reached.value())))
+    };
+    assert_eq!(marks(&["anna", "bo"]), [0.0, 0.0]);
+    let offered = fs::read_to_string(&path).unwrap();
+    assert!(
+        offered.contains("2 students, 12 points: no semicolon") && offered.contains("bo,two,,3,,,0 of 3 so far"),
+        "{offered}"
+    );
+
+    for (points, expected) in [("all", [-1.0, -1.0, 0.0]), ("4", [4.0, 3.5, 0.0]), ("75%", [4.5, 3.0, 0.0])] {
+        let edited = offered.replacen(",,6,", &format!(",{points},6,"), 1).replace("bo,two,,", "bo,two,0.5,");
+        fs::write(&path, edited).unwrap();
+        assert_eq!(marks(&["anna", "bo", "late"]), expected, "{points}");
+    }
+    assert!(fs::read_to_string(&path).unwrap().contains("1 student, 6 points"));
+}
+
+#[test]
+fn points_for_all_undecided_checks_make_a_mark_unless_another_doubt_remains() {
+    let mut open = with_cause("anna", CauseKind::Undecided).open(Text::Same("cannot run".into()));
+    open.provisional = Some(Points::new(4, 10));
+    assert!(with(open.clone(), &[("one", "3")]).why(Lang::En).ends_with("still needs points for: two"));
+
+    let both = [("one", "3"), ("two", "1")];
+    assert_eq!(with(open.clone(), &both).points, Some(Points::new(8, 10)));
+    open.attention.push(Text::Same("which project?".into()));
+    assert_eq!(with(open.clone(), &both).points, None);
+
+    let doubt = crate::review::losses(&open, 10).pop().unwrap().cause.id();
+    assert_eq!(with(open, &[("one", "3"), (&doubt, "0")]).points, Some(Points::new(7, 10)));
 }

@@ -63,10 +63,14 @@ impl Contents {
     }
 }
 
-fn doubt(wanted: &str, candidates: &[&Path]) -> Text {
+fn listed(candidates: &[&Path]) -> String {
     let mut names = Vec::from_iter(candidates.iter().take(MAX_NAMED).map(|path| path.display().to_string()));
     names.extend((candidates.len() > MAX_NAMED).then(|| "…".to_owned()));
-    let names = names.join(", ");
+    names.join(", ")
+}
+
+fn doubt(wanted: &str, candidates: &[&Path]) -> Text {
+    let names = listed(candidates);
     text!(
         "непонятно, какой файл считать {wanted}; в работе есть {names}",
         "it is not clear which file is {wanted}; the submission has {names}"
@@ -74,6 +78,25 @@ fn doubt(wanted: &str, candidates: &[&Path]) -> Text {
 }
 
 impl HandedIn {
+    /// `others` are the files that can have the work instead, such as screenshots.
+    fn add_blank_forms(&mut self, forms: &[&str], mut others: Vec<&Path>) {
+        let blank = match forms {
+            [] => return,
+            [form] => text!("файл {form} не заполнен", "{form} is not filled in"),
+            _ => text!("файлы {} не заполнены", "{} are not filled in", forms.join(", ")),
+        };
+        others.sort();
+        others.dedup();
+        if !others.is_empty() {
+            self.doubts.push(text!(
+                "{blank}; посмотрите, нет ли решения в {}",
+                "{blank}; see whether the work is in {}",
+                listed(&others)
+            ));
+        }
+        self.notes.push(blank);
+    }
+
     fn file(&self, path: &str) -> Option<&Path> {
         self.files.iter().find(|(own, _)| own == path).map(|(_, file)| file.as_path())
     }
@@ -147,12 +170,20 @@ impl Supplied {
         }
         found.missing.retain(|wanted| open.contains(wanted));
         let is_any_found = open.len() < self.wanted.len();
+        let mut blank_forms = Vec::new();
+        let mut beside_forms = Vec::new();
         for wanted in &open {
             let name = Name::of(Path::new(wanted));
             let possible =
                 Vec::from_iter(unused.iter().filter(|file| file.could_be(&name, is_any_found)).map(|file| file.path));
-            found.doubts.extend((!possible.is_empty()).then(|| doubt(wanted, &possible)));
+            if found.file(wanted).is_some() {
+                blank_forms.push(wanted.as_str());
+                beside_forms.extend(possible);
+            } else if !possible.is_empty() {
+                found.doubts.push(doubt(wanted, &possible));
+            }
         }
+        found.add_blank_forms(&blank_forms, beside_forms);
         found
     }
 

@@ -1,7 +1,7 @@
 //! Finds the submissions in a folder that was downloaded from a learning management system, and unpacks them.
 
 pub mod assemble;
-mod content;
+pub(crate) mod content;
 pub mod identity;
 mod likeness;
 mod metadata;

@@ -2,9 +2,11 @@
 
 use labrun_lab::localized;
 
+use crate::cause::Cause;
 use crate::corrections::{ADJUSTMENT, TOTAL};
 use crate::grade::ONLY_FILES;
 use crate::mark::{Outcome, Points, Status};
+use crate::score::Score;
 
 /// Where the points come from, or why there are none. It is in the current language.
 pub fn explanation(outcome: &Outcome) -> String {
@@ -24,7 +26,7 @@ pub fn explanation(outcome: &Outcome) -> String {
             "Автоматической оценки нет. Работу посмотрит преподаватель.",
             "There is no automatic mark. The instructor will look at the submission."
         ),
-        (_, Some(points)) if outcome.basis.place == ONLY_FILES => match points.reached == points.of {
+        (_, Some(points)) if outcome.basis.place == ONLY_FILES => match points.lost() == Score::ZERO {
             true => localized!(
                 "В файлах не найдено ошибок. Проект не запускался.",
                 "No mistakes were found in the files. The project was not started."
@@ -57,6 +59,13 @@ fn parts(outcome: &Outcome, points: Points) -> Vec<String> {
 
 fn of_checks(outcome: &Outcome, points: Points) -> String {
     let (reached, of) = sum(outcome.checks.iter().map(|check| check.points));
+    if let Some(refund) = outcome.corrections.iter().find(|correction| Cause::is_id(&correction.item)) {
+        return localized!(
+            "баллы за проверки поставил преподаватель: {}",
+            "the instructor gave the points for the checks: {}",
+            reached + refund.points
+        );
+    }
     if !outcome.checks.is_empty() {
         return localized!("баллы за проверки: {reached} из {of}", "the checks give {reached} of {of} points");
     }
@@ -86,6 +95,6 @@ fn of_answers(outcome: &Outcome) -> Option<String> {
     }
 }
 
-fn sum(all: impl Iterator<Item = Points>) -> (u32, u32) {
-    all.fold((0, 0), |(reached, of), points| (reached + points.reached, of + points.of))
+fn sum(all: impl Iterator<Item = Points>) -> (Score, u32) {
+    all.fold((Score::ZERO, 0), |(reached, of), points| (reached + points.reached, of + points.of))
 }

@@ -7,8 +7,10 @@ use labrun_record::Verdict;
 use labrun_report::format;
 use serde_json::{Value, json};
 
-use super::student::points;
+use super::student::{points, work};
+use crate::cause::CauseKind;
 use crate::mark::Outcome;
+use crate::review::Group;
 use crate::tables::Results;
 
 /// The most bars that show each number of points; with more points, a bar shows a range.
@@ -41,6 +43,7 @@ pub fn values(results: &Results, lang: Lang) -> Value {
         "lab": results.lab.as_ref().map(text),
         "count": results.outcomes.len(),
         "graded": results.outcomes.iter().filter(|outcome| outcome.points.is_some()).count(),
+        "review": Vec::from_iter(results.review.iter().map(|one| group(one, results, lang))),
         "bars": bars(&results.outcomes),
         "checks": checks(&results.outcomes, lang),
         "outages": outages(&results.outcomes, lang),
@@ -63,6 +66,30 @@ pub fn values(results: &Results, lang: Lang) -> Value {
     })
 }
 
+fn group(group: &Group, results: &Results, lang: Lang) -> Value {
+    let members = group
+        .members
+        .iter()
+        .filter_map(|member| Some((member, results.outcomes.iter().find(|it| it.folder == member.folder)?)));
+    let example = members
+        .clone()
+        .next()
+        .and_then(|(_, first)| first.checks.iter().find(|it| it.cause.as_ref() == Some(&group.cause)));
+    let members = members
+        .map(|(member, outcome)| json!({"name": outcome.student, "folder": member.folder, "points": member.points}));
+    json!({
+        "id": group.id,
+        "size": group.size().get(lang),
+        "title": group.cause.title.get(lang),
+        "kind": group.cause.kind.text().get(lang),
+        "needs_look": group.cause.kind != CauseKind::Wrong,
+        "is_decided": group.is_decided(),
+        "example": group.example.get(lang),
+        "work": example.and_then(|check| check.work.as_ref()).map(|shown| work(shown, lang)),
+        "members": Vec::from_iter(members),
+    })
+}
+
 /// How many students have how many points.
 fn bars(outcomes: &[Outcome]) -> Vec<Value> {
     let marks: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.points).collect();
@@ -70,7 +97,12 @@ fn bars(outcomes: &[Outcome]) -> Vec<Value> {
     let width = (most + 1).div_ceil(BARS).max(1);
     let counts: Vec<(u32, usize)> = (0..=most)
         .step_by(width as usize)
-        .map(|from| (from, marks.iter().filter(|points| (from..from + width).contains(&points.reached)).count()))
+        .map(|from| {
+            (
+                from,
+                marks.iter().filter(|points| (from..from + width).contains(&(points.reached.value() as u32))).count(),
+            )
+        })
         .collect();
     let highest = counts.iter().map(|(_, count)| *count).max().unwrap_or(1).max(1);
     let label = |from: u32| match width {

@@ -8,8 +8,10 @@ use labrun_report::{format, to_html};
 use serde_json::{Value, json};
 
 use super::explanation::explanation;
+use crate::cause::{Cause, ShownWork};
 use crate::corrections::{ADJUSTMENT, TOTAL};
 use crate::mark::{Mistake, Outcome, Points, Status};
+use crate::score::Score;
 use crate::tables::Results;
 
 /// The values. Only the instructor's page has everything.
@@ -25,12 +27,14 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
             "points": points(check.points),
             "hidden": is_teacher && check.hidden,
             "correction": outcome.correction(&check.id),
+            "id": check.id,
+            "work": if is_teacher { check.work.as_ref().map(|shown| work(shown, lang)) } else { None },
         })
     });
     let answers = outcome.answers.iter().map(|answer| {
         let correction = outcome.correction(&answer.question);
         let class = match answer.grade {
-            _ if correction.is_some() && answer.points.reached == answer.points.of => "pass",
+            _ if correction.is_some() && answer.points.lost() == Score::ZERO => "pass",
             _ if correction.is_some() => "fail",
             Grade::Correct => "pass",
             Grade::Wrong | Grade::Missing => "fail",
@@ -54,20 +58,21 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
     let same_answers = results.same_answers.iter().filter(|_| is_teacher);
     let same_answers = same_answers
         .filter_map(|pair| Some(json!({"other": pair.other_than(&outcome.folder)?, "question": pair.question})));
-    let comments = [TOTAL, ADJUSTMENT].into_iter().filter_map(|item| Some(&outcome.correction(item)?.comment));
+    let is_general = |item: &str| [TOTAL, ADJUSTMENT].contains(&item) || Cause::is_id(item);
+    let comments = outcome.corrections.iter().filter(|it| is_general(&it.item)).map(|it| &it.comment);
     json!({
         "explanation": explanation(outcome),
         "diagnosis": outcome.diagnosis.as_ref().map(|found| found.text(lang)),
         "logs": outcome.attempts.last().and_then(|attempt| attempt.logs.as_ref()),
         "comments": comments.filter(|comment| !comment.is_empty()).collect::<Vec<_>>(),
-        "has_failed": outcome.checks.iter().filter(|check| check.verdict != Verdict::Pass).count() > 1,
+        "has_failed": outcome.checks.iter().filter(|check| check.verdict != Verdict::Pass && check.work.is_none()).count() > 1,
         "answer_mistakes": outcome.answer_mistakes.iter().map(|mistake| self::mistake(mistake, lang, false)).collect::<Vec<_>>(),
         "same_answers": same_answers.collect::<Vec<_>>(),
         "student": outcome.student,
         "lab": results.lab.as_ref().map(text),
         "status": outcome.status.word(),
         "points": outcome.points.map(points),
-        "is_full": outcome.points.is_some_and(|points| points.reached == points.of),
+        "is_full": outcome.points.is_some_and(|points| points.lost() == Score::ZERO),
         "errors": errors.iter().map(|mistake| self::mistake(mistake, lang, true)).collect::<Vec<_>>(),
         "warnings": warnings.iter().map(|mistake| self::mistake(mistake, lang, true)).collect::<Vec<_>>(),
         "checks": checks.collect::<Vec<_>>(),
@@ -88,8 +93,14 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
     })
 }
 
+pub fn work(work: &ShownWork, lang: Lang) -> Value {
+    let mut values = json!(work);
+    values["errors"] = work.errors.iter().map(|error| error.get(lang)).collect();
+    values
+}
+
 pub fn points(points: Points) -> Value {
-    json!({"reached": points.reached, "of": points.of})
+    json!({"reached": points.reached.to_string(), "of": points.of})
 }
 
 pub fn verdict(verdict: Verdict, lang: Lang) -> Value {

@@ -11,7 +11,7 @@ use labrun_lab::text;
 fn outcome() -> Outcome {
     let student = "<b>Анна</b>".to_owned();
     let delivery = Delivery { student, identity: Identity::Name, late: true, submitted: None, parts: Vec::new() };
-    let mut outcome = Outcome::new("anna", &delivery, Basis::default()).graded(Points { reached: 1, of: 3 });
+    let mut outcome = Outcome::new("anna", &delivery, Basis::default()).graded(Points::new(1, 3));
     outcome.mistakes.push(Mistake {
         code: "LR0701".to_owned(),
         rule: None,
@@ -29,8 +29,10 @@ fn outcome() -> Outcome {
         verdict: Verdict::Fail,
         reason: Some(text!("ожидалось 42", "expected 42")),
         hint: Some(text!("посмотрите журнал", "look at the log")),
-        points: Points { reached: 0, of: 2 },
+        points: Points::new(0, 2),
         hidden: true,
+        cause: None,
+        work: None,
     });
     outcome
 }

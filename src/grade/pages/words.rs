@@ -6,8 +6,10 @@ use serde_json::{Value, json};
 /// The labels by name.
 pub fn words() -> Value {
     let mut words = of_students();
-    if let (Value::Object(all), Value::Object(more)) = (&mut words, of_course()) {
-        all.extend(more);
+    for more in [of_course(), for_review()] {
+        if let (Value::Object(all), Value::Object(more)) = (&mut words, more) {
+            all.extend(more);
+        }
     }
     words
 }
@@ -97,5 +99,23 @@ fn of_course() -> Value {
         "without": localized!("Студенты без работы", "Students without a submission"),
         "no_result": localized!("Ещё без результата", "Without a result so far"),
         "ignored": localized!("Файлы, которые не относятся ни к одному студенту", "Files that belong to no student"),
+    })
+}
+
+fn for_review() -> Value {
+    json!({
+        "review": localized!("За что потеряны баллы", "Where points were lost"),
+        "review_text": localized!(
+            "Работа, которая не выполнилась, может быть верной: посмотрите её, даже если оценка уже есть. Чтобы вернуть баллы \
+             всей группе, впишите в её строку в `points.csv` их число или долю, например `100%`, и повторите команду.",
+            "Work that did not run can be right, so look at it even if it has a mark. To give points back to a whole group, \
+             enter their number or a share such as `100%` in its row of `points.csv`, and repeat the command."
+        ),
+        "decided": localized!("решено", "decided"),
+        "row_in_file": localized!("Строка в points.csv", "Row in points.csv"),
+        "statements": localized!("Запросы студента", "The student's statements"),
+        "file_errors": localized!("Ошибки в этом файле", "Errors in this file"),
+        "own_rows": localized!("Строк у студента", "The student's rows"),
+        "model_rows": localized!("Строк в образце", "The model's rows"),
     })
 }

@@ -66,52 +66,89 @@ impl Explains {
     }
 }
 
-/// How far an attempt settles its points. The weakest failure decides.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Proof {
-    /// Nothing has failed.
+/// What an attempt has found out. The failure that proves least decides.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Finding {
+    /// All checks passed.
     Passed,
-    /// The submission's files decide each failure.
-    InFiles,
-    /// A node has given a wrong answer at once.
-    WrongResult,
-    /// A slow machine can also cause a failure.
-    MayBeSlow,
-    /// A failure follows a fault, so another run can have another result.
-    MayBeChance,
-    /// A check has no result.
-    Missing,
-    /// No run can give a result.
-    Impossible,
+    /// A check failed before any fault, or in the files.
+    Failed(Evidence),
+    /// A check failed after a fault, so another run can have another result.
+    FailedAfterFault(Evidence),
+    /// The project or one of its services did not start, or it failed without a single point for its checks.
+    NothingWorks(Evidence),
+    /// The machine failed, a check could not decide, or the result depends on which node became the first leader.
+    Undecided,
+    /// labrun cannot run or judge a file, however often it tries.
+    Unsupported,
 }
 
-/// What an attempt is worth.
-#[derive(Debug)]
-pub struct Assessment<'a> {
-    /// The points of the checks.
-    pub points: u32,
-    /// How far they are settled.
-    pub proof: Proof,
-    /// The doubts that can change them. If there is one, a person decides.
-    pub doubts: Vec<&'a Doubt>,
+/// What was seen of a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evidence {
+    /// Nothing that labrun or the isolation cannot have caused.
+    None,
+    /// A node did not work, or its answer was still wrong at the time limit.
+    Symptom,
+    /// Each failure is in the files, or is a wrong answer that came at once and before any fault.
+    WrongAnswer,
+}
+
+impl Finding {
+    /// Whether neither load nor chance can have caused it.
+    pub fn is_wrong_answer(self) -> bool {
+        matches!(self, Finding::Failed(Evidence::WrongAnswer) | Finding::NothingWorks(Evidence::WrongAnswer))
+    }
+}
+
+/// What an attempt shows besides the outcomes of its steps.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Circumstances {
+    /// The project has not started, or has no points.
+    pub has_nothing_working: bool,
+    /// Its nodes run, and their answers depend on neither the Internet nor the timing of agents.
+    pub is_steady: bool,
+    /// A node was seen to fail.
+    pub has_symptom: bool,
 }
 
 /// Assesses one attempt. [`super::decide`] says whether another one is needed.
-pub fn assess<'a>(checks: &[Checked], doubts: &'a [Doubt]) -> Assessment<'a> {
-    let proof = |failure: &Failure| match failure.outcome {
-        StepOutcome::Unsupported => Proof::Impossible,
-        StepOutcome::NotAsked => Proof::Missing,
-        StepOutcome::Absent | StepOutcome::WrongFile => Proof::InFiles,
-        _ if failure.follows_fault => Proof::MayBeChance,
-        StepOutcome::WrongResult => Proof::WrongResult,
-        StepOutcome::Late | StepOutcome::NoAnswer => Proof::MayBeSlow,
-    };
-    let weakest = checks.iter().filter_map(|check| check.failure.as_ref()).map(proof).max();
-    Assessment {
-        points: checks.iter().map(|check| check.points).sum(),
-        proof: if checks.is_empty() { Proof::Missing } else { weakest.unwrap_or(Proof::Passed) },
-        doubts: doubts.iter().filter(|doubt| checks.iter().any(|check| doubt.explains.covers(check))).collect(),
+pub fn assess(checks: &[Checked], circumstances: Circumstances) -> Finding {
+    let failures = Vec::from_iter(checks.iter().filter_map(|check| check.failure.as_ref()));
+    let has = |outcome| failures.iter().any(|failure| failure.outcome == outcome);
+    if has(StepOutcome::Unsupported) {
+        return Finding::Unsupported;
     }
+    if checks.is_empty() || has(StepOutcome::NotAsked) {
+        return Finding::Undecided;
+    }
+    if failures.is_empty() {
+        return Finding::Passed;
+    }
+
+    let at_run_time = || failures.iter().filter(|failure| !failure.outcome.is_in_files());
+    let evidence = if at_run_time()
+        .all(|it| it.outcome == StepOutcome::WrongResult && !it.follows_fault && circumstances.is_steady)
+    {
+        Evidence::WrongAnswer
+    } else if circumstances.has_symptom {
+        Evidence::Symptom
+    } else {
+        Evidence::None
+    };
+
+    if circumstances.has_nothing_working {
+        Finding::NothingWorks(evidence)
+    } else if at_run_time().any(|failure| failure.follows_fault) {
+        Finding::FailedAfterFault(evidence)
+    } else {
+        Finding::Failed(evidence)
+    }
+}
+
+/// The doubts that can change the points of these checks. If there is one, a person decides.
+pub fn relevant_doubts<'a>(checks: &[Checked], doubts: &'a [Doubt]) -> Vec<&'a Doubt> {
+    doubts.iter().filter(|doubt| checks.iter().any(|check| doubt.explains.covers(check))).collect()
 }
 
 #[cfg(test)]
@@ -130,20 +167,20 @@ mod tests {
     #[test]
     fn the_weakest_failure_decides_how_far_the_points_are_settled() {
         for (outcomes, follows_fault, expected) in [
-            (vec![], false, Proof::Passed),
-            (vec![Absent, WrongFile], true, Proof::InFiles),
-            (vec![WrongFile, WrongResult], false, Proof::WrongResult),
-            (vec![WrongResult, Late], false, Proof::MayBeSlow),
-            (vec![NoAnswer], false, Proof::MayBeSlow),
-            (vec![WrongResult], true, Proof::MayBeChance),
-            (vec![WrongResult, NotAsked], false, Proof::Missing),
-            (vec![NotAsked, Unsupported], false, Proof::Impossible),
+            (vec![], false, Finding::Passed),
+            (vec![Absent, NotRun, WrongFile], true, Finding::Failed(Evidence::WrongAnswer)),
+            (vec![WrongFile, WrongResult], false, Finding::Failed(Evidence::WrongAnswer)),
+            (vec![WrongResult, Late], false, Finding::Failed(Evidence::None)),
+            (vec![NoAnswer], false, Finding::Failed(Evidence::None)),
+            (vec![WrongResult], true, Finding::FailedAfterFault(Evidence::None)),
+            (vec![WrongResult, NotAsked], false, Finding::Undecided),
+            (vec![NotAsked, Unsupported], false, Finding::Unsupported),
         ] {
             let checks = Vec::from_iter(outcomes.iter().map(|it| failed(*it, "db", follows_fault)).chain([PASSED]));
-            let found = assess(&checks, &[]);
-            assert_eq!((found.points, found.proof), (2, expected), "{outcomes:?}");
+            let found = assess(&checks, Circumstances { is_steady: true, ..Circumstances::default() });
+            assert_eq!(found, expected, "{outcomes:?}");
         }
-        assert_eq!(assess(&[], &[]).proof, Proof::Missing);
+        assert_eq!(assess(&[], Circumstances::default()), Finding::Undecided);
     }
 
     #[test]
@@ -165,7 +202,7 @@ mod tests {
             (Explains::Pass, failed(NoAnswer, "db", false), false),
         ] {
             let (checks, doubts) = ([check], [explains.because(Text::default())]);
-            assert_eq!(!assess(&checks, &doubts).doubts.is_empty(), is_withheld, "{doubts:?} {checks:?}");
+            assert_eq!(!relevant_doubts(&checks, &doubts).is_empty(), is_withheld, "{doubts:?} {checks:?}");
         }
     }
 }

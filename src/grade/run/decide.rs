@@ -4,6 +4,7 @@
 use labrun_diagnosis::Origin;
 
 use super::admission::Queue;
+use super::assess::{Evidence, Finding};
 use crate::mark::Points;
 
 /// The maximum number of attempts.
@@ -12,48 +13,18 @@ const MOST: usize = 3;
 /// What one attempt has shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Observed {
-    /// How far it got.
-    pub ending: Ending,
+    /// What it has found out.
+    pub finding: Finding,
     /// Its points, with those for answers.
     pub points: Points,
     /// Where the cause of its failure lies.
     pub cause: Origin,
-    /// What was seen of its failure besides that.
-    pub sign: Sign,
     /// How many steps passed before the first failure.
     pub passed_steps: usize,
     /// What the files let one expect.
     pub prediction: Prediction,
     /// How busy the machine was.
     pub load: Load,
-}
-
-/// How far an attempt got.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ending {
-    /// The machine failed, a check could not decide, or the result depends on which node became the first leader.
-    Undecided,
-    /// labrun cannot run or judge a file, however often it tries.
-    Unsupported,
-    /// The project or one of its services did not start, or it failed without a single point for its checks.
-    NothingWorks,
-    /// A check failed before any fault.
-    Failed,
-    /// A check failed after a fault, so another run can have another result.
-    FailedAfterFault,
-    /// All checks passed.
-    Passed,
-}
-
-/// What an attempt has seen of its failure.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sign {
-    /// Nothing that labrun or the isolation cannot have caused.
-    None,
-    /// A node did not work, or its answer was still wrong at the time limit.
-    Symptom,
-    /// Each failure is in the files, or is a wrong answer that came at once and before any fault.
-    WrongAnswer,
 }
 
 /// What the files let one expect.
@@ -94,13 +65,13 @@ pub enum Decision {
 impl Observed {
     /// Whether its points say something about the project.
     pub fn counts(&self) -> bool {
-        match (self.ending, self.load) {
-            (Ending::Undecided | Ending::Unsupported, _) => false,
-            (Ending::Passed, _) => true,
+        match (self.finding, self.load) {
+            (Finding::Undecided | Finding::Unsupported, _) => false,
+            (Finding::Passed, _) => true,
             _ if self.cause == Origin::Machine && self.prediction != Prediction::GivenMistake => false,
             (_, Load::Normal) => true,
             // No load makes a program reject its settings, or give a wrong answer at once.
-            _ if matches!(self.cause, Origin::Node | Origin::Build) || self.sign == Sign::WrongAnswer => true,
+            _ if matches!(self.cause, Origin::Node | Origin::Build) || self.finding.is_wrong_answer() => true,
             (_, Load::Overloaded) => self.prediction != Prediction::None,
             (_, Load::OverloadedByClusters) => false,
         }
@@ -110,7 +81,7 @@ impl Observed {
     fn has_cause(&self) -> bool {
         match (self.cause, self.prediction) {
             (Origin::Node | Origin::Cluster, _) | (_, Prediction::GivenMistake) => true,
-            _ if self.sign == Sign::WrongAnswer => true,
+            _ if self.finding.is_wrong_answer() => true,
             (cause, Prediction::Error) => matches!(cause, Origin::Build | Origin::Network),
             (_, Prediction::None) => false,
         }
@@ -118,10 +89,10 @@ impl Observed {
 
     fn can_be_chance(&self) -> bool {
         let is_predicted = self.prediction == Prediction::Error && self.load == Load::Normal;
-        match self.ending {
-            Ending::FailedAfterFault => !is_predicted && !self.has_cause(),
-            Ending::NothingWorks => self.sign == Sign::Symptom && !self.has_cause(),
-            Ending::Undecided | Ending::Unsupported | Ending::Failed | Ending::Passed => false,
+        match self.finding {
+            Finding::FailedAfterFault(_) => !is_predicted && !self.has_cause(),
+            Finding::NothingWorks(evidence) => evidence == Evidence::Symptom && !self.has_cause(),
+            Finding::Undecided | Finding::Unsupported | Finding::Failed(_) | Finding::Passed => false,
         }
     }
 
@@ -143,11 +114,9 @@ pub fn decide(attempts: &[Observed]) -> Decision {
     };
     let is_unchanged = attempts.len() >= MOST && attempts.iter().all(is_like_last);
     match (last.counts() && (is_confirmed || stands_alone)) || is_unchanged {
-        true if last.ending == Ending::NothingWorks && !last.has_cause() && last.sign == Sign::None => {
-            Decision::Proposal
-        }
+        true if last.finding == Finding::NothingWorks(Evidence::None) && !last.has_cause() => Decision::Proposal,
         true => Decision::Mark,
-        false if attempts.len() >= MOST || last.ending == Ending::Unsupported => Decision::Person,
+        false if attempts.len() >= MOST || last.finding == Finding::Unsupported => Decision::Person,
         false if earlier.is_empty() && last.counts() => Decision::Run(Queue::Repeated),
         // Other clusters may be the reason: by their load, or because they use the subnet that this one asks for.
         false => Decision::Run(Queue::Exclusive),
@@ -157,7 +126,7 @@ pub fn decide(attempts: &[Observed]) -> Decision {
 #[cfg(test)]
 mod tests {
     use super::Decision::*;
-    use super::Ending::*;
+    use super::Finding::*;
     use super::Load::*;
     use super::Origin::*;
     use super::*;
@@ -168,50 +137,41 @@ mod tests {
     #[test]
     fn one_attempt() {
         let (none, error, given) = (Prediction::None, Prediction::Error, Prediction::GivenMistake);
-        for (ending, cause, prediction, load, expected) in [
+        for (finding, cause, prediction, load, expected) in [
             (Passed, Unknown, none, OverloadedByClusters, Mark),
             (Unsupported, Unknown, none, Normal, Person),
             (Undecided, Node, error, Normal, ALONE),
-            (NothingWorks, Node, none, Normal, Mark),
-            (NothingWorks, Node, none, OverloadedByClusters, Mark),
-            (NothingWorks, Cluster, none, Normal, Mark),
-            (NothingWorks, Cluster, none, Overloaded, ALONE),
-            (NothingWorks, Build, none, Overloaded, Proposal),
-            (NothingWorks, Build, error, Normal, Mark),
-            (NothingWorks, Network, none, Normal, Proposal),
-            (NothingWorks, Network, error, Normal, Mark),
-            (NothingWorks, Machine, error, Normal, ALONE),
-            (NothingWorks, Unknown, error, Normal, Proposal),
-            (NothingWorks, Unknown, given, Overloaded, Mark),
-            (Failed, Unknown, none, Normal, Mark),
-            (Failed, Unknown, none, Overloaded, ALONE),
-            (Failed, Unknown, error, Overloaded, Mark),
-            (Failed, Unknown, given, OverloadedByClusters, ALONE),
-            (FailedAfterFault, Unknown, none, Normal, AGAIN),
-            (FailedAfterFault, Node, none, Normal, Mark),
-            (FailedAfterFault, Unknown, error, Normal, Mark),
-            (FailedAfterFault, Unknown, error, Overloaded, AGAIN),
+            (NothingWorks(Evidence::None), Node, none, Normal, Mark),
+            (NothingWorks(Evidence::None), Node, none, OverloadedByClusters, Mark),
+            (NothingWorks(Evidence::None), Cluster, none, Normal, Mark),
+            (NothingWorks(Evidence::None), Cluster, none, Overloaded, ALONE),
+            (NothingWorks(Evidence::None), Build, none, Overloaded, Proposal),
+            (NothingWorks(Evidence::None), Build, error, Normal, Mark),
+            (NothingWorks(Evidence::None), Network, none, Normal, Proposal),
+            (NothingWorks(Evidence::None), Network, error, Normal, Mark),
+            (NothingWorks(Evidence::None), Machine, error, Normal, ALONE),
+            (NothingWorks(Evidence::None), Unknown, error, Normal, Proposal),
+            (NothingWorks(Evidence::None), Unknown, given, Overloaded, Mark),
+            (Failed(Evidence::None), Unknown, none, Normal, Mark),
+            (Failed(Evidence::None), Unknown, none, Overloaded, ALONE),
+            (Failed(Evidence::None), Unknown, error, Overloaded, Mark),
+            (Failed(Evidence::None), Unknown, given, OverloadedByClusters, ALONE),
+            (FailedAfterFault(Evidence::None), Unknown, none, Normal, AGAIN),
+            (FailedAfterFault(Evidence::None), Node, none, Normal, Mark),
+            (FailedAfterFault(Evidence::None), Unknown, error, Normal, Mark),
+            (FailedAfterFault(Evidence::None), Unknown, error, Overloaded, AGAIN),
         ] {
-            let seen = Observed {
-                ending,
-                points: Points { reached: 0, of: 5 },
-                cause,
-                sign: Sign::None,
-                passed_steps: 0,
-                prediction,
-                load,
-            };
+            let seen = Observed { finding, points: Points::new(0, 5), cause, passed_steps: 0, prediction, load };
             assert_eq!(decide(&[seen]), expected, "{seen:?}");
         }
     }
 
-    fn zero(sign: Sign, load: Load) -> Observed {
-        let points = Points { reached: 0, of: 5 };
+    fn zero(evidence: Evidence, load: Load) -> Observed {
+        let points = Points::new(0, 5);
         Observed {
-            ending: NothingWorks,
+            finding: NothingWorks(evidence),
             points,
             cause: Unknown,
-            sign,
             passed_steps: 1,
             prediction: Prediction::None,
             load,
@@ -220,14 +180,14 @@ mod tests {
 
     #[test]
     fn a_zero_without_a_cause_is_final_if_a_symptom_is_seen_twice() {
-        let seen = zero(Sign::Symptom, Normal);
+        let seen = zero(Evidence::Symptom, Normal);
         assert_eq!([decide(&[seen]), decide(&[seen, seen])], [AGAIN, Mark]);
     }
 
     #[test]
     fn load_explains_neither_a_wrong_answer_nor_the_same_failure_three_times() {
-        assert_eq!(decide(&[zero(Sign::WrongAnswer, OverloadedByClusters)]), Mark);
-        let late = zero(Sign::Symptom, Overloaded);
+        assert_eq!(decide(&[zero(Evidence::WrongAnswer, OverloadedByClusters)]), Mark);
+        let late = zero(Evidence::Symptom, Overloaded);
         assert_eq!([decide(&[late, late]), decide(&[late; 3])], [ALONE, Mark]);
         assert_eq!(decide(&[late, Observed { passed_steps: 2, ..late }, late]), Person);
         assert_eq!(decide(&[Observed { cause: Machine, ..late }; 3]), Person);
@@ -235,17 +195,17 @@ mod tests {
 
     #[test]
     fn several_attempts() {
-        let seen = |(ending, reached)| Observed {
-            ending,
-            points: Points { reached, of: 5 },
+        let seen = |(finding, reached)| Observed {
+            finding,
+            points: Points::new(reached, 5),
             cause: Unknown,
-            sign: Sign::None,
             passed_steps: reached as usize,
             prediction: Prediction::None,
             load: Normal,
         };
         let [nothing, three, four, five] =
-            [(Undecided, 0), (FailedAfterFault, 3), (FailedAfterFault, 4), (Passed, 5)].map(seen);
+            [(Undecided, 0), (FailedAfterFault(Evidence::None), 3), (FailedAfterFault(Evidence::None), 4), (Passed, 5)]
+                .map(seen);
         for (attempts, expected) in [
             (vec![], Run(Queue::First)),
             (vec![nothing, five], Mark),

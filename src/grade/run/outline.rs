@@ -2,13 +2,13 @@
 
 use indexmap::IndexSet;
 use labrun_diagnosis::Origin;
-use labrun_lab::model::Text;
+use labrun_lab::model::{Step, Text};
 use labrun_record::texts::and;
 use labrun_record::{CheckResult, PartResult, Run, StepOutcome, StepResult, Verdict};
+use serde::Deserialize;
 
 use super::Ran;
-use super::assess::{Assessment, Checked, Failure, Proof};
-use super::decide::{Ending, Sign};
+use super::assess::{Checked, Circumstances, Failure};
 use crate::course::Work;
 
 fn steps(run: &Run) -> impl Iterator<Item = &StepResult> {
@@ -69,14 +69,23 @@ fn preparing_steps<'r>(run: &'r Run, part: &'r PartResult) -> Vec<&'r StepResult
     found
 }
 
-/// The node that a step has asked, and each word of it, which can name another one. A role or a command can involve any node.
-fn nodes_of(run: &Run, step: &StepResult) -> Option<Vec<String>> {
-    let definition = step.definition.as_ref()?;
-    let on = definition[&step.action]["on"].as_str().filter(|_| step.action != "exec")?;
-    let (text, is_absent) = (definition.to_string(), step.outcome == Some(StepOutcome::Absent));
-    let is_known = run.nodes.iter().any(|node| node.name == on) || (is_absent && !labrun_lab::expr::is_template(on));
-    let words = text.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
-    is_known.then(|| words.map(str::to_owned).collect())
+/// The nodes on which a step's result can depend: its targets, and any that its templates and conditions name. `None` if it
+/// can be any node, as with a role or a command.
+fn nodes_of(run: &Run, result: &StepResult) -> Option<Vec<String>> {
+    let step = Step::deserialize(result.definition.as_ref()?).ok()?;
+    let targets = Vec::from_iter(step.action.targets().into_iter().map(|(_, target)| target));
+    let is_absent = result.outcome == Some(StepOutcome::Absent);
+    let is_node = |on: &String| {
+        run.nodes.iter().any(|node| node.name == *on) || (is_absent && !labrun_lab::expr::is_template(on))
+    };
+    if step.action.properties().reaches_any_node || targets.is_empty() || !targets.iter().all(is_node) {
+        return None;
+    }
+
+    let mut texts = [step.action.template_texts(), step.assertions()].concat();
+    texts.extend(step.require.iter().map(|it| it.as_str().to_owned()).chain(step.capture.values().cloned()));
+    let names = texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c)));
+    Some(names.map(str::to_owned).chain(targets).collect())
 }
 
 /// Whether each step that has given points names its node. One about all standbys, for example, also passes without any.
@@ -86,7 +95,7 @@ pub fn passes_name_their_nodes(run: &Run) -> bool {
 }
 
 /// `is_predicted`: an error in the files can cause this failure.
-pub fn sign(ran: &Ran, proof: Proof, is_predicted: bool) -> Sign {
+pub fn circumstances(ran: &Ran, work: Work, is_predicted: bool) -> Circumstances {
     let (found, caveats) = (ran.diagnosis(), ran.caveats());
     let may_need_internet = caveats.is_some_and(|it| it.may_download) || found.is_some_and(|it| it.may_need_internet());
     // After a failed start, the checks only repeat that a node is missing.
@@ -96,26 +105,14 @@ pub fn sign(ran: &Ran, proof: Proof, is_predicted: bool) -> Sign {
     // Agents have time limits of their own, so load can change the roles in their cluster.
     let has_agents = |run: &Run| run.nodes.iter().any(|it| it.service.member().is_some() && !it.service.is_plain());
     let is_steady = is_running && !may_need_internet && run.is_some_and(|run| !has_agents(run));
-    if proof == Proof::InFiles || (proof == Proof::WrongResult && is_steady) {
-        return Sign::WrongAnswer;
-    }
     let has_answer =
         |run| steps(run).any(|step| step.verdict == Verdict::Fail && step.action != "wait" && !step.facts.is_empty());
     let is_seen = found.is_some_and(|it| it.node.is_some()) || run.is_some_and(|run| is_predicted || has_answer(run));
-    if is_seen && !may_need_internet { Sign::Symptom } else { Sign::None }
-}
 
-pub fn ending(ran: &Ran, assessment: &Assessment<'_>, work: Work) -> Ending {
-    match assessment.proof {
-        Proof::Impossible => Ending::Unsupported,
-        Proof::Missing => Ending::Undecided,
-        Proof::Passed => Ending::Passed,
-        _ if ran.start_failure().is_some() => Ending::NothingWorks,
-        // In a lab, labrun has built the nodes itself, so a failed check is the cause.
-        _ if work == Work::Project && assessment.points == 0 => Ending::NothingWorks,
-        Proof::MayBeChance => Ending::FailedAfterFault,
-        _ => Ending::Failed,
-    }
+    // In a lab, labrun has built the nodes itself, so a failed check is the cause.
+    let has_points = |run: &Run| run.parts.iter().flat_map(|part| &part.checks).any(|check| check.points.0 > 0);
+    let has_nothing_working = run.is_none_or(|run| work == Work::Project && !has_points(run));
+    Circumstances { has_nothing_working, is_steady, has_symptom: is_seen && !may_need_internet }
 }
 
 /// That of a check without a result, which is what a person has to look at, or else that of the first failure.

@@ -34,10 +34,10 @@ impl Maximum {
 
     /// The mark for these points, with at most two decimals. `separator` is that of the cells.
     pub fn share(self, points: Points, separator: u8) -> Option<String> {
-        if points.of == 0 || points.reached > points.of {
+        if points.of == 0 || points.reached > points.of.into() {
             return None;
         }
-        let text = format!("{:.2}", self.value * f64::from(points.reached) / f64::from(points.of));
+        let text = format!("{:.2}", self.value * points.reached.value() / f64::from(points.of));
         let text = text.trim_end_matches('0').trim_end_matches('.');
         // Excel saves `10,00` as `10`. It uses semicolons where numbers have commas, and reads `9.09` as a date there.
         let has_comma = self.decimal_separator.map_or(separator == b';', |sign| sign == ',');

@@ -10,7 +10,7 @@ const MOODLE: &str = "Идентификатор;Полное имя;Адрес 
     Участник 8;Вера Ким;vera@example.org;Отправлено;Команда: А;;10,00;-;\r\n";
 const CANVAS: &str = "Student,ID,SIS Login ID,Section,Lab 1 (501),Lab 10 (502),Final Score\n\
     \"    Points Possible\",,,,10.00,20.00,(read only)\n\"Ivanova, Anna\",123,anna,A,,,\n\"Kim, Vera\",124,vera,A,EX,,\n";
-const TWO_OF_THREE: Option<Points> = Some(Points { reached: 2, of: 3 });
+const TWO_OF_THREE: Option<Points> = Some(Points::new(2, 3));
 
 fn with_teams(content: impl AsRef<[u8]>, column: Option<&str>, teams: Option<&str>) -> Result<Sheet, SheetError> {
     let dir = tempfile::tempdir().unwrap();

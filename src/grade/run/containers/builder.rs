@@ -1,5 +1,5 @@
 //! Selects Docker's builder for a Dockerfile. Students build with BuildKit, but only the legacy builder has limits for
-//! memory and processors. So that one is used unless its image could be different.
+//! memory and processors. So that one is used unless its image could be different, or it fails.
 
 use labrun_lab::dockerfile::instructions;
 use labrun_lab::model::Text;
@@ -29,9 +29,11 @@ impl BuildKit {
         let lines = Vec::from_iter(all.iter().map(|it| format!("{} {}", it.keyword, it.arguments)));
         let has = |parts: &[&str]| lines.iter().any(|line| parts.iter().any(|part| line.contains(part)));
         let runs_after_volume = all.iter().skip_while(|it| it.keyword != "VOLUME").any(|it| it.keyword == "RUN");
+        // The legacy builder gives a new working directory to root, so the program may fail only when it runs.
+        let has_own_folder = all.iter().skip_while(|it| it.keyword != "USER").any(|it| it.keyword == "WORKDIR");
         if has(&NEW_SYNTAX) {
             BuildKit::Required
-        } else if runs_after_volume || has(&POSTGRES_VOLUME) || has(&AUTOMATIC_ARGUMENTS) {
+        } else if runs_after_volume || has_own_folder || has(&POSTGRES_VOLUME) || has(&AUTOMATIC_ARGUMENTS) {
             BuildKit::Preferred
         } else {
             BuildKit::Optional

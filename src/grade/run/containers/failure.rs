@@ -70,7 +70,10 @@ impl Failure {
     pub fn of_compose(lines: &[String]) -> Failure {
         let errors = Vec::from_iter(lines.iter().filter(|line| !is_progress(line)));
         let last = &errors[errors.len().saturating_sub(SHOWN)..];
-        let quotes = vec![Quote { lines: last.iter().map(|line| passwords::masked(line.trim())).collect(), times: 1 }];
+        let quotes = vec![Quote {
+            lines: last.iter().map(|line| passwords::masked(&without_log_fields(line))).collect(),
+            times: 1,
+        }];
         let summary = text!("Compose не может запустить проект", "Compose cannot start the project");
         of_machine(lines).unwrap_or_else(|| Diagnosis { quotes, ..Diagnosis::new(summary, Origin::Build) }.into())
     }
@@ -136,6 +139,12 @@ fn of_machine(lines: &[String]) -> Option<Failure> {
         "сбой Docker, сети или реестра: {line}; {ru}",
         "Docker, the network or a registry has failed: {line}; {en}"
     )))
+}
+
+/// Without a terminal, Compose writes a warning as `time="…" level=warning msg="…"`.
+fn without_log_fields(line: &str) -> String {
+    let message = line.strip_prefix("time=").and_then(|rest| serde_json::from_str(rest.split_once(" msg=")?.1).ok());
+    message.unwrap_or_else(|| line.trim().to_owned())
 }
 
 /// A line such as ` Container a-db-1 Started`, or Compose 1's `Starting a_db_1 ... done`.

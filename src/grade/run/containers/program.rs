@@ -124,6 +124,24 @@ impl Program {
             BuildKit::Preferred => !self.has_buildkit,
             BuildKit::Optional => !self.builds_like_compose,
         };
+        let mut failed = self.build_once(build, subject, label, step, has_limits).await?;
+
+        // No list of what only BuildKit accepts is complete. But a build that has hit its limit gets no second one without.
+        if has_limits && self.has_buildkit && failed.as_ref().is_some_and(FailedBuild::may_be_due_to_builder) {
+            failed = self.build_once(build, subject, label, step, false).await?;
+        }
+        failed.map_or(Ok(()), |failed| Err(failed.explained(build, subject)))
+    }
+
+    /// Only the legacy builder has limits.
+    async fn build_once(
+        &self,
+        build: &Build,
+        subject: &Subject<'_>,
+        label: Option<&str>,
+        step: Step<'_>,
+        has_limits: bool,
+    ) -> Result<Option<FailedBuild>, Failure> {
         let mut command = self.clean("docker");
         command
             .envs(std::env::vars_os().filter(|(name, _)| FOR_DOWNLOADS.iter().any(|it| name.eq_ignore_ascii_case(it))));
@@ -158,17 +176,8 @@ impl Program {
             last_step.fetch_max(step_number(line).unwrap_or(0), Ordering::Relaxed);
             (step.show)(line);
         };
-        let Some(output) = Step { show: &show, ..step }.run(command).await? else { return Ok(()) };
-        if let Some(mut file) = subject.sources.log_file(subject.logs, "build") {
-            let _ = file.write(output.join("\n").as_bytes());
-        }
-        let mut failure = Failure::of_build(&output);
-        if let (Failure::Project(found), None) = (&mut failure, &build.inline) {
-            let (path, text) = (&subject.sources.name_of(&dockerfile), &build.dockerfile_text());
-            let line = failed_line(&output, Some(last_step.into_inner()), text);
-            found.places.extend(line.and_then(|line| SourceFile { path, text }.place(line)));
-        }
-        Err(failure)
+        let output = Step { show: &show, ..step }.run(command).await?;
+        Ok(output.map(|output| FailedBuild { output, last_step: last_step.into_inner() }))
     }
 
     /// Runs a command of Compose for the project `name`.
@@ -184,6 +193,34 @@ impl Program {
         command.args(["--project-name", name, "--project-directory"]).arg(project).arg("--file").arg(file);
         command.args(arguments).current_dir(project);
         step.run(command).await?.map_or(Ok(()), |output| Err(Failure::of_compose(&output)))
+    }
+}
+
+struct FailedBuild {
+    /// The end of the builder's output.
+    output: Vec<String>,
+    /// The number of the legacy builder's last step.
+    last_step: usize,
+}
+
+impl FailedBuild {
+    fn may_be_due_to_builder(&self) -> bool {
+        let was_killed = self.output.iter().any(|line| line.contains("non-zero code: 137") || line.contains("Killed"));
+        !was_killed && matches!(Failure::of_build(&self.output), Failure::Project(_))
+    }
+
+    fn explained(self, build: &Build, subject: &Subject<'_>) -> Failure {
+        let FailedBuild { output, last_step } = self;
+        if let Some(mut file) = subject.sources.log_file(subject.logs, "build") {
+            let _ = file.write(output.join("\n").as_bytes());
+        }
+        let mut failure = Failure::of_build(&output);
+        if let (Failure::Project(found), None) = (&mut failure, &build.inline) {
+            let (path, text) = (&subject.sources.name_of(&build.dockerfile_path()), &build.dockerfile_text());
+            let line = failed_line(&output, Some(last_step), text);
+            found.places.extend(line.and_then(|line| SourceFile { path, text }.place(line)));
+        }
+        failure
     }
 }
 

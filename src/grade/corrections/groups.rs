@@ -1,0 +1,92 @@
+//! Turns the instructor's decisions about causes into points for one student.
+
+use labrun_lab::{Text, text};
+
+use super::{EVERYBODY, Entry, FILE};
+use crate::mark::{Correction, Outcome};
+use crate::review::{Loss, Scope, losses};
+use crate::score::Score;
+use crate::sheet::number;
+
+/// How much of a loss each student gets back.
+#[derive(Clone, Copy, PartialEq)]
+enum Refund {
+    UpTo(Score),
+    Percent(f64),
+}
+
+impl Refund {
+    fn parse(entry: &Entry) -> Result<Refund, Text> {
+        let Entry { item, points: written, .. } = entry;
+        let refund = match written.strip_suffix('%') {
+            Some(percent) => number(percent.trim()).filter(|percent| *percent <= 100.0).map(Refund::Percent),
+            None => Score::parse(written).filter(|points| *points >= Score::ZERO).map(Refund::UpTo),
+        };
+        refund.ok_or_else(|| {
+            text!(
+                "в {FILE} за `{item}` стоит «{written}», а нужно число возвращаемых баллов или доля, например 50%",
+                "{FILE} has `{written}` for `{item}`, but the points to give back are needed, or a share such as 50%"
+            )
+        })
+    }
+
+    fn points(self, lost: Score) -> Score {
+        match self {
+            Refund::UpTo(most) => most.min(lost),
+            Refund::Percent(percent) => lost.share(percent),
+        }
+    }
+}
+
+/// Adds corrections for the items that have no row of their own. Returns what is wrong with the rows.
+pub(super) fn add_corrections(outcome: &mut Outcome, entries: &[Entry], maximum: u32) -> Vec<Text> {
+    let mut problems = Vec::new();
+    for loss in losses(outcome, maximum) {
+        match decision(outcome, &loss, entries) {
+            Ok(Some((refund, comment))) => give_back(outcome, &loss, refund, comment),
+            Ok(None) => {}
+            Err(problem) => problems.push(problem),
+        }
+    }
+    problems
+}
+
+/// A row that names the student replaces that for the group.
+fn decision<'e>(outcome: &Outcome, loss: &Loss, entries: &'e [Entry]) -> Result<Option<(Refund, &'e str)>, Text> {
+    let item = loss.cause.id();
+    for folder in [outcome.folder.as_str(), EVERYBODY] {
+        let mut rows = entries.iter().filter(|it| it.item == item && it.folder == folder && it.is_current(outcome));
+        let Some(first) = rows.next() else { continue };
+        let refund = Refund::parse(first)?;
+        if rows.any(|other| Refund::parse(other) != Ok(refund)) {
+            return Err(text!(
+                "в {FILE} несколько строк с разными баллами за `{item}`",
+                "{FILE} has several rows with different points for `{item}`"
+            ));
+        }
+        return Ok(Some((refund, &first.comment)));
+    }
+    Ok(None)
+}
+
+fn give_back(outcome: &mut Outcome, loss: &Loss, refund: Refund, comment: &str) {
+    let correction = |item: &str, points| Correction { item: item.to_owned(), points, comment: comment.to_owned() };
+    let Scope::Items(items) = &loss.scope else {
+        let decided = outcome.checks.iter().filter(|check| outcome.correction(&check.id).is_some());
+        let rest = loss.points - decided.map(|check| check.points.lost()).sum();
+        outcome.corrections.push(correction(&loss.cause.id(), refund.points(rest)));
+        return;
+    };
+
+    let answers = outcome.answers.iter().map(|answer| (&answer.question, answer.points));
+    let all = answers.chain(outcome.checks.iter().map(|check| (&check.id, check.points)));
+    let open = Vec::from_iter(all.filter(|(item, _)| items.contains(item) && outcome.correction(item).is_none()));
+
+    // Rounding each item by itself would add up.
+    let mut lost = Score::ZERO;
+    for (item, points) in open {
+        let given = refund.points(lost + points.lost()) - refund.points(lost);
+        lost = lost + points.lost();
+        outcome.corrections.push(correction(item, points.reached + given));
+    }
+}

@@ -1,0 +1,114 @@
+//! Divides what one submission has lost among the causes.
+
+use labrun_lab::answers::Grade;
+use labrun_lab::{Text, text};
+use labrun_record::Verdict;
+
+use super::titles;
+use crate::cause::{Cause, CauseKind};
+use crate::mark::{AnswerMark, CheckMark, Outcome, Status, TOTAL};
+use crate::score::Score;
+
+/// What one cause has cost one student.
+#[derive(Debug)]
+pub(crate) struct Loss {
+    pub cause: Cause,
+    pub example: Text,
+    pub points: Score,
+    pub scope: Scope,
+}
+
+/// What a decision about a loss changes.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// The points of these checks or questions.
+    Items(Vec<String>),
+    /// The points for all checks together. It also ends every doubt about the submission.
+    Submission,
+}
+
+impl Loss {
+    /// `outcome` has the instructor's points.
+    pub fn is_decided_in(&self, outcome: &Outcome) -> bool {
+        let has = |item: &str| outcome.correction(item).is_some();
+        has(TOTAL)
+            || match &self.scope {
+                Scope::Items(items) => items.iter().all(|item| has(item)),
+                Scope::Submission => has(&self.cause.id()),
+            }
+    }
+}
+
+/// The losses in labrun's own result. That of the whole submission comes last.
+pub(crate) fn losses(outcome: &Outcome, maximum: u32) -> Vec<Loss> {
+    let mut all = Vec::<Loss>::new();
+    let has_points = outcome.points.or(outcome.provisional).is_some();
+    let answers = if has_points { outcome.answers.as_slice() } else { &[] };
+    for loss in outcome.checks.iter().filter_map(check_loss).chain(answers.iter().filter_map(answer_loss)) {
+        match (all.iter_mut().find(|known| known.cause == loss.cause), &loss.scope) {
+            (Some(Loss { points, scope: Scope::Items(items), .. }), Scope::Items(more)) => {
+                *points = *points + loss.points;
+                items.extend_from_slice(more);
+            }
+            _ => all.push(loss),
+        }
+    }
+    all.extend(submission_loss(outcome, maximum));
+    all
+}
+
+fn check_loss(check: &CheckMark) -> Option<Loss> {
+    if check.verdict == Verdict::Pass || (check.points.lost() == Score::ZERO && !check.is_undecided()) {
+        return None;
+    }
+
+    // Earlier versions stored no cause.
+    let kind = if check.verdict == Verdict::Fail { CauseKind::Wrong } else { CauseKind::NotRun };
+    Some(Loss {
+        cause: check.cause.clone().unwrap_or_else(|| kind.titled(check.title.clone())),
+        example: check.reason.clone().unwrap_or_default(),
+        points: check.points.lost(),
+        scope: Scope::Items(vec![check.id.clone()]),
+    })
+}
+
+fn answer_loss(answer: &AnswerMark) -> Option<Loss> {
+    let question = &answer.question;
+    let cause = match answer.grade {
+        _ if question.is_empty() => return None,
+        Grade::Correct => return None,
+        Grade::Wrong => CauseKind::Wrong.titled(text!("ответ на вопрос `{question}`", "the answer to `{question}`")),
+        Grade::Missing => {
+            CauseKind::Wrong.titled(text!("нет ответа на вопрос `{question}`", "no answer to `{question}`"))
+        }
+        Grade::ByHand => {
+            CauseKind::Undecided.titled(text!("ответ на вопрос `{question}`", "the answer to `{question}`"))
+        }
+    };
+    let example = Text::Same(titles::shortened(answer.text.as_deref().unwrap_or_default(), 300));
+    Some(Loss { cause, example, points: answer.points.lost(), scope: Scope::Items(vec![question.clone()]) })
+}
+
+/// A submission whose checks have not run, or a doubt that belongs to no check.
+fn submission_loss(outcome: &Outcome, maximum: u32) -> Option<Loss> {
+    let doubt = outcome.attention.get(usize::from(outcome.waits_for_checks()));
+    let error = outcome.errors().next();
+    let kind = if outcome.needs_person() { CauseKind::Undecided } else { CauseKind::NotRun };
+
+    let has_not_started = outcome.checks.is_empty() && outcome.points.is_some();
+    let (title, example) = if has_not_started && let Some(found) = &outcome.diagnosis {
+        (titles::failed_start(found), found.brief())
+    } else if outcome.status != Status::Rejected
+        && let Some(doubt) = doubt
+    {
+        (titles::general(doubt), doubt.clone())
+    } else if !outcome.checks.is_empty() {
+        return None;
+    } else if let Some(error) = error {
+        (text!("{}: {}", error.code, titles::general(&error.message)), error.with_place())
+    } else {
+        let note = outcome.notes.last()?;
+        (titles::general(note), note.clone())
+    };
+    Some(Loss { cause: kind.titled(title), example, points: outcome.lost_in_checks(maximum), scope: Scope::Submission })
+}

@@ -1,0 +1,265 @@
+//! What a student's SQL file has to do with a failed step: its error, or its query beside the model's.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use labrun_lab::{Text, text};
+use labrun_record::sql_file::{Difference, ErrorCause, FileError, Query, Search, Tolerance};
+use labrun_record::{CheckResult, Fact, Run, Source, StepOutcome, StepResult, Verdict};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::titles::{self, shortened};
+use crate::cause::{Cause, CauseKind, ShownRow, ShownRows, ShownWork};
+
+/// The limits of what is stored for the instructor's page.
+const FIRST_ROWS: usize = 5;
+const MAX_ROWS: usize = 8;
+const MAX_COLUMNS: usize = 12;
+const MAX_ERRORS: usize = 5;
+const LONGEST_CELL: usize = 60;
+const LONGEST_STATEMENT: usize = 2_000;
+
+/// One run of a file.
+struct FileRun<'r> {
+    check: &'r CheckResult,
+    step: &'r StepResult,
+    path: &'r str,
+    result: &'r Value,
+}
+
+fn fact<'r>(run: &'r Run, step: &StepResult) -> Option<&'r Fact> {
+    run.facts.iter().find(|fact| step.facts.last() == Some(&fact.id))
+}
+
+fn steps(run: &Run) -> impl Iterator<Item = (&CheckResult, &StepResult)> {
+    run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| check.steps.iter().map(move |step| (check, step)))
+}
+
+impl<'r> FileRun<'r> {
+    fn new(run: &'r Run, check: &'r CheckResult, step: &'r StepResult) -> Option<Self> {
+        let result = &fact(run, step)?.value;
+        Some(FileRun { check, step, path: result["sql_file"].as_str()?, result })
+    }
+
+    fn list(&self, field: &str) -> Vec<Query> {
+        Vec::deserialize(&self.result[field]).unwrap_or_default()
+    }
+
+    /// Its errors, without those that scripts are written to run past.
+    fn relevant_errors(&self) -> Vec<FileError> {
+        let statements = self.list("statements");
+        let is_routine = |error: &FileError| {
+            let text = statement_with(&statements, error).map(|it| it.text.to_lowercase()).unwrap_or_default();
+            text.starts_with("drop") || text.starts_with("create database") || text.contains(" owner to ")
+        };
+        let mut errors = FileError::all_in(self.result);
+        errors.retain(|error| error.cause.is_some() || error.is_syntax_error() || !is_routine(error));
+        errors
+    }
+
+    fn placed(&self, error: &FileError) -> Text {
+        text!("{}:{}: {}", self.path, error.line, error.message())
+    }
+}
+
+fn statement_with<'s>(statements: &'s [Query], error: &FileError) -> Option<&'s Query> {
+    statements.iter().rfind(|it| it.line <= error.line && it.error.as_ref() == Some(&error.error))
+}
+
+/// The query that was probably meant to have the model's rows.
+#[derive(Deserialize)]
+struct Comparison {
+    nearest: Query,
+    model: Query,
+    difference: Option<Difference>,
+    /// What the step's reason does not say yet.
+    #[serde(skip)]
+    explanation: Option<Text>,
+}
+
+/// The comparison of a lab that captures the model's rows in one step, and uses them in the conditions of a later one.
+fn captured_comparison(run: &Run, file: &FileRun<'_>) -> Option<Comparison> {
+    let condition = file.step.definition.as_ref()?["expect"][*file.step.violated.first()?].as_str()?;
+    let words = Vec::from_iter(condition.split(|c: char| !c.is_alphanumeric() && c != '_'));
+    let gives_rows = |step: &&StepResult| {
+        let mut captures = step.definition.iter().filter_map(|it| it["capture"].as_object()).flatten();
+        captures.any(|(name, value)| words.contains(&name.as_str()) && (value == "rows" || value == "rows | sort"))
+    };
+    let model =
+        fact(run, file.check.steps.iter().take_while(|step| step.id != file.step.id).filter(gives_rows).last()?)?;
+    let Source::Sql { statement, .. } = &model.source else { return None };
+    let model = Query { text: statement.clone(), ..Query::deserialize(&model.value).ok()? };
+    model.rows.first()?;
+
+    let mut queries = file.list("queries");
+    let index = condition.split_once("queries[").and_then(|(_, rest)| rest.split(']').next()?.parse::<usize>().ok());
+    let accepts_any = index.is_none() && words.contains(&"queries");
+    if !accepts_any {
+        queries = vec![index.map_or(queries.last(), |index| queries.get(index))?.clone()];
+    }
+
+    let mut search = Search::new(model, Tolerance::default());
+    queries.into_iter().for_each(|query| search.add(query));
+    let explanation = if accepts_any { search.explanation(file.path) } else { None };
+    Some(Comparison {
+        nearest: search.nearest()?.clone(),
+        difference: search.difference(),
+        explanation,
+        model: search.model,
+    })
+}
+
+/// A failed step that has run a file, or has tested what one has left.
+pub(super) struct SqlFailure<'r> {
+    file: FileRun<'r>,
+    comparison: Option<Comparison>,
+    /// The error that has kept the work from running.
+    error: Option<FileError>,
+}
+
+impl<'r> SqlFailure<'r> {
+    pub fn find(run: &'r Run, check: &'r CheckResult, step: &'r StepResult) -> Option<Self> {
+        let Some(file) = FileRun::new(run, check, step) else { return Self::after_file(run, step) };
+        let comparison =
+            Comparison::deserialize(&file.result["comparison"]).ok().or_else(|| captured_comparison(run, &file));
+
+        let all = FileError::all_in(file.result);
+        let relevant = file.relevant_errors();
+        let error = match &comparison {
+            Some(Comparison { nearest, .. }) if nearest.error.is_some() => {
+                // A missing extension also makes the statements after it fail.
+                let needs_extension =
+                    |error: &&FileError| error.cause == Some(ErrorCause::Extension) && error.line < nearest.line;
+                let own =
+                    all.iter().find(|error| error.line >= nearest.line && Some(&error.error) == nearest.error.as_ref());
+                all.iter().find(needs_extension).or(own)
+            }
+            Some(Comparison { difference, .. }) if *difference != Some(Difference::Values) => None,
+            // The right query can be among those that have not run.
+            Some(_) => all.iter().find(|error| error.cause.is_some()),
+            None if step.outcome == Some(StepOutcome::WrongFile) => all.iter().find(|error| error.cause.is_some()),
+            None => relevant.first().or(all.first()),
+        };
+        Some(SqlFailure { error: error.cloned(), comparison, file })
+    }
+
+    /// For a step that tests the tables which the last file was to make.
+    fn after_file(run: &'r Run, failed: &StepResult) -> Option<Self> {
+        if failed.action != "sql" || failed.facts.is_empty() {
+            return None;
+        }
+        let earlier = steps(run).take_while(|(_, step)| !std::ptr::eq(*step, failed));
+        let file = earlier.filter_map(|(check, step)| FileRun::new(run, check, step)).last()?;
+        let error =
+            file.relevant_errors().into_iter().min_by_key(|error| !error.cause.is_some_and(ErrorCause::is_in_server));
+        Some(SqlFailure { file, comparison: None, error })
+    }
+
+    /// Whether students have the check that has run the file.
+    pub fn is_visible(&self) -> bool {
+        !self.file.check.hidden
+    }
+
+    /// `None` if the result is simply wrong.
+    pub fn cause(&self) -> Option<Cause> {
+        if let Some(error) = &self.error {
+            let kind = if error.cause.is_some_and(ErrorCause::is_in_server) {
+                CauseKind::Undecided
+            } else {
+                CauseKind::NotRun
+            };
+            return Some(kind.titled(titles::sql_error(error)));
+        }
+        Some(CauseKind::Wrong.titled(match self.comparison.as_ref()?.difference? {
+            Difference::RowOrder => text!("верные строки в другом порядке", "the right rows in another order"),
+            Difference::ColumnOrder => text!("верные столбцы в другом порядке", "the right columns in another order"),
+            Difference::ExtraColumns => {
+                text!("верные строки с лишними столбцами", "the right rows with further columns")
+            }
+            Difference::Values => return None,
+        }))
+    }
+
+    /// The step's reason, with the error or the nearest query if it lacks them.
+    pub fn completed(&self, reason: Text) -> Text {
+        let addition = match &self.error {
+            Some(error) if reason.en().contains(&error.error) => {
+                error.cause.map(ErrorCause::text).filter(|it| !reason.en().contains(it.en()))
+            }
+            Some(error) => Some(text!("в файле есть ошибка: {}", "the file has an error: {}", self.file.placed(error))),
+            None => self.comparison.as_ref().and_then(|it| it.explanation.clone()),
+        };
+        addition.map_or(reason.clone(), |addition| text!("{reason}; {addition}"))
+    }
+
+    pub fn shown(&self) -> ShownWork {
+        let statements = self.file.list("statements");
+        let failed = self.error.as_ref().and_then(|error| statement_with(&statements, error));
+        let only = if let [only] = statements.as_slice() { Some(only) } else { None };
+        let query = self.comparison.as_ref().map(|it| &it.nearest).or(failed).or(only);
+        let model = self.comparison.as_ref().map(|it| &it.model);
+
+        let others = FileError::all_in(self.file.result).into_iter().filter(|error| Some(error) != self.error.as_ref());
+        let errors = self.error.clone().into_iter().chain(others);
+        let whole_file = self.file.result["text"].as_str().unwrap_or_default();
+        let answered = query.filter(|query| !query.columns.is_empty());
+        ShownWork {
+            place: query
+                .map_or_else(|| self.file.path.to_owned(), |query| format!("{}:{}", self.file.path, query.line)),
+            text: shortened(query.map_or(whole_file, |query| &query.text), LONGEST_STATEMENT),
+            errors: errors.take(MAX_ERRORS).map(|error| self.file.placed(&error)).collect(),
+            rows: answered.map(|query| shown_rows(query, model)),
+            model: model.map(|model| shown_rows(model, answered)),
+        }
+    }
+}
+
+fn shown_rows(query: &Query, other: Option<&Query>) -> ShownRows {
+    let complete = other.filter(|other| other.rows.len() as u64 == other.count);
+    let others = complete.map(|other| HashSet::<_>::from_iter(other.comparable_rows()));
+    let cell = |value: &Value| match value {
+        Value::Null => "NULL".to_owned(),
+        Value::String(text) => shortened(text, LONGEST_CELL),
+        number => number.to_string(),
+    };
+
+    let rows = query.rows.iter().zip(query.comparable_rows()).zip(1..).map(|((row, comparable), number)| ShownRow {
+        number,
+        cells: row.iter().take(MAX_COLUMNS).map(cell).collect(),
+        differs: others.as_ref().is_some_and(|others| !others.contains(&comparable)),
+    });
+    ShownRows {
+        columns: query.columns.iter().take(MAX_COLUMNS).cloned().collect(),
+        rows: rows.filter(|row| row.differs || row.number <= FIRST_ROWS).take(MAX_ROWS).collect(),
+        count: query.count,
+    }
+}
+
+/// For the student: each file's first error if anything has failed, and the semicolons that were missing.
+pub(super) fn notes(run: &Run) -> Vec<Text> {
+    let mut first_errors = BTreeMap::new();
+    let mut semicolons = BTreeMap::<&str, BTreeSet<u64>>::new();
+    for file in steps(run).filter_map(|(check, step)| FileRun::new(run, check, step)) {
+        for line in file.result["missing_semicolons"].as_array().into_iter().flatten() {
+            semicolons.entry(file.path).or_default().extend(line.as_u64());
+        }
+        if run.verdict != Verdict::Pass
+            && !first_errors.contains_key(file.path)
+            && let Some(error) = file.relevant_errors().first()
+        {
+            // A message can quote the data of a hidden check.
+            let shown = if file.check.hidden { text!("{}:{}", file.path, error.line) } else { file.placed(error) };
+            first_errors
+                .insert(file.path, text!("первая ошибка в файле: {shown}", "the first error in the file: {shown}"));
+        }
+    }
+
+    let semicolons = semicolons.into_iter().map(|(path, lines)| {
+        let lines = shortened(&Vec::from_iter(lines.iter().map(u64::to_string)).join(", "), LONGEST_CELL);
+        text!(
+            "в {path} не хватает точки с запятой перед этими строками: {lines}. Здесь это допускается, но для psql она нужна",
+            "{path} lacks a semicolon before these lines: {lines}. That is accepted here, but psql needs it"
+        )
+    });
+    first_errors.into_values().chain(semicolons).collect()
+}

@@ -1,0 +1,170 @@
+//! Work that runs as it did for the student, and the review of what has not.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::homework::{with_lab, with_one_query};
+use super::project::Project;
+use super::services::write;
+
+const CITIES: &str = "SELECT DISTINCT city FROM orders";
+const RANGE: &str = "SELECT max(amount), min(amount) FROM orders";
+const SALES: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC";
+
+/// The results of one call of `labrun grade`.
+struct Marks {
+    output: String,
+    folder: PathBuf,
+    all: Value,
+}
+
+impl Marks {
+    fn grade(project: &Project, root: &Path) -> Marks {
+        let output = project.labrun(&["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"]).all();
+        let folder = root.join("marks");
+        let all = serde_json::from_slice(&fs::read(folder.join("marks.json")).expect(&output)).unwrap();
+        Marks { output, folder, all }
+    }
+
+    #[track_caller]
+    fn are(&self, expected: Value) {
+        let outcomes = self.all["outcomes"].as_array().unwrap().iter();
+        let marks = outcomes.map(|it| (it["folder"].as_str().unwrap(), it["points"]["reached"].clone()));
+        assert_eq!(Value::from_iter(marks), expected, "{}", self.output);
+    }
+
+    #[track_caller]
+    fn file_has(&self, file: &str, phrases: &[&str]) -> String {
+        let text = fs::read_to_string(self.folder.join(file)).unwrap();
+        phrases.iter().for_each(|phrase| assert!(text.contains(phrase), "{phrase}: {text}"));
+        text
+    }
+
+    /// Fills in the row of points.csv that has these words.
+    fn decide(&self, words: &str, points: &str, comment: &str) {
+        let text = self.file_has("points.csv", &[words]);
+        let row = text.lines().find(|row| row.contains(words)).unwrap();
+        let mut cells = Vec::from_iter(row.splitn(6, ','));
+        cells[2] = points;
+        cells[4] = comment;
+        fs::write(self.folder.join("points.csv"), text.replace(row, &cells.join(","))).unwrap();
+    }
+}
+
+fn hand_in(root: &Path, solutions: &[(&str, String)]) {
+    solutions.iter().for_each(|(name, text)| write(&root.join("all").join(name), &[("solution.sql", text)]));
+}
+
+pub fn each_task_finds_its_query() {
+    let (project, root) = with_lab("sql");
+    hand_in(
+        &root,
+        &[
+            ("pasted", format!("\\! chcp 1251\nBEGIN;\n{SALES}, 1 DESC\n\n-- two\n{RANGE}\nSELECT 1\n{CITIES}")),
+            ("typo", format!("SELECT DISTINCT city FORM orders\n\n{RANGE}\n\n{SALES}, 1")),
+            ("unpaid", format!("{CITIES};\n{RANGE};\n{};", SALES.replace("WHERE is_paid", ""))),
+            (
+                "unsorted",
+                format!(
+                    "WITH all_cities AS ({CITIES})\n\nSELECT * FROM all_cities;\n{RANGE};\n{};",
+                    SALES.replace("DESC", "")
+                ),
+            ),
+        ],
+    );
+    let marks = Marks::grade(&project, &root);
+    marks.are(json!({"pasted": 4, "typo": 3, "unpaid": 2, "unsorted": 2}));
+    marks.file_has("pasted/feedback.html", &["lacks a semicolon before these lines: 6, 7, 8"]);
+    marks.file_has(
+        "points.csv",
+        &["syntax error at `ORDERS` (did not run)", "the right rows in another order (wrong result)"],
+    );
+    marks.file_has("unpaid/teacher.html", &["<td>Perm</td><td>140</td>", "<td>Perm</td><td>50</td>"]);
+    let feedback = marks.file_has("unpaid/feedback.html", &["solution.sql:3", ",140] instead of"]);
+    assert!(!feedback.contains("is_paid"), "{feedback}");
+}
+
+pub fn decisions_settle_groups_and_checks_without_a_run() {
+    let (project, root) = with_one_query();
+    hand_in(
+        &root,
+        &[
+            ("anna", format!("{CITIES}\n\n{SALES}")),
+            ("boris", format!("{RANGE}\n{SALES}")),
+            ("dump", format!("SET transaction_timeout = 0;\nSELECT :SERVER_VERSION_NUM;\n{SALES}")),
+            ("include", "\\i other.sql".to_owned()),
+            ("newer", SALES.replace("FROM orders", "FROM (SELECT * FROM orders)")),
+        ],
+    );
+    let marks = Marks::grade(&project, &root);
+    marks.are(json!({"anna": 0, "boris": 0, "dump": 2, "include": null, "newer": null}));
+    assert!(marks.output.contains("2 students, 4 points: no semicolon between statements"), "{}", marks.output);
+    marks.file_has("anna/feedback.html", &["a semicolon is missing before line 3"]);
+    marks.file_has("newer/feedback.html", &["may need PostgreSQL 16"]);
+
+    marks.decide("no semicolon between", "75%", "End each query");
+    marks.decide("newer,result,", "1", "");
+    marks.decide("newer,other-data,", "0.5", "");
+    let marks = Marks::grade(&project, &root);
+    marks.are(json!({"anna": 1.5, "boris": 1.5, "dump": 2, "include": null, "newer": 1.5}));
+    assert!(!marks.output.contains("starting"), "{}", marks.output);
+    marks.file_has("boris/feedback.html", &["1.5 of 2", "End each query"]);
+}
+
+pub fn the_error_of_a_script_stands_beside_a_later_failure() {
+    let (project, root) = with_one_query();
+    let steps = json!([
+        {"sql": {"on": "db", "file": "solution.sql", "once": true, "allow_errors": true}},
+        {"sql": {"on": "db", "run": "UPDATE orders SET amount = 0", "expect_error": "23514"}},
+    ]);
+    let lab = fs::read_to_string(root.join("lab/lab.yaml")).unwrap();
+    let lab = format!("{}parts: [{{id: rule, title: Rule, steps: {steps}}}]", lab.split_once("parts:").unwrap().0);
+    write(&root.join("lab"), &[("lab.yaml", &lab)]);
+    assert!(project.labrun(&["validate", "lab"]).ends(0).all().contains("LR0147"));
+
+    hand_in(
+        &root,
+        &[("typo", "DROP TABLE old;\nALTER TABLE orders ADD CHECK (ammount > 0);".into()), ("blank", "-- 1.".into())],
+    );
+    write(&root.join("all/blank"), &[("picture.png", "\0")]);
+    let marks = Marks::grade(&project, &root);
+    marks.are(json!({"blank": null, "typo": 0}));
+    marks.file_has("typo/feedback.html", &["the file has an error: solution.sql:2: column"]);
+    marks.file_has("blank/feedback.html", &["solution.sql is not filled in"]);
+}
+
+/// Without BuildKit, neither command can build this.
+pub fn check_and_grade_give_the_same_mark() {
+    let (project, root) = with_lab("minimal");
+    let parts = json!([
+        {"id": "built", "title": "Built", "steps": [{"exec": {"on": "app", "argv": ["cat", "/app/b"]}}]},
+        {"id": "network", "title": "Network", "steps": [{"container": {"on": "app"}, "expect": ["'back' in networks"]}]},
+    ]);
+    let lab = json!({"lab": "labrun/v1", "name": "lab", "title": "Lab", "topology": {"nodes": {"app": {"kind": "service"}}}, "parts": parts});
+    write(&root.join("lab"), &[("lab.yaml", &lab.to_string())]);
+    write(
+        &root.join("all/anna"),
+        &[
+            (
+                "compose.yaml",
+                "services: {app: {build: ., command: 'sleep ${TIME:?}'}}\nnetworks: {default: {name: back}}",
+            ),
+            (".env.example", "TIME=999\n"),
+            ("Dockerfile", "FROM debian:12-slim AS unused\nRUN false\nFROM debian:12-slim\nWORKDIR /app\nCOPY a b .\n"),
+            ("a", "a"),
+            ("b", "b"),
+        ],
+    );
+
+    let marks = Marks::grade(&project, &root);
+    marks.file_has("anna/feedback.html", &["<code>.env.example</code> was used"]);
+    let outcome = &marks.all["outcomes"][0];
+    let reached = outcome["points"]["reached"].as_u64().or(outcome["provisional"]["reached"].as_u64()).unwrap();
+    let checked = project.labrun(&["check", "all/anna", "--lab", "lab", "--lang", "en"]).all();
+    assert!(checked.contains(&format!(" {reached} of 2 points")), "{checked}");
+
+    let help = std::process::Command::new("docker").env("DOCKER_BUILDKIT", "1").args(["build", "--help"]).output();
+    assert_eq!(reached, if help.unwrap().status.success() { 2 } else { 1 }, "{}", marks.output);
+}
