@@ -15,7 +15,8 @@ for number in $(seq "${2:-100}"); do
     *) filter='WHERE is_paid' ;;
     esac
     mkdir -p "$work/all/student$number"
-    echo "SELECT city, sum(amount) AS sum$number FROM orders $filter GROUP BY city ORDER BY 2 DESC;" >"$work/all/student$number/solution.sql"
+    echo "SELECT DISTINCT city FROM orders; SELECT min(amount), max(amount) FROM orders;
+SELECT city, sum(amount) AS sum$number FROM orders $filter GROUP BY city ORDER BY 2 DESC;" >"$work/all/student$number/solution.sql"
 done
 env time -o "$work/time" -f '%e s, %M KiB' "$labrun" grade "$work/all" --lab "$lab" --to "$work/marks" >"$work/output" 2>&1 || tail "$work/output"
 cat "$work/time"

@@ -1,7 +1,6 @@
 lab: labrun/v1
 name: sql
-title: The sales of each city
-# The task: list each city with the sum of its paid orders, the largest sum first.
+title: Queries about orders
 submission:
   files: [solution.sql]   # all that students hand in
   project: project        # the lab's folder with the rest
@@ -10,26 +9,17 @@ topology:
   nodes:
     db: {kind: postgres}
 parts:
-  - id: result
-    title: The query returns the right rows
-    steps:
-      # The model's rows stay in labrun. The database has no answer that a student's file could read or change.
-      - sql: &model
-          on: db
-          run: SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC
-        capture: {wanted: rows}
-      - sql: &solution {on: db, file: solution.sql, user: student, once: true}
-        within: 5s
-        expect: [rows | sort == wanted | sort]   # in any order
-  - id: other-data
-    title: It is also right for other data
-    needs: [result]
-    steps:
-      # With so many cities, the order cannot be right by chance.
-      - sql: {on: db, run: "INSERT INTO orders SELECT n, '{{ run.random }}' || n, 100 + n * 7 % 13, true FROM generate_series(5, 16) n"}
-      - sql: *model
-        capture: {wanted: rows}
-      - sql: *solution
-        within: 5s
-        expect: [rows == wanted]                 # in the model's order
-        hint: The query must compute its result from the table, and put the largest sum first
+  - id: tasks
+    title: The queries
+    # A task passes if any query in the file has the model's rows. Missing semicolons are accepted.
+    # The rows can have any order, unless a task has `sorted_by` or `order: same`.
+    checks:
+      - {use: query, id: cities, with: {task: Each city once, model: SELECT DISTINCT city FROM orders}}
+      - {use: query, id: range, with: {task: The smallest and the largest amount, columns: any, model: "SELECT min(amount), max(amount) FROM orders"}}
+      - use: query
+        id: sales
+        points: 2
+        with:
+          task: Each city with the sum of its paid orders, the largest sum first
+          model: SELECT city, sum(amount) AS total FROM orders WHERE is_paid GROUP BY city ORDER BY total DESC
+          sorted_by: [total]   # cities with the same sum can change places

@@ -7,7 +7,8 @@ use super::student::{Student, postgres_answers};
 use crate::attached::project::{docker, with_base_images};
 use crate::tested_image::{SOURCES, succeeds};
 
-const SOLUTION: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC;";
+const SOLUTION: &str = "SELECT DISTINCT city FROM orders; SELECT min(amount), max(amount) FROM orders; \
+                        SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC;";
 
 pub fn with_only_docker() {
     with_base_images();
