@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::intake::unpack::UnpackError;
-use crate::intake::unpack::folder::{Budget, copy_file, within};
+use crate::intake::unpack::folder::{Budget, copy_file, create_folder, within};
 use crate::run::containers::is_server_data;
 
 /// Copies the project without labrun's own folder `output`. Returns the folders that a running copy of the project has filled
@@ -26,6 +26,7 @@ pub fn copy(from: &Path, to: &Path, output: &Path) -> Result<Vec<PathBuf>, Unpac
             left_out.push(folder);
             continue;
         }
+        create_folder(to, &folder.to_string_lossy(), &mut budget)?;
         for entry in entries.map_err(failed(&path))? {
             let entry = entry.map_err(failed(&path))?;
             let (kind, relative) = (entry.file_type().map_err(failed(&entry.path()))?, folder.join(entry.file_name()));

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use flate2::read::MultiGzDecoder;
 use zip::result::ZipError;
 
-use super::folder::{Budget, Entry, write};
+use super::folder::{Budget, Entry, create_folder, write};
 use super::{UnpackError, encoding};
 
 /// The program that reads other formats (package libarchive-tools).
@@ -75,10 +75,13 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
     let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
     for place in 0..archive.len() {
         let mut file = archive.by_index(place).map_err(damaged)?;
+        let name = encoding::name(file.name_raw(), || file.name().to_owned());
+        if file.is_dir() {
+            create_folder(folder, &name, budget)?;
+        }
         if !file.is_file() {
             continue;
         }
-        let name = encoding::name(file.name_raw(), || file.name().to_owned());
         let is_program = file.unix_mode().is_some_and(|mode| mode & 0o111 != 0);
         let modified =
             file.last_modified().and_then(|at| {
@@ -97,11 +100,14 @@ fn untar(content: impl Read, folder: &Path, budget: &mut Budget) -> Result<(), U
     let mut archive = tar::Archive::new(content);
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
+        let bytes = entry.path_bytes().into_owned();
+        let name = encoding::name(&bytes, || encoding::western(&bytes));
+        if entry.header().entry_type().is_dir() {
+            create_folder(folder, &name, budget)?;
+        }
         if !entry.header().entry_type().is_file() {
             continue;
         }
-        let bytes = entry.path_bytes().into_owned();
-        let name = encoding::name(&bytes, || encoding::western(&bytes));
         let is_program = entry.header().mode().is_ok_and(|mode| mode & 0o111 != 0);
         let modified = entry.header().mtime().ok().and_then(|seconds| time(i64::try_from(seconds).ok()?));
         write(folder, &Entry { path: &name, is_program, modified }, &mut entry, budget)?;

@@ -23,18 +23,19 @@ const NOISE: [&str; 7] = ["__MACOSX", ".DS_Store", "Thumbs.db", "desktop.ini", "
 pub struct Budget {
     bytes: u64,
     files: usize,
+    folders: usize,
 }
 
 impl Default for Budget {
     fn default() -> Self {
-        Budget { bytes: MAX_BYTES, files: MAX_FILES }
+        Budget { bytes: MAX_BYTES, files: MAX_FILES, folders: MAX_FILES }
     }
 }
 
 impl Budget {
     /// For files that are trusted.
     pub fn unlimited() -> Self {
-        Budget { bytes: u64::MAX - 1, files: usize::MAX }
+        Budget { bytes: u64::MAX - 1, files: usize::MAX, folders: usize::MAX }
     }
 }
 
@@ -71,6 +72,15 @@ pub fn write(folder: &Path, entry: &Entry<'_>, content: &mut dyn Read, budget: &
     Ok(())
 }
 
+/// Creates a folder even if it stays empty, because a Dockerfile can copy it. Beyond the budget, only files create folders.
+pub fn create_folder(folder: &Path, name: &str, budget: &mut Budget) -> Result<(), UnpackError> {
+    let Some(path) = within(name) else { return Ok(()) };
+    let Some(left) = budget.folders.checked_sub(path.components().count()) else { return Ok(()) };
+    budget.folders = left;
+    let target = folder.join(path);
+    fs::create_dir_all(&target).map_err(|source| UnpackError::of_file(&target, source))
+}
+
 /// The path below the target folder; `None` for files to leave out.
 pub fn within(path: &str) -> Option<PathBuf> {
     // Some Windows programs separate folders with a backslash.
@@ -96,6 +106,7 @@ pub fn copy(from: &Path, to: &Path, budget: &mut Budget) -> Result<(), UnpackErr
             let kind = entry.file_type().map_err(failed)?;
             let relative = path.strip_prefix(from).unwrap_or(&path).to_string_lossy().into_owned();
             if kind.is_dir() && within(&relative).is_some() {
+                create_folder(to, &relative, budget)?;
                 folders.push(path);
             } else if kind.is_file() {
                 copy_file(&path, to, &relative, budget)?;
@@ -137,10 +148,18 @@ mod tests {
     }
 
     #[test]
+    fn an_empty_folder_is_copied() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir_all(dir.path().join("from/web/static")).unwrap();
+        copy(&dir.path().join("from"), &dir.path().join("to"), &mut Budget::default()).unwrap();
+        assert!(dir.path().join("to/web/static").is_dir());
+    }
+
+    #[test]
     fn the_size_and_number_of_files_are_limited() {
         let dir = tempfile::tempdir().unwrap();
         let entry = |path| Entry { path, is_program: false, modified: None };
-        let mut budget = Budget { bytes: 10, files: 2 };
+        let mut budget = Budget { bytes: 10, files: 2, folders: 0 };
         write(dir.path(), &entry("a"), &mut &b"12345"[..], &mut budget).unwrap();
         let error = write(dir.path(), &entry("b"), &mut io::repeat(0), &mut budget).unwrap_err();
         assert!(matches!(error, UnpackError::TooLarge), "{error}");
