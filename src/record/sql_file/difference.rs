@@ -70,6 +70,21 @@ pub(super) fn comparable(cell: &Value) -> Option<String> {
     Some(if is_decimal { text.trim_end_matches('0').trim_end_matches('.') } else { text }.to_owned())
 }
 
+/// pgAdmin shows a boolean as `true`, so students also write that word. A model that has such words itself means them.
+fn with_booleans(mut rows: Vec<Row>, model: &[Row]) -> Vec<Row> {
+    let boolean =
+        |cell: &str| ["true", "false"].into_iter().find(|word| cell.eq_ignore_ascii_case(word)).map(|word| &word[..1]);
+    if model.iter().flatten().flatten().any(|cell| boolean(cell).is_some()) {
+        return rows;
+    }
+    for cell in rows.iter_mut().flatten().flatten() {
+        if let Some(letter) = boolean(cell) {
+            letter.clone_into(cell);
+        }
+    }
+    rows
+}
+
 fn projected(rows: &[Row], columns: &[usize]) -> Vec<Row> {
     rows.iter().map(|row| columns.iter().filter_map(|column| row.get(*column).cloned()).collect()).collect()
 }
@@ -132,6 +147,7 @@ impl Pair<'_> {
 pub fn compare(query: &Query, model: &Query, tolerance: &Tolerance) -> Option<Mismatch> {
     let own = query.comparable_rows();
     let wanted = model.comparable_rows();
+    let own = with_booleans(own, &wanted);
     let other_values = || Mismatch { difference: Difference::Values, text: first_other_row(query, model) };
     if query.count != model.count || own.len() != wanted.len() {
         return Some(other_values());
@@ -198,8 +214,8 @@ fn first_other_row(query: &Query, model: &Query) -> Text {
         };
     }
 
-    let own = query.comparable_rows();
     let wanted = model.comparable_rows();
+    let own = with_booleans(query.comparable_rows(), &wanted);
     let row = match first_surplus(&own, &wanted) {
         Some(row) if own.len() > wanted.len() => {
             text!("строка результата {} лишняя: {}", "row {} is not expected: {}", row + 1, shown(query, row))
@@ -257,6 +273,14 @@ mod tests {
             let tolerance = Tolerance { rows: super::RowOrder::By(keys), allows_any_column_order: any_columns };
             assert_eq!(compare(&query(rows.clone()), &model, &tolerance).map(|it| it.difference), expected, "{rows}");
         }
+    }
+
+    #[test]
+    fn the_word_true_counts_as_a_boolean() {
+        let is_same =
+            |own, model| compare(&query(json!([[own]])), &query(json!([[model]])), &Tolerance::default()).is_none();
+        assert!(is_same("True", "t") && is_same("false", "f") && is_same("true", "true"));
+        assert!(!is_same("false", "t") && !is_same("true", "TRUE"));
     }
 
     #[test]

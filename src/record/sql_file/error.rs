@@ -10,6 +10,7 @@ pub struct FileError {
     /// The line to which the server points, or else the first of the statement.
     pub line: usize,
     /// The last line of the statement.
+    #[serde(default)]
     pub last_line: usize,
     /// `None` if the error is not from the server.
     pub sqlstate: Option<String>,
