@@ -193,6 +193,8 @@ impl Action for FaultStep {
             or_none("lease_holder", Type::Text, "the node that held the lease"),
             field("at", Type::Number, "the time of the fault, in ms since the start of the run"),
             field("took_ms", Type::Number, "the time until its effect was observed"),
+            or_none("killed", Type::Text, "for `stop`: a node that did not end on the signal, and was killed"),
+            or_none("killed_command", Type::Text, "the command of its container"),
         ])
     }
 

@@ -5,7 +5,7 @@ mod losses;
 mod lost_writes;
 
 use crate::survival::Survival;
-use crate::{CheckResult, Run, StepResult, Verdict};
+use crate::{CheckResult, Fact, Run, Source, StepResult, Verdict};
 use labrun_lab::model::LossFault;
 use labrun_lab::{Text, text};
 
@@ -15,10 +15,27 @@ pub fn of(run: &Run) -> Vec<Text> {
     let tables = Vec::from_iter(run.facts.iter().filter_map(Survival::from_fact));
 
     let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
+    all.extend(run.facts.iter().find_map(forced_stop));
     all.extend(tables.iter().filter_map(left_out));
     all.extend(tables.iter().find_map(only_kills));
     all.extend(lost_writes::lines(run, &tables));
     all
+}
+
+fn forced_stop(fact: &Fact) -> Option<Text> {
+    let Source::Fault { .. } = fact.source else { return None };
+    let node = fact.value["killed"].as_str()?;
+    let event = text!(
+        "узел {node} не завершился по сигналу остановки и был убит",
+        "the node {node} did not end on the stop signal, and was killed"
+    );
+    let Some(command) = fact.value["killed_command"].as_str() else { return Some(event) };
+    Some(text!(
+        "{event}; его `command` — `{command}`; если сервер запускается из оболочки или скрипта, поставьте перед ним `exec`, \
+         иначе сигнал до него не дойдёт",
+        "{event}; its `command` is `{command}`; if a shell or a script starts the server, put `exec` before it, or the \
+         signal does not reach it"
+    ))
 }
 
 fn left_out(table: &Survival) -> Option<Text> {
@@ -62,7 +79,8 @@ fn reachable_archive(run: &Run) -> Option<Text> {
     })
 }
 
-fn untested(run: &Run) -> Option<Text> {
+/// The losses and entry points that no check has tested.
+pub fn untested(run: &Run) -> Option<Text> {
     let checks = || run.parts.iter().flat_map(|part| &part.checks);
     let has_facts = |step: &StepResult| step.facts.iter().all(|id| run.facts.iter().any(|fact| fact.id == *id));
     // A student's copy of the run does not say what hidden checks did.

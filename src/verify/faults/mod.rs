@@ -4,6 +4,7 @@
 //! A step or the end of the run undoes it, and labrun verifies that too.
 
 pub mod act;
+mod forced_stop;
 mod futile;
 pub mod heal;
 pub mod journal;
@@ -120,11 +121,14 @@ impl Faults {
             Err(Failed::NotSeen(why) | Failed::NotDone(why)) => return Err(Trouble::Infra(text!("{words}: {why}"))),
         };
         let took_ms = (env.recorder.now_us() - fault.at_us) / 1000;
-        let observation = shown::observation(
+        let mut observation = shown::observation(
             &fault,
             took_ms,
             unmet.as_ref().map(Text::en).or(was_running.then_some("it was already running")),
         );
+        if let Some(forced) = forced_stop::find(fault.spec(), took_ms, env.world).await {
+            forced.add_to(&mut observation);
+        }
         Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: unmet.map(Into::into) })
     }
 

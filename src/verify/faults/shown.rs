@@ -50,6 +50,7 @@ fn seen(spec: &FaultSpec, target: &Target, output: String, at_us: u64, took_ms: 
         value: json!({
             "kind": kind, "node": node, "nodes": spec.nodes, "to": spec.to, "role": role, "member": member,
             "timeline": timeline, "lease_holder": lease_holder, "at": at_us / 1000, "took_ms": took_ms,
+            "killed": null, "killed_command": null,
         }),
     }
 }

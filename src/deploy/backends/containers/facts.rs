@@ -17,6 +17,8 @@ pub struct ContainerFacts {
     pub restarts: i64,
     /// The user with which it starts: a name or a number, possibly with a group.
     pub user: String,
+    /// Its `command`, or else its entry point.
+    pub command: Vec<String>,
     /// The user that its image sets.
     pub image_user: String,
     /// The size of its image's unpacked layers.
@@ -34,6 +36,7 @@ pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineE
     let health = state.health.and_then(|health| health.status);
     let has_ended =
         matches!(state.status, Some(ContainerStateStatusEnum::EXITED | ContainerStateStatusEnum::RESTARTING));
+    let config = found.config.unwrap_or_default();
     Ok(ContainerFacts {
         state: state.status.map(|status| status.to_string()).unwrap_or_default(),
         health: health
@@ -41,7 +44,8 @@ pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineE
             .map(|it| it.to_string()),
         exit_code: state.exit_code.filter(|_| has_ended),
         restarts: found.restart_count.unwrap_or_default(),
-        user: found.config.and_then(|config| config.user).unwrap_or_default(),
+        user: config.user.unwrap_or_default(),
+        command: config.cmd.or(config.entrypoint).unwrap_or_default(),
         image_user: image.config.and_then(|config| config.user).unwrap_or_default(),
         image_bytes: layers.iter().map(|layer| layer.size).sum(),
     })
