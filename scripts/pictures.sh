@@ -59,8 +59,8 @@ excerpt() {
     {
         sed '/<body/q' "$report"
         echo '<div style="position: absolute; inset: -24px 24px 0; display: grid; grid-template-columns: 1fr 1fr; gap: 40px"><div>'
-        sed -n "/<h2 [^>]*>$3</,/<\/table>/p" "$report"
         sed -n "/<h2 [^>]*>$4</,/<\/p>/p" "$report"
+        sed -n "/<h2 [^>]*>$3</,/<\/table>/p" "$report"
         echo '</div><div style="padding-top: 60px">'
         sed -n "/$5/,/$6/p" "$report"
     } >excerpt.html
@@ -70,7 +70,7 @@ excerpt() {
     fi
     screenshot "$1" 1560,660 "file://$work/excerpt.html"
 }
-excerpt report en Result Goal 'The outage was measured' 'shortens the outage'
+excerpt report en Result Goal 'The outage was measured' 'shortens this wait'
 excerpt report.ru ru Итог 'Цель работы' 'Перерыв измерен' 'Дольше всего'
 
 echo "Five submissions: two correct ones, two with a mistake, one without a project" >&2

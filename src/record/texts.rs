@@ -200,8 +200,15 @@ pub fn vacuous() -> Text {
 
 /// Skipped because something else did not pass.
 pub fn skipped_for(what_ru: &str, what_en: &str, id: &str, verdict: Verdict) -> Text {
+    let result_ru = match verdict {
+        Verdict::Pass => "пройдена",
+        Verdict::Fail => "не пройдена",
+        Verdict::Inconclusive => "не дала результата",
+        Verdict::Skipped => "пропущена",
+        Verdict::InfraError => "прервана сбоем инфраструктуры",
+    };
     Text::new(
-        format!("пропущено из-за {what_ru} `{id}`: {}", verdict_ru(verdict)),
+        format!("пропущено, потому что {what_ru} `{id}` {result_ru}"),
         format!("skipped because of {what_en} `{id}`: {}", verdict.word()),
     )
 }

@@ -89,6 +89,7 @@ impl Layout<'_> {
                     "versions": run.versions,
                     "programs": programs(run),
                     "notes": run.notes.iter().map(|note| self.text(note)).collect::<Vec<_>>(),
+                    "untested": caveats::untested(run).map(|it| sentences::sentence(it.get(self.lang))),
                     "caveats": Vec::from_iter(caveats::of(run).iter().map(|it| sentences::sentence(it.get(self.lang)))),
                     "passed": run.parts.iter().filter(|part| part.verdict == Verdict::Pass).count(),
                     "parts": run.lab.parts.len(),

@@ -15,7 +15,10 @@ const LINES: usize = 12;
 const LINES_OF_LOG: usize = 5;
 const LINES_OF_FAILURE: usize = 24;
 /// What Patroni and labrun-agent log although nothing has happened.
-const ROUTINE: [&str; 10] = [
+const ROUTINE: [&str; 13] = [
+    "Latest checkpoint's",
+    "not healthy enough for leader race",
+    "server promoting",
     "INFO: no action.",
     "INFO: Lock owner:",
     "INFO: does not have lock",
@@ -37,6 +40,10 @@ pub struct Terminal {
 /// The terminal for a fact, if there is one.
 pub fn terminal(fact: &Fact, evidence: &Evidence) -> Option<Terminal> {
     let project = evidence.own_project();
+    // Runs of earlier versions have the statistics as CSV, which a table shows better.
+    if matches!(fact.source, Source::Haproxy { .. }) {
+        return None;
+    }
     if let Some(ran) = &fact.transcript {
         if evidence.run().backend == "attached" {
             return project?.terminal(ran);

@@ -43,6 +43,11 @@ const READ_ONLY: &str = "25006";
 
 static CALL: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r#"([\w"]+)\s*\("#).ok());
 
+static UPSERT: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let insert = r"^INSERT INTO labrun_\w+ VALUES \([0-9]+, (.*)\)";
+    Regex::new(&format!(r"{insert} ON CONFLICT \(id\) DO UPDATE SET name = excluded\.name RETURNING [\w, ]+$")).ok()
+});
+
 /// Whether the text about a check shows this step.
 pub fn is_shown(library: &Library, check: &str, step: &str) -> bool {
     let Ok(Some(text)) = library.file(&format!("templates/report/checks/{check}.en.md.j2")) else { return true };
@@ -74,7 +79,7 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
         Source::Sql { .. } if seen.value["statements"].is_array() => return None,
         Source::Sql { statement, via, client: login } if *login == SqlClient::default() && !via.contains(':') => {
             let is_refused = seen.value["sqlstate"] == READ_ONLY && !has_faults && !statement.contains(';');
-            let is_query = seen.value["error"].is_null() && is_harmless(statement);
+            let is_query = seen.value["error"].is_null() && (is_harmless(statement) || is_repeatable_write(statement));
             if !is_refused && !is_query {
                 return None;
             }
@@ -84,10 +89,6 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
             if method == "GET" && curl.is_empty() && node?.service.member().is_some() =>
         {
             (words(&["curl", "-si", &inner_url(url, node?, world)?]), "HTTP/")
-        }
-        Source::Haproxy { url } => {
-            let url = inner_url(url, node?, world).filter(|url| !url.contains('\''))?;
-            (words(&["sh", "-c", &format!("curl -s '{url}' | cut -d, -f1,2,18,37,38")]), "# pxname")
         }
         _ => return None,
     };
@@ -199,7 +200,7 @@ fn psql(statement: &str, server: &DeployedNode, world: &dyn World) -> Option<Vec
     Some([argv, words(&["-c", statement])].concat())
 }
 
-/// A URL of a node's REST API or statistics, without TLS or a login, as it is inside the project's network.
+/// A URL of a node's REST API, without TLS or a login, as it is inside the project's network.
 fn inner_url(url: &str, node: &DeployedNode, world: &dyn World) -> Option<String> {
     let (server, path) = url.strip_prefix("http://")?.split_once('/')?;
     let port = node.service.ports().1.filter(|_| server.parse().ok() == node.side)?;
@@ -215,6 +216,12 @@ fn is_harmless(statement: &str) -> bool {
         && !text.contains("--")
         && !text.split_whitespace().any(has_effect)
         && call.captures_iter(&text).all(|found| HARMLESS.contains(&&found[1]))
+}
+
+/// Whether the statement only writes the same row of one of labrun's own tables again.
+fn is_repeatable_write(statement: &str) -> bool {
+    let found = UPSERT.as_ref().and_then(|upsert| upsert.captures(statement));
+    found.is_some_and(|found| is_harmless(&format!("SELECT {}", &found[1])))
 }
 
 fn words(words: &[&str]) -> Vec<String> {
@@ -237,6 +244,16 @@ mod tests {
             "INSERT INTO t VALUES (1)",
         ] {
             assert!(!is_harmless(other), "{other}");
+        }
+    }
+
+    #[test]
+    fn only_a_write_that_changes_nothing_is_sent_again() {
+        let insert = "INSERT INTO labrun_rows VALUES (2, host(inet_server_addr()))";
+        let upsert = format!("{insert} ON CONFLICT (id) DO UPDATE SET name = excluded.name RETURNING id");
+        assert!(is_repeatable_write(&upsert));
+        for other in [insert, &upsert.replace("labrun_rows", "orders"), &upsert.replace("host", "nextval")] {
+            assert!(!is_repeatable_write(other), "{other}");
         }
     }
 

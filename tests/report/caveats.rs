@@ -44,6 +44,8 @@ fn the_terminal_and_the_report_have_the_warnings_and_what_was_not_tested() {
     let (terminal, markdown) = (summary(&run, Lang::En, false), report(&run, Lang::En).markdown);
     for text in [&terminal, section(&markdown, "## Result")] {
         assert!(text.contains("LR0131: no server"), "{text}");
+    }
+    for text in [&terminal, section(&markdown, "## Conclusion")] {
         assert!(text.contains("has tested the loss of a standby, the only ZooKeeper or the only HAProxy"), "{text}");
     }
     assert!(terminal.contains("\nfailover: writes through HAProxy were unavailable"), "{terminal}");

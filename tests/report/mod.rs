@@ -27,6 +27,7 @@ mod settings;
 mod snapshots;
 mod stored_templates;
 mod unproved;
+mod unusual_runs;
 
 use labrun::lab::model::Lang;
 use labrun::record::Run;

@@ -36,7 +36,7 @@ fn the_fault_is_described_without_an_unknown_ttl() {
     let mut run = fixture::passed();
     run.timing.assumed = vec!["ttl".to_owned()];
     let markdown = report(&run, Lang::En).markdown;
-    assert!(markdown.contains("wait until the ttl expires") && markdown.contains("It acquired the leader key"));
+    assert!(!markdown.contains("would have expired") && markdown.contains("It acquired the leader key"));
     assert!(!markdown.contains("ttl (30") && !markdown.contains("| `ttl` | 30"), "{markdown}");
 }
 

@@ -203,6 +203,6 @@ fn a_failed_run_begins_with_its_diagnosis_and_has_it_once() {
         serde_json::json!({"summary": "the standby cannot log in", "quotes": [], "places": [], "origin": "node"});
     run.parts[3].checks[0].diagnosis = serde_json::from_value(diagnosis).unwrap();
     let markdown = report(&run, Lang::En).markdown;
-    assert!(markdown.split("## Goal").next().unwrap().contains("the standby cannot log in"), "{markdown}");
+    assert!(super::read::section(&markdown, "## Result").contains("the standby cannot log in"), "{markdown}");
     assert_eq!(markdown.matches("the standby cannot log in").count(), 1);
 }

@@ -264,6 +264,7 @@ fn run() -> Type {
         field("versions", Type::map(Type::Text), "the versions of the programs"),
         field("programs", Type::list(Type::Text), "the programs with their versions, such as `PostgreSQL 15.14`"),
         field("notes", Type::list(Type::Text), "notes about the run"),
+        or_none("untested", Type::Text, "the one of `caveats` that says what no check has tested"),
         field("caveats", Type::list(Type::Text), "the lab's warnings, and what no check has tested"),
         field("passed", Type::Number, "the number of passed parts"),
         field("parts", Type::Number, "the number of all parts"),

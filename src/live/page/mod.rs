@@ -177,10 +177,13 @@ mod tests {
     #[test]
     fn a_page_shows_a_failover_in_both_languages() {
         let (en, ru) = (page(Lang::En, |_| ()), page(Lang::Ru, |_| ()));
-        for word in ["no leader for 4 s", "waiting for a free leader key", "stop pg-master", "Stop the leader"] {
+        for word in
+            ["HAProxy has no leader for 4 s", "waiting for a free leader key", "stop pg-master", "Stop the leader"]
+        {
             assert!(en.replace('\u{a0}', " ").contains(word), "{word}: {en}");
         }
-        for word in ["нет лидера 4 с", "ожидание освобождения ключа", "остановка pg-master", "Остановить лидера"]
+        for word in
+            ["HAProxy не видит лидера 4 с", "ожидание освобождения ключа", "остановка pg-master", "Остановить лидера"]
         {
             assert!(ru.replace('\u{a0}', " ").contains(word), "{word}: {ru}");
         }

@@ -46,10 +46,14 @@ impl Page {
         path.budgets.retain(|(_, from, _)| *from <= story.now);
         path.budgets.iter_mut().for_each(|(_, _, to)| *to = story.now.min(*to));
         let time = millis(on.outage.gap_ms, self.lang);
-        match on.has_writes {
-            true => path,
-            false => OutagePath { gap_text: localized!("нет лидера {time}", "no leader for {time}"), ..path },
+        if on.has_writes {
+            return path;
         }
+        let gap_text = match on.outage.path.as_str() {
+            "proxy" => localized!("HAProxy не видит лидера {time}", "HAProxy has no leader for {time}"),
+            _ => localized!("нет лидера {time}", "no leader for {time}"),
+        };
+        OutagePath { gap_text, ..path }
     }
 }
 

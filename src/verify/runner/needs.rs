@@ -12,7 +12,7 @@ use labrun_record::{CheckResult, PartResult, Verdict, texts};
 pub(super) fn why_skipped(lab: &Lab, part: &Part, before: &[PartResult]) -> Option<Text> {
     let unmet = unmet(lab, part, before);
     let cause = unmet.iter().find(|needed| needed.verdict != Verdict::Skipped).or(unmet.first())?;
-    Some(texts::skipped_for("части", "part", &cause.id, cause.verdict))
+    Some(texts::skipped_for("часть", "part", &cause.id, cause.verdict))
 }
 
 /// Whether a part that would be skipped can be tested in any cluster that [`replicates`].
