@@ -8,8 +8,8 @@ use super::{CliError, Globals, exit, output};
 use labrun_lab::{locale, localized};
 use labrun_operation::stop;
 use labrun_record::Run;
-use labrun_report::hand_in::{self, HandIn, Saved};
-use labrun_report::{Templates, for_students};
+use labrun_report::hand_in::{self, EVIDENCE, README, Saved};
+use labrun_report::{ReportError, Templates, for_students};
 
 #[derive(Debug, clap::Args)]
 #[group(id = "hand_in")]
@@ -38,6 +38,10 @@ pub struct Names {
 }
 
 impl Names {
+    pub fn is_empty(&self) -> bool {
+        self.author.is_none() && self.group.is_none() && self.instructor.is_none()
+    }
+
     pub fn write(&self, to: &Path, run: &Run, templates: &Templates, pdf: bool) -> Result<Saved, CliError> {
         let [author, group, instructor] =
             [&self.author, &self.group, &self.instructor].map(|name| Some(name.as_ref()?.trim().to_owned()));
@@ -51,15 +55,24 @@ impl Names {
                 localized!("примечание: ваши правки в {file} сохранены", "note: your changes to {file} were kept")
             );
         }
-        Ok(Saved { pdf: pdf.then(|| print(to, &report)).transpose()?, ..saved })
+        Ok(Saved { pdf: pdf.then(|| print(|| hand_in::print(to, &report))).transpose()?, ..saved })
     }
 }
 
+/// Prints the report in the folder as it is.
+pub fn print_saved(to: &Path, templates: &Templates) -> Result<Saved, CliError> {
+    let readme = to.join(README);
+    let file = output::path(&readme);
+    output::message!("{}", localized!("{file} печатается без изменений", "{file} is printed as it is"));
+    let pdf = print(|| hand_in::print_saved(to, templates))?;
+    Ok(Saved { readme, evidence: to.join(EVIDENCE), pdf: Some(pdf), kept: Vec::new() })
+}
+
 /// Prints the PDF. A request to stop waits for the browser, so that its profile does not stay in the student's folder.
-fn print(to: &Path, report: &HandIn) -> Result<PathBuf, CliError> {
+fn print(with_browser: impl FnOnce() -> Result<PathBuf, ReportError>) -> Result<PathBuf, CliError> {
     let mut requested = std::pin::pin!(stop::requested());
     // The first poll installs the signal handlers.
-    let printed = requested.as_mut().now_or_never().is_none().then(|| hand_in::print(to, report));
+    let printed = requested.as_mut().now_or_never().is_none().then(with_browser);
     match printed.filter(|_| requested.now_or_never().is_none()) {
         Some(printed) => Ok(printed?),
         None => std::process::exit(i32::from(exit::INTERRUPTED)),

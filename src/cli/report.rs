@@ -50,6 +50,30 @@ enum Format {
 
 impl Args {
     pub fn run(self, globals: &Globals) -> Result<u8, CliError> {
+        let Some(to) = self.report_to_print() else { return self.write_from_run(globals) };
+        // `check` in a container keeps no run. Elsewhere, the newest one need not be that of the edited report.
+        if folder(globals, None).is_ok() {
+            match self.write_from_run(globals) {
+                Err(CliError::Report(ReportError::WouldOverwrite { .. })) => {}
+                result => return result,
+            }
+        }
+        let templates = match &self.lab {
+            Some(lab) => Templates::of(&labrun_lab::load(lab)?.library)?,
+            None => Templates::builtin(),
+        };
+        hand_in::print_paths(globals, &hand_in::print_saved(to, &templates)?)?;
+        Ok(exit::OK)
+    }
+
+    /// The folder with an existing report, if the command asks for nothing but its PDF.
+    fn report_to_print(&self) -> Option<&Path> {
+        let to = self.hand_in.to.as_deref()?;
+        let only_prints = self.format == Some(Format::Pdf) && self.run.is_none() && self.hand_in.names.is_empty();
+        (only_prints && to.join(labrun_report::hand_in::README).is_file()).then_some(to)
+    }
+
+    fn write_from_run(&self, globals: &Globals) -> Result<u8, CliError> {
         let folder = folder(globals, self.run.as_deref())?;
         let mut run = labrun_report::read_run(&folder)?;
         let found = lab_of_run::templates(&mut run, &folder, self.lab.as_deref())?;

@@ -236,6 +236,26 @@ fn without_a_browser_the_page_is_left_for_printing_by_hand() {
 }
 
 #[test]
+fn an_edited_report_is_printed_without_its_run_and_with_the_pictures_in_its_folder() {
+    let student = Student::with(&fixture::passed());
+    student.report(&["--author", "A"]).ends(0);
+    let pictures = student.read("README.md").matches("](images/").count();
+    let own = "\nMy own conclusion. ![Mine](mine.png) ![Outside](../other.png)\n";
+    fs::write(student.path("README.md"), student.read("README.md") + own).unwrap();
+    for name in ["mine.png", "../other.png"] {
+        fs::write(student.path(name), "picture").unwrap();
+    }
+
+    let mut labrun = Command::new(env!("CARGO_BIN_EXE_labrun"));
+    labrun.args(["report", "--to", "report", "--format", "pdf"]).current_dir(student.0.path());
+    CommandResult::of(labrun.env_clear().output().unwrap()).ends(4);
+
+    let page = student.read("report.html");
+    assert!(page.contains("My own conclusion.") && page.contains("<em>Outside</em>"));
+    assert_eq!(page.matches("src=\"data:image/").count(), pictures + 1);
+}
+
+#[test]
 fn an_interruption_while_printing_leaves_no_files_of_the_browser() {
     let student = Student::with(&fixture::passed());
     let browser = student.0.path().join("chromium");

@@ -2,6 +2,7 @@
 
 mod folder;
 mod print;
+mod saved_page;
 
 use serde::Serialize;
 
@@ -18,7 +19,7 @@ use labrun_lab::templates::BUILTIN;
 use labrun_record::Run;
 
 pub use folder::{Saved, ensure_replaceable, save, save_logs};
-pub use print::print;
+pub use print::{print, print_saved};
 
 /// The report itself.
 pub const README: &str = "README.md";

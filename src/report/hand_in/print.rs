@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use super::folder::Folder;
-use super::{HTML, HandIn, PDF, README};
-use crate::{ReportError, put};
+use super::{HTML, HandIn, PDF, README, saved_page};
+use crate::{ReportError, Templates, put};
 use labrun_lab::localized;
 
 const BROWSERS: [&str; 6] = [
@@ -23,10 +23,27 @@ const LIMIT: Duration = Duration::from_secs(120);
 
 /// Prints `README.md` of a saved report, with the student's edits. If that fails, the page is saved for printing by hand.
 pub fn print(path: &Path, report: &HandIn) -> Result<PathBuf, ReportError> {
-    let readme = path.join(README);
-    let readme = fs::read(&readme).map_err(|source| ReportError::unreadable(&readme, source))?;
-    let page = report.html(&String::from_utf8_lossy(&readme));
+    let readme = read_readme(path)?;
+    let has_own_pictures = readme.matches("![").count() > report.readme.matches("![").count();
+    let page = match has_own_pictures {
+        true => saved_page::with_styles_of(report, &readme, path),
+        false => report.html(&readme),
+    };
+    print_page(path, &page)
+}
 
+/// The same for a report whose run is not at hand.
+pub fn print_saved(path: &Path, templates: &Templates) -> Result<PathBuf, ReportError> {
+    print_page(path, &saved_page::render(&read_readme(path)?, path, templates)?)
+}
+
+fn read_readme(path: &Path) -> Result<String, ReportError> {
+    let readme = path.join(README);
+    let bytes = fs::read(&readme).map_err(|source| ReportError::unreadable(&readme, source))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn print_page(path: &Path, page: &str) -> Result<PathBuf, ReportError> {
     // Ubuntu's Chromium is a snap, which can read neither /tmp nor hidden folders.
     let work = path.join(format!("labrun-print-{}", std::process::id()));
     let printed = put(&work.join(HTML), page.as_bytes()).map(|()| to_pdf(&work));

@@ -27,28 +27,65 @@ pub fn page(
     styles: &[&str],
     pictures: &[Picture],
 ) -> String {
-    let css: String = styles.iter().map(|css| css.replace('<', "")).collect();
     let [report, evidence, by_hand] = [&files.report, &files.evidence, &files.by_hand].map(|text| body(text, pictures));
-    let body = outline::joined(&report, &(by_hand + &evidence), words);
+    document(&outline::joined(&report, &(by_hand + &evidence), words), (title, lang), styles, "")
+}
+
+/// The page for a report whose pictures are files. `data_url` returns the content of one.
+pub fn page_with_files(
+    markdown: &str,
+    heading: (&str, &str),
+    words: &Words,
+    styles: &[&str],
+    data_url: &dyn Fn(&str) -> Option<String>,
+) -> String {
+    // In an `img` element, a picture can neither run scripts nor load anything.
+    let figure = |path: &str| {
+        let url = escape(&data_url(path)?);
+        Some(format!(
+            "<span class=\"figure\" style=\"display:block\"><img style=\"max-width:100%\" src=\"{url}\"></span>"
+        ))
+    };
+    document(&outline::joined(&with_figures(markdown, &figure), "", words), heading, styles, "; img-src data:")
+}
+
+fn document(body: &str, (title, lang): (&str, &str), styles: &[&str], further_policy: &str) -> String {
+    let css: String = styles.iter().map(|css| css.replace('<', "")).collect();
     format!(
         concat!(
             "<!doctype html>\n<html lang=\"{lang}\">\n<head>\n<meta charset=\"utf-8\">\n",
             "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n",
             "<meta name=\"color-scheme\" content=\"light dark\">\n",
-            "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n",
+            "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'{policy}\">\n",
             "<title>{title}</title>\n<style>\n{css}</style>\n</head>\n<body>\n<main>\n{body}</main>\n</body>\n</html>\n"
         ),
         lang = escape(lang),
         title = escape(title),
         css = css,
+        policy = further_policy,
         body = body
     )
 }
 
 /// The Markdown as HTML.
 pub fn body(markdown: &str, pictures: &[Picture]) -> String {
+    with_figures(markdown, &|path| {
+        let picture = pictures.iter().find(|picture| picture.path == path)?;
+        // A stylesheet of a lab that does not know the narrow picture leaves it hidden.
+        Some(format!(
+            "<span class=\"figure\">{}</span><span class=\"narrow\" hidden=\"\">{}</span>",
+            picture.svg.inline(),
+            picture.narrow.inline()
+        ))
+    })
+}
+
+/// Returns the HTML for the picture at a path.
+type Figure<'f> = &'f dyn Fn(&str) -> Option<String>;
+
+fn with_figures(markdown: &str, figure: Figure<'_>) -> String {
     let mut events = Vec::new();
-    let mut writer = HtmlWriter { pictures, image: None, code: None, table: None, strong: false, open_divs: 0 };
+    let mut writer = HtmlWriter { figure, image: None, code: None, table: None, strong: false, open_divs: 0 };
     for event in Parser::new_ext(markdown, options()) {
         writer.take(event, &mut events);
     }
@@ -59,7 +96,7 @@ pub fn body(markdown: &str, pictures: &[Picture]) -> String {
 
 /// The elements that are open.
 struct HtmlWriter<'p> {
-    pictures: &'p [Picture],
+    figure: Figure<'p>,
     /// The picture's path, and its alternative text so far.
     image: Option<(String, String)>,
     /// The block's language, and its text so far.
@@ -135,15 +172,7 @@ impl HtmlWriter<'_> {
 
     /// Inlines a picture of this report. Other pictures are replaced by their alternative text, because nothing is fetched.
     fn picture(&self, path: &str, alt: &str) -> String {
-        match self.pictures.iter().find(|picture| picture.path == path) {
-            // A stylesheet of a lab that does not know the narrow picture leaves it hidden.
-            Some(picture) => format!(
-                "<span class=\"figure\">{}</span><span class=\"narrow\" hidden=\"\">{}</span>",
-                picture.svg.inline(),
-                picture.narrow.inline()
-            ),
-            None => format!("<em>{}</em>", escape(alt)),
-        }
+        (self.figure)(path).unwrap_or_else(|| format!("<em>{}</em>", escape(alt)))
     }
 }
 
