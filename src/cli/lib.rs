@@ -174,7 +174,10 @@ enum Command {
 /// Parse the command line, run the command, and return its exit code.
 pub fn main(commit: Option<&str>) -> ExitCode {
     labrun_agent::name_lookup::prepare();
-    let matches = help::grouped(Cli::command().version(labrun_agent::cli::version(commit))).get_matches();
+    let matches = match help::grouped(Cli::command().version(labrun_agent::cli::version(commit))).try_get_matches() {
+        Ok(matches) => matches,
+        Err(message) => return help::russian::print(&message),
+    };
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     cli.globals.install();
     if cli.globals.json || matches!(cli.command, Command::Exec(_) | Command::Completions(_) | Command::Schema(_)) {

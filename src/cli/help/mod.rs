@@ -1,5 +1,7 @@
 //! `labrun --help`: examples, and the commands grouped by what the reader has. clap itself has only one list.
 
+pub mod russian;
+
 const EXAMPLES: [(&str, &str); 3] = [
     ("labrun run ha-postgres", "Run the reference lab and write its report"),
     ("labrun check my-project", "Verify your own compose project"),
