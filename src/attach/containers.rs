@@ -129,7 +129,15 @@ pub async fn of_project(engine: &Engine, project: &str) -> Result<Containers, At
             continue;
         }
         found.folder = labels.get(FOLDER).cloned().or(found.folder);
-        let mut one = meant(service, &engine.container(id).inspect().await?);
+        let inspected = engine.container(id).inspect().await?;
+        let mut one = meant(service, &inspected);
+        if one.running
+            && let Some(owner) = network_owner(&inspected)
+            && let Ok(owner) = engine.container(owner).inspect().await
+        {
+            let Found { published, on_host, address, addresses, .. } = meant(service, &owner);
+            one = Found { published, on_host, address, addresses, ..one };
+        }
         if found.all.iter().any(|other| other.service == *service) {
             one.service = format!("{service}-{}", labels.get(NUMBER).unwrap_or(id));
             one.replica_of = Some(service.clone());
@@ -144,6 +152,11 @@ pub async fn of_project(engine: &Engine, project: &str) -> Result<Containers, At
     }
     found.all.sort_by(|a, b| a.service.cmp(&b.service));
     Ok(found)
+}
+
+/// The container whose network this one shares, as with `network_mode: service:NAME`.
+fn network_owner(found: &ContainerInspectResponse) -> Option<&str> {
+    found.host_config.as_ref()?.network_mode.as_deref()?.strip_prefix("container:")
 }
 
 fn not_there(project: &Text, known: &BTreeMap<String, BTreeSet<String>>) -> AttachError {

@@ -44,7 +44,10 @@ pub fn ways(haproxy: &Haproxy, submission: &Submission) -> Option<Ways> {
     let pool = entry(haproxy, submission)?;
     let stats = statistics(haproxy);
     let setting = |name: &str| Some(stats?.0.values(&["stats", name]).last()?.first()?.text.clone());
-    let node = |host: &str| submission.service_at(host).map(|service| service.name.clone());
+    let node = |host: &str| {
+        let of_member = submission.member_at(host).and_then(|member| member.service.as_ref());
+        of_member.or(submission.service_at(host)).map(|service| service.name.clone())
+    };
     let servers = pool.servers.iter().filter_map(|server| Some((server.name.clone(), node(&server.host)?)));
     Some(Ways {
         entry: pool.binds.first().copied()?,

@@ -158,7 +158,9 @@ fn serves_members(pool: &Pool, submission: &Submission) -> bool {
 }
 
 pub fn member<'a>(submission: &'a Submission, server: &Server) -> Option<&'a Member> {
-    submission.member_of(&submission.service_at(&server.host)?.name)
+    let own = submission.member_of(&submission.service_at(&server.host)?.name);
+    // In a shared network, another port can belong to another container.
+    own.or_else(|| submission.member_at(&server.host).filter(|member| server.port == Some(member.sql_port())))
 }
 
 /// Whether a pool leads to machines on which any program can listen, and nothing shows that PostgreSQL is meant.

@@ -293,6 +293,18 @@ impl Submission {
         }
     }
 
+    /// The member that answers at a host: that of its service, or the only one that shares this service's network.
+    pub fn member_at(&self, host: &str) -> Option<&Member> {
+        let owner = self.service_at(host)?.name.as_str();
+        self.member_of(owner).or_else(|| {
+            let mut sharing = self.members.iter().filter(|member| {
+                let mode = member.service.as_ref().and_then(|service| service.network_mode.as_deref());
+                mode.and_then(|mode| mode.strip_prefix("service:")) == Some(owner)
+            });
+            sharing.next().xor(sharing.next())
+        })
+    }
+
     /// The member that a service runs.
     pub fn member_of(&self, service: &str) -> Option<&Member> {
         self.place_of(service).map(|place| &self.members[place])

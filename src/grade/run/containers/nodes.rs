@@ -148,6 +148,10 @@ impl Containers {
                 Err(error @ (AttachError::Mapping(_) | AttachError::NoLogin { .. })) if is_final => {
                     return Err(Failure::Unmapped(with_remedy(&error)));
                 }
+                // Nothing has failed, so it is unknown whether the project works.
+                Err(error @ AttachError::NoWay { .. }) if is_final && services.diagnose(&[]).is_none() => {
+                    return Err(Failure::Unmapped(with_remedy(&error)));
+                }
                 // A script may not have started its server yet.
                 Err(AttachError::Lacks { .. } | AttachError::Files(_)) if !is_late => {}
                 // The checks that do not need a proxy can still give points.

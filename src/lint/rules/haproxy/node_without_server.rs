@@ -52,6 +52,10 @@ fn check(context: &Context, route: &Route) -> Vec<Problem> {
     };
     let missing = |member: &&Member| {
         let service = member.service.as_ref().filter(|service| !service.names().any(|name| hosts.contains(name)))?;
+        let owner = service.network_mode.as_deref().and_then(|mode| context.service_at(mode.strip_prefix("service:")?));
+        if owner.is_some_and(|owner| owner.names().any(|name| hosts.contains(name))) {
+            return None;
+        }
         let message = text!("в `{}` нет сервера для `{}`", "`{}` has no server for `{}`", pool.name, service.name);
         let help = text!(
             "когда `{0}` станет лидером, клиенты не смогут к нему подключиться; добавьте `server {0} {0}:{1} check port {2}`",
