@@ -15,7 +15,7 @@ use labrun_lab::yaml::{Entry, Node};
 
 use crate::finding::Problem;
 use crate::routes::Route;
-use crate::{Expected, PortHolders, routes, syntax};
+use crate::{Expected, PortHolders, copied_service, routes, syntax};
 
 pub(crate) struct Context<'a> {
     submission: &'a Submission,
@@ -26,6 +26,8 @@ pub(crate) struct Context<'a> {
     pub is_understood: bool,
     /// The nodes that get their settings as they are written.
     pub nodes: Vec<&'a Member>,
+    /// The mistake of a service that starts another node's file. It is not among `nodes`.
+    pub copied_service: Option<Problem>,
     /// The configurations that HAProxy gets as they are written.
     pub proxy_files: Vec<(&'a Haproxy, Option<&'a Service>)>,
     /// Their pools that lead to PostgreSQL.
@@ -54,14 +56,23 @@ impl<'a> Context<'a> {
         let proxies =
             submission.proxies.iter().filter(|(haproxy, service)| is_used(&haproxy.file) && is_unchanged(service));
         let proxy_files = proxies.map(|(haproxy, service)| (haproxy, service.as_ref())).collect();
-        let mut context =
-            Self { submission, lab, holders, is_understood, nodes: Vec::new(), proxy_files, routes: Vec::new() };
+        let mut context = Self {
+            submission,
+            lab,
+            holders,
+            is_understood,
+            nodes: Vec::new(),
+            copied_service: None,
+            proxy_files,
+            routes: Vec::new(),
+        };
         if context.is_cluster() {
             context.nodes = submission
                 .members
                 .iter()
                 .filter(|member| member.unknown().is_none() && is_used(&member.file))
                 .collect();
+            context.copied_service = copied_service::extract(submission, &mut context.nodes);
             context.routes = routes::of(submission, &context.proxy_files);
         }
         context

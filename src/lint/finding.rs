@@ -108,6 +108,11 @@ impl Finding {
         Self { rule, problem }
     }
 
+    /// Shows its cause instead. The rule and the severity stay.
+    pub(crate) fn replace_by(&mut self, cause: Diagnostic) {
+        self.problem = Problem { certainty: self.problem.certainty, ..cause.into() };
+    }
+
     /// How serious it is.
     pub fn severity(&self) -> Severity {
         severity(self.rule.effect, self.problem.certainty)

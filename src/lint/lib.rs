@@ -5,10 +5,12 @@
 
 mod component;
 mod context;
+mod copied_service;
 mod expected;
 mod facts;
 mod finding;
 mod hba;
+mod lookalikes;
 mod notes;
 mod ports;
 pub mod reference;
@@ -54,7 +56,7 @@ impl Lint {
     }
 }
 
-/// Returns the programs that use these ports of this machine. It is called once per project, because it is slow.
+/// Returns the programs that use these ports of this machine. It takes them all at once, because it is slow.
 pub type PortHolders<'a> = &'a dyn Fn(&[u16]) -> HashMap<u16, String>;
 
 /// Reads and checks any project. `compose_files` are paths in the folder; without any, Compose's rules select them.
@@ -69,14 +71,15 @@ pub fn lint_project(dir: &Path, compose_files: &[String], holders: PortHolders<'
         );
         return Err(unread.unwrap_or_else(|| Diagnostic::error(Code::Unreadable, message).advice(help)));
     }
-    Ok(apply_rules(&Context::new(&parse(&read, dir, true)?, None, holders)))
+    Ok(lint(&read, &parse(&read, dir, true)?, None, holders))
 }
 
 /// Reads and checks a project for a lab, and returns the project, too. An error means that there is nothing to check.
 pub fn lint_for_lab(dir: &Path, expected: &Expected) -> Result<(Lint, Submission), Diagnostic> {
-    let submission = parse(&files::read(dir)?, dir, expected.has_patroni)?;
+    let read = files::read(dir)?;
+    let submission = parse(&read, dir, expected.has_patroni)?;
     // Whether a port of this machine is in use says nothing about the project.
-    let found = apply_rules(&Context::new(&submission, Some(expected), &|_| HashMap::new()));
+    let found = lint(&read, &submission, Some(expected), &|_| HashMap::new());
     Ok((found, submission))
 }
 
@@ -109,6 +112,13 @@ fn parse(read: &Read, dir: &Path, has_patroni: bool) -> Result<Submission, Diagn
         "укажите папку, в которой лежат docker-compose.yml, Dockerfile, postgres0.yml и haproxy.cfg",
         "use the folder that contains docker-compose.yml, the Dockerfile, postgres0.yml and haproxy.cfg"
     )))
+}
+
+fn lint(read: &Read, submission: &Submission, lab: Option<&Expected>, holders: PortHolders<'_>) -> Lint {
+    let check = |version: &Submission| apply_rules(&Context::new(version, lab, holders));
+    let mut found = check(submission);
+    lookalikes::explain(&mut found.findings, read, |version| check(version).findings);
+    found
 }
 
 fn apply_rules(context: &Context) -> Lint {

@@ -215,6 +215,7 @@ mod tests {
             services: vec!["lb".to_owned()],
             programs: vec!["nginx".to_owned()],
             ports: vec![80],
+            needs_sync_standby: false,
         };
         let chosen = choose(&[(dir.path().to_owned(), 0)], &expected).unwrap();
         assert_eq!((chosen.dir.as_path(), chosen.older.len()), (dir.path().join("site").as_path(), 0));

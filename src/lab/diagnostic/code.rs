@@ -160,13 +160,15 @@ pub enum Code {
     NotProvided = 731,
     /// LR0732: a service of the lab is missing.
     ServiceMissing = 732,
+    /// LR0733: the lab needs synchronous replication.
+    NotSynchronous = 733,
     /// LR0866: a file of endpoints is not valid.
     BadEndpoints = 866,
 }
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 78] = [
+    pub const ALL: [Code; 79] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -210,7 +212,8 @@ impl Code {
         Code::EndlessExtends,
         Code::NotInherited,
         Code::FatalLoss,
-        Code::NotCrashSafe, Code::FileAsSuperuser,
+        Code::NotCrashSafe,
+        Code::FileAsSuperuser,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,
@@ -243,6 +246,7 @@ impl Code {
         Code::ProxyStartsFirst,
         Code::NotProvided,
         Code::ServiceMissing,
+        Code::NotSynchronous,
         Code::BadEndpoints,
     ];
 }

@@ -45,6 +45,32 @@ pub fn explain(findings: &mut Vec<Diagnostic>, validate: impl Fn(&Arc<File>) -> 
     }
 }
 
+/// For each line with a word that only looks Latin: the finding about its first such letter, and the file without them.
+pub fn corrected_lines(file: &Arc<File>) -> impl Iterator<Item = (Diagnostic, Arc<File>)> {
+    let mut start = 0;
+    file.text.split_inclusive('\n').filter_map(move |line| {
+        let letters = cyrillic_letters(line, start);
+        start += line.len();
+        Some((letters.first()?.finding(file), replaced(file, &letters)))
+    })
+}
+
+/// Names the first letter of a line that only looks Latin.
+pub fn letter_in(line: &str) -> Option<Text> {
+    corrected_lines(&Arc::new(File::new(String::new(), line))).next().map(|(finding, _)| finding.message)
+}
+
+/// The look-alikes before the comment of a line that begins at `start`. A line with Russian text has none.
+fn cyrillic_letters(line: &str, start: usize) -> Vec<Lookalike> {
+    let code = line.split('#').next().unwrap_or(line);
+    let letters = code.char_indices().filter(|(_, sign)| sign.is_alphabetic() && !sign.is_ascii());
+    let lookalikes = letters.map(|(at, written)| {
+        let (_, latin) = CYRILLIC.chars().zip(LATIN.chars()).find(|(cyrillic, _)| *cyrillic == written)?;
+        Some(Lookalike { at: start + at, written, meant: Some(latin) })
+    });
+    lookalikes.collect::<Option<_>>().unwrap_or_default()
+}
+
 /// The character that causes the syntax error in this line, if any. `error_line` parses another version of the text.
 pub(super) fn of_syntax_error(
     file: &Arc<File>,

@@ -3,7 +3,7 @@
 mod bounds;
 mod cause;
 mod indent;
-pub(crate) mod lookalikes;
+pub mod lookalikes;
 mod tree;
 
 pub use bounds::{MAX_BYTES, parse};

@@ -102,6 +102,7 @@ pub static RULES: &[Rule] = &[
     failover::watchdog_required::RULE,
     failover::no_spare_standby::RULE,
     failover::lease_timing::RULE,
+    failover::not_synchronous::RULE,
     failover::rewind_cannot_work::RULE,
     failover::rewind_disabled::RULE,
     data::data_without_volume::RULE,

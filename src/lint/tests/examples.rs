@@ -8,7 +8,11 @@ use crate::*;
 /// The findings for a lab that needs four services, on a computer where port 22 is in use.
 fn findings(edits: &[Edit]) -> Vec<Finding> {
     let submission = labrun_compose::read(written("etcd", edits).path()).unwrap();
-    let lab = Expected { services: ["a", "b", "c", "proxy"].map(str::to_owned).to_vec(), ..Expected::default() };
+    let lab = Expected {
+        services: ["a", "b", "c", "proxy"].map(str::to_owned).to_vec(),
+        needs_sync_standby: true,
+        ..Expected::default()
+    };
     apply_rules(&Context::new(&submission, Some(&lab), &|_| HashMap::from([(22, "sshd".to_owned())]))).findings
 }
 

@@ -1,6 +1,7 @@
 //! Tests with whole projects. `cases` has the functions that change a working project and compare the findings.
 
 mod cases;
+mod causes;
 mod certainty;
 mod compose;
 mod compose_values;

@@ -43,7 +43,7 @@ fn check(context: &Context) -> Vec<Problem> {
         );
         Some(Problem::new(message).on_setting(context, member, path).advice(help))
     };
-    context.nodes.iter().filter_map(wrong).collect()
+    context.nodes.iter().filter_map(wrong).chain(context.copied_service.clone()).collect()
 }
 
 /// A name with a variable that nothing replaces.

@@ -1,0 +1,64 @@
+use labrun_compose::member::Member;
+use labrun_lab::diagnostic::Code;
+use labrun_lab::text;
+
+use crate::context::Context;
+use crate::finding::Problem;
+use crate::rule::{Effect, Example, Explanation, Rule};
+use crate::settings::parameter;
+
+const MODE: [&str; 3] = ["bootstrap", "dcs", "synchronous_mode"];
+
+pub(crate) const RULE: Rule = Rule {
+    name: "not-synchronous",
+    code: Code::NotSynchronous,
+    // The cluster works, though not as the lab asks.
+    effect: Effect::Advice,
+    explanation: Explanation {
+        en: "If a lab asks for a synchronous standby, its first check fails without `synchronous_mode`, or if \
+             `synchronous_commit` does not wait for the standby.",
+        ru: "Если в лабораторной нужна синхронная реплика, первая проверка не пройдёт без `synchronous_mode` или с \
+             таким `synchronous_commit`, который не ждёт реплику.",
+    },
+    example: Example {
+        file: "patroni.yml",
+        wrong: "synchronous_mode: false",
+        right: "synchronous_mode: true",
+        setup: &[("patroni.yml", "ttl: 20", "synchronous_mode: true")],
+    },
+    check,
+};
+
+fn check(context: &Context) -> Vec<Problem> {
+    if !context.lab.is_some_and(|lab| lab.needs_sync_standby) {
+        return Vec::new();
+    }
+    [context.each_node(mode_off), context.each_node(commit_without_standby)].concat()
+}
+
+fn mode_off(context: &Context, member: &Member) -> Option<Problem> {
+    // A node without this section never creates the cluster.
+    member.tree.get("bootstrap")?;
+    if !member.lacks(&MODE) && member.flag(&MODE) != Some(false) {
+        return None;
+    }
+    let message = text!(
+        "в лабораторной нужна синхронная реплика, а `synchronous_mode` в `bootstrap.dcs` не включён",
+        "the lab needs a synchronous standby, but `synchronous_mode` is not on under `bootstrap.dcs`"
+    );
+    let help = text!("задайте там `synchronous_mode: true`", "set `synchronous_mode: true` there");
+    Some(Problem::new(message).on_setting(context, member, &MODE).advice(help))
+}
+
+fn commit_without_standby(context: &Context, member: &Member) -> Option<Problem> {
+    let path = parameter(member, "synchronous_commit");
+    if member.known(&path)? != "local" && member.flag(&path) != Some(false) {
+        return None;
+    }
+    let message = text!(
+        "в лабораторной нужна синхронная репликация, а с таким `synchronous_commit` лидер не ждёт реплику",
+        "the lab needs synchronous replication, but with this `synchronous_commit`, the leader does not wait for a standby"
+    );
+    let help = text!("замените значение на `on`", "change the value to `on`");
+    Some(Problem::new(message).on_setting(context, member, &path).advice(help))
+}
