@@ -56,7 +56,7 @@ impl Observations<'_> {
         let symptom = node.symptom.clone()?;
         let log = node.completed_log();
         let errors = self.errors(node, &log);
-        let (quotes, origin) = match &node.process {
+        let (mut quotes, mut origin) = match &node.process {
             Process::OutOfMemory => (Vec::new(), Origin::Node),
             Process::Unhealthy(output) if errors.iter().all(|error| error.times < 2) && !output.trim().is_empty() => {
                 // The check can also have come too early.
@@ -67,6 +67,16 @@ impl Observations<'_> {
             }
             _ => (errors.iter().map(|error| quote(&error.lines, error.times)).collect(), self.origin(&errors, &log)),
         };
+        if let Some(line) = failed_rewind(node, &log)
+            && !errors.iter().any(|error| error.lines.contains(line))
+        {
+            if origin == Origin::Unknown {
+                quotes.clear();
+                origin = Origin::Cluster;
+            }
+            quotes.insert(0, quote([line], 1));
+            quotes.truncate(MOST_QUOTES);
+        }
         let summary = match node.process {
             Process::Exited(0) if errors.is_empty() => text!(
                 "главный процесс {} завершился с кодом 0; так бывает, например, если сервер уходит в фоновый режим",
@@ -184,6 +194,18 @@ impl Observations<'_> {
         let origins = errors.iter().map(|error| origin(&error.lines.join("\n"), self.shares_host));
         origins.chain(lacks_network.then_some(Origin::Network)).max().unwrap_or(Origin::Unknown)
     }
+}
+
+/// The error of a pg_rewind after which the node has not recovered. It appears once, but leaves the data unusable, so the
+/// errors that repeat after it are only its effects.
+fn failed_rewind<'l>(node: &Node, log: &'l Log) -> Option<&'l String> {
+    let latest = |signs: &[&str]| {
+        let lines = log.messages.values().flat_map(|message| message.lines.iter().map(|line| (message.last, line)));
+        lines.filter(|(_, line)| signs.iter().any(|sign| line.contains(sign))).max_by_key(|(at, _)| *at)
+    };
+    let (failed_at, line) = latest(&["pg_rewind: error", "pg_rewind: fatal"])?;
+    let recovery = latest(&["pg_rewind: Done", "replica has been created", "started streaming WAL"]);
+    (failed_at >= node.earlier_messages && recovery.is_none_or(|(at, _)| at < failed_at)).then_some(line)
 }
 
 fn quote<'a>(lines: impl IntoIterator<Item = &'a String>, times: u64) -> Quote {

@@ -1,7 +1,9 @@
 //! A diagnosis, as it is stored and shown.
 
+use crate::message::missing_program;
 use labrun_lab::locale::within;
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::yaml::lookalikes::letter_in;
 use labrun_lab::{localized, text};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -167,9 +169,32 @@ impl Diagnosis {
             if !self.places.is_empty() {
                 text += &localized!("связанные строки проекта:\n", "related lines of the project:\n");
             }
-            text.extend(self.places.iter().map(|at| format!("  {}:{}  {}\n", at.file, at.line, shortened(&at.text))));
+            for at in &self.places {
+                text += &format!("  {}:{}  {}\n", at.file, at.line, shortened(&at.text));
+                text.extend(letter_in(&at.text).map(|letter| format!("    {letter}\n")));
+            }
+            text.extend(self.advice());
             text
         })
+    }
+
+    /// Whether its error is about a name that does not resolve, or an address without a route.
+    pub fn has_unknown_address(&self) -> bool {
+        self.error().is_some_and(|error| error.lines.iter().any(|line| crate::message::has_no_route(line)))
+    }
+
+    fn advice(&self) -> Option<String> {
+        // On the machine itself, the remedy is another one.
+        if self.origin != Origin::Node {
+            return None;
+        }
+        let program = self.error()?.lines.iter().find_map(|line| missing_program(line))?;
+        Some(localized!(
+            "программа `{program}` не найдена в контейнере: проверьте её имя, установите её в Dockerfile или добавьте её \
+             папку в `ENV PATH`\n",
+            "the program `{program}` was not found in the container: check its name, install it in the Dockerfile, or add \
+             its folder to `ENV PATH`\n"
+        ))
     }
 
     /// The quotes as indented lines, in the current language.

@@ -72,6 +72,11 @@ static NO_ANSWER: Pattern = LazyLock::new(|| {
 });
 static OTHER_SERVER: Pattern =
     LazyLock::new(|| pattern(r"(?i-u)server at |primary server|authenticat[a-z]* failed|https?://"));
+static MISSING_PROGRAM: Pattern = LazyLock::new(|| {
+    pattern(
+        r#"(?:exec|[0-9]|sh): ([\w.-]+): (?:command )?not found|exec: \\?"([\w.-]+)\\?": executable file not found"#,
+    )
+});
 /// Times, time zones and process ids.
 static PREFIX: Pattern = LazyLock::new(|| {
     pattern(r"^[\[#]?[0-9][0-9:.,/TZ+\-]*\]? +(?:(?:[\[+]?[0-9][0-9:.,]*\]?|[A-Z]{2,3}[TCK] \[[0-9]+\]:?) +)*")
@@ -136,6 +141,11 @@ pub(crate) fn has_no_route(text: &str) -> bool {
 
 pub(crate) fn is_about_network(text: &str) -> bool {
     has_no_route(text) || NO_ANSWER.is_match(text)
+}
+
+/// The program that a shell or the engine has not found in `PATH`.
+pub(crate) fn missing_program(error: &str) -> Option<&str> {
+    Some(MISSING_PROGRAM.captures(error)?.iter().skip(1).flatten().next()?.as_str())
 }
 
 pub(crate) fn has_address(text: &str) -> bool {

@@ -214,3 +214,23 @@ fn an_error_stays_whole_if_another_program_writes_between_its_pieces() {
         assert_eq!(found.quotes, [Quote { lines: vec![format!("{start}{end}")], times: 2 }], "{log}");
     }
 }
+
+#[test]
+fn a_failed_rewind_comes_before_its_effects_unless_the_node_has_recovered() {
+    let first_quote = |later: &str| {
+        let effect = "FATAL: lock file is empty\n".repeat(3);
+        let log = format!("pg_rewind: error: could not open target file\nINFO: a\nINFO: b\nINFO: c\n{later}\n{effect}");
+        let seen = Observations { nodes: &[node("a", Running, &log)], follows_fault: true, ..Default::default() };
+        diagnose(&seen).unwrap().quotes[0].lines.concat()
+    };
+    assert_eq!(first_quote("INFO: starting"), "pg_rewind: error: could not open target file");
+    assert_eq!(first_quote("INFO: replica has been created"), "FATAL: lock file is empty");
+}
+
+#[test]
+fn a_missing_program_and_a_letter_that_only_looks_latin_get_advice() {
+    let mut found = of(&[node("a", Exited(127), "/start.sh: line 7: exec: patroni: not found\n")]);
+    found.places.push(Place { file: "a.yml".into(), line: 1, text: "name: n\u{43e}de".into() });
+    let text = found.text(Lang::En);
+    assert!(text.contains("`patroni` was not found in the container") && text.contains("a Cyrillic"), "{text}");
+}

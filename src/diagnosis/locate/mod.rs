@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use crate::message::{Pattern, is_about_network, pattern};
+use crate::message::{Pattern, is_about_network, missing_program, pattern};
 use crate::{Diagnosis, Origin, Place};
 use sources::{Line, Relevance};
 pub use sources::{Mount, SourceFile, Sources};
@@ -60,14 +60,20 @@ impl Diagnosis {
         let own = &errors[..if self.origin == Origin::Node { errors.len() } else { errors.len().min(1) }];
         let is_network = errors.iter().any(|error| is_about_network(error));
         let by_position = errors.iter().map(|error| search.named_lines(error, sources));
+        let by_program = own.iter().filter_map(|error| missing_program(error)).map(|program| search.uses_of(program));
         let by_spelling = own.iter().map(|error| search.misspelled(error, is_network));
         let by_request =
             std::iter::once_with(|| [search.unlike_request(), search.wrong_port(&self.output.join("\n"))].concat());
-        let by_terms = own.iter().map(|error| [search.mentions(terms(error)), search.passwords(error)].concat());
+        let by_terms = own.iter().map(|error| {
+            let mut lines = search.mentions(terms(error));
+            lines.retain(|line| self.origin != Origin::Node || !sources.is_of_other_service(line));
+            [lines, search.passwords(error)].concat()
+        });
         let by_settings = std::iter::once_with(|| search.mentions(self.settings.iter().map(String::as_str).collect()));
         let mut places = sources.misspelled_mounts();
         if places.is_empty() {
-            let mut all = by_position.chain(by_spelling).chain(by_request).chain(by_terms).chain(by_settings);
+            let mut all =
+                by_position.chain(by_program).chain(by_spelling).chain(by_request).chain(by_terms).chain(by_settings);
             let lines = all.find(|lines| !lines.is_empty()).unwrap_or_default();
             places.extend(lines.iter().filter_map(|line| sources.place(line.file, line.number)));
         }
@@ -115,6 +121,20 @@ impl<'a> Search<'a> {
         lines
     }
 
+    /// The line of the node's service that starts a program, and those of Dockerfiles that install or start it.
+    fn uses_of(&self, program: &str) -> Vec<Line<'a>> {
+        let lines = self.with(|text| words(text).any(|word| word == program));
+        let starts = |line: &&Line<'_>| {
+            line.relevance == Relevance::OfService
+                && ["command", "entrypoint"].iter().any(|key| has_word(line.text, key))
+        };
+        let builds = |line: &&Line<'_>| {
+            line.file.contains("Dockerfile")
+                && ["install", "CMD", "ENTRYPOINT"].iter().any(|word| has_word(line.text, word))
+        };
+        lines.iter().filter(starts).chain(lines.iter().filter(builds).take(MOST_LINES)).copied().collect()
+    }
+
     /// Where the project has a name of the error, and where it has almost the same one.
     fn misspelled(&self, error: &str, is_network: bool) -> Vec<Line<'a>> {
         let of_terms = terms(error).into_iter().filter(|term| !term.contains(' ')).flat_map(words);
@@ -132,7 +152,20 @@ impl<'a> Search<'a> {
         let known = Vec::from_iter(terms(error)).join(" ");
         // A short word that the project lacks, such as `usr`, resembles too many others.
         let names = names.filter(|word| word.len() > SHORT_WORD || self.index.contains_key(&word.to_lowercase()));
-        let mut found = names.map(|word| self.disagreeing(word, &known, with_ports));
+        let mut found = names.map(|word| {
+            let (same, mut other) = self.disagreeing(word, &known, with_ports);
+            // A short folder, such as `bin`, can only be misspelled in another path.
+            if word.len() <= SHORT_WORD && error.contains(&format!("/{word}/")) {
+                other.retain(|line| {
+                    line.text
+                        .split('/')
+                        .skip(1)
+                        .filter_map(|part| words(part).next())
+                        .any(|part| is_misspelling(word, part))
+                });
+            }
+            (same, other)
+        });
         let Some((same, other)) = found.find(|(_, other)| !other.is_empty()) else { return Vec::new() };
         // The rarer spelling is probably the wrong one.
         let (mut rare, common) =

@@ -101,6 +101,12 @@ impl<'a> Sources<'a> {
         lines
     }
 
+    /// Whether the line is in a file that the compose file gives only to other services.
+    pub(super) fn is_of_other_service(&self, line: &Line<'_>) -> bool {
+        let Some(compose) = self.service.as_ref().and_then(|(path, _)| self.file(path)) else { return false };
+        line.relevance == Relevance::Unknown && compose.text.contains(&format!("{}:/", line.file))
+    }
+
     /// Whether the node has another file in each place of this one.
     fn is_hidden(&self, path: &str) -> bool {
         let is_covered = |(at, mount): (usize, &Mount)| {

@@ -89,3 +89,17 @@ fn a_word_of_the_request_selects_only_a_line_that_almost_has_it() {
 fn a_path_leads_to_the_line_with_its_beginning() {
     assert_eq!(lines(UNCHANGED, "ERROR: \"/srv/pages/shopindex.html\" not found\n", Value::Null), ["site.conf:2"]);
 }
+
+#[test]
+fn a_missing_program_leads_to_the_command_and_not_to_words_of_the_scripts_path() {
+    let error = "/usr/bin/start.sh: line 7: exec: server: not found\n";
+    assert_eq!(lines(("PGPASSWORD: one", "command: server"), error, Value::Null), ["compose.yaml:4"]);
+    let similar = ("port 5432", "bind *:80\npath /opt/bin");
+    assert_eq!(lines(similar, "ERROR: /usr/bin/start.sh has failed\n", Value::Null), [""; 0]);
+}
+
+#[test]
+fn a_file_of_another_service_has_no_related_lines() {
+    let error = "FATAL: no section \"reader\"\n";
+    assert_eq!(lines(("command: server /db.conf", "volumes: [./db.conf:/a]"), error, Value::Null), [""; 0]);
+}
