@@ -37,6 +37,29 @@ pub fn of_isolation(found: &Diagnosis, is_job: bool, project: &Project) -> Optio
     })
 }
 
+/// A service that has ended because it did not find the name of another one, which runs now. Compose has started both at
+/// once, so the project may well work for its author.
+pub fn of_start_order(found: &Diagnosis, project: &Project, is_running: impl Fn(&str) -> bool) -> Option<Doubt> {
+    let client = project.service(found.node.as_ref()?)?;
+    let error = found.error()?.lines.concat();
+    let is_named = |name: &String| {
+        ['"', '\''].iter().any(|quote| [*quote, ':'].iter().any(|end| error.contains(&format!("{quote}{name}{end}"))))
+    };
+    let server = project.services.iter().find(|other| other.name != client.name && other.names().any(is_named))?;
+    let is_reachable = is_running(&server.name) && client.shares_network(server);
+    let is_ordered =
+        |first: &Service, second: &Service| second.depends_on.iter().any(|need| need.service == first.name);
+    if !found.has_unknown_address() || !is_reachable || is_ordered(server, client) || is_ordered(client, server) {
+        return None;
+    }
+    Some(Explains::Answers.because(text!(
+        "результат может зависеть от порядка запуска: `{0}` не нашёл `{1}`, которого нет в его `depends_on`",
+        "the result can depend on the order of the start: `{0}` did not find `{1}`, which is not in its `depends_on`",
+        client.name,
+        server.name
+    )))
+}
+
 /// The other service whose address is in an error.
 pub fn named_service<'p>(found: &Diagnosis, project: &'p Project) -> Option<&'p Service> {
     let lines = Vec::from_iter(found.quotes.iter().flat_map(|quote| &quote.lines));
@@ -96,6 +119,26 @@ mod tests {
     use labrun_topology::ConfigFile;
 
     use super::*;
+
+    #[test]
+    fn a_name_that_was_looked_up_too_early_gives_no_final_mark() {
+        let is_in_doubt = |host: &str, settings: &str, is_running: bool| {
+            let text =
+                format!("services:\n  web: {{image: a, container_name: site}}\n  proxy: {{image: a, {settings}}}\n");
+            let project = Project::read(&[ConfigFile::plain("compose.yaml".to_owned(), text)]);
+            let node = Node {
+                name: "proxy".into(),
+                process: Process::Exited(1),
+                symptom: Some(Default::default()),
+                log: Log::of(&format!("[emerg] host not found in upstream \"{host}\"")),
+                ..Node::default()
+            };
+            of_start_order(&Observations::default().of_node(&node).unwrap(), &project, |_| is_running).is_some()
+        };
+        assert!(is_in_doubt("site", "", true) && is_in_doubt("web:80", "", true));
+        assert!(!is_in_doubt("sitee", "", true) && !is_in_doubt("site", "", false));
+        assert!(!is_in_doubt("site", "depends_on: [web]", true) && !is_in_doubt("site", "networks: [other]", true));
+    }
 
     #[test]
     fn an_error_about_an_own_container_has_nothing_to_do_with_the_internet() {

@@ -114,9 +114,14 @@ impl Seen<'_> {
     fn of_failures(&self, failures: &[Option<&Diagnosis>]) -> Caveats {
         let has_services = self.course.visible().lab.file.topology.nodes_to_find().next().is_some();
         let of_copy = failures.iter().find_map(|found| self.differences.of_failure(*found));
-        let of_isolation = self.services.isolation_doubt(&self.project).filter(|_| has_services);
+        let of_services = match has_services {
+            true => {
+                self.services.isolation_doubt(&self.project).or_else(|| self.services.start_order_doubt(&self.project))
+            }
+            false => None,
+        };
         Caveats {
-            doubts: Vec::from_iter(of_copy.map(|text| Explains::Answers.because(text)).or(of_isolation)),
+            doubts: Vec::from_iter(of_copy.map(|text| Explains::Answers.because(text)).or(of_services)),
             notes: Vec::from_iter(self.services.early_start_advice(&self.project)),
             lacks_permission: failures.iter().flatten().any(|found| self.differences.lacks_permission(found)),
             may_download: doubts::may_download(&self.project),

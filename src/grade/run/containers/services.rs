@@ -134,6 +134,13 @@ impl<'a> Services<'a> {
         })
     }
 
+    /// Why a service may have ended only because it was the first to start.
+    pub fn start_order_doubt(&self, project: &Project) -> Option<assess::Doubt> {
+        let is_running = |name: &str| self.any(|node| node.name == name && node.process == Process::Running);
+        let mut ended = failures(&self.watch).filter(|(node, _)| matches!(node.process, Process::Exited(_)));
+        ended.find_map(|(_, found)| doubts::of_start_order(&found, project, is_running))
+    }
+
     /// The advice for a service that has ended with a refused connection to one for which it does not wait.
     pub fn early_start_advice(&self, project: &Project) -> Option<Text> {
         let has_ended_early =
