@@ -105,7 +105,7 @@ impl Args {
             containers: self.needs_containers(),
             expected: labrun_lab::for_projects(&self.lab)
                 .and_then(|lab| labrun_lab::load(&lab))
-                .map(|lab| Expected::of(&lab.lab.file.topology))
+                .map(|lab| Expected::for_lab(&lab.lab))
                 .unwrap_or_default(),
             lang: locale::lang(),
         };

@@ -16,6 +16,7 @@ use crate::doubt::{asynchronous_note, doubt_reason};
 use crate::first_leader::{chance_reason, lucky_pass_reason};
 use crate::intake::project::Chosen;
 use crate::mark::{Attempt, Mistake, Outcome, Points};
+use crate::predictions::has_failed_for_setting;
 use crate::run::admission::Admission;
 use crate::run::assess::{Doubt, Explains, Finding, assess, relevant_doubts};
 use crate::run::decide::{Decision, Load, Observed, Prediction, decide};
@@ -156,7 +157,7 @@ impl Running<'_> {
                 true if permit.was_alone() => Load::Overloaded,
                 true => Load::OverloadedByClusters,
             };
-            let (observed, described) = self.observe(&ran, &Vec::from_iter(outcome.errors()), project, load);
+            let (observed, described) = self.observe(&ran, outcome, project, load);
             outcome.attempts.push(Attempt { logs: logs.exists().then_some(logs_name), ..described });
             seen.push(observed);
             if matches!(ran, Ran::Unmapped { .. }) {
@@ -171,11 +172,15 @@ impl Running<'_> {
     }
 
     /// An attempt, for the decision and for people.
-    fn observe(&self, ran: &Ran, errors: &[&Mistake], project: &Path, load: Load) -> (Observed, Attempt) {
+    fn observe(&self, ran: &Ran, outcome: &Outcome, project: &Path, load: Load) -> (Observed, Attempt) {
+        let errors = Vec::from_iter(outcome.errors());
         let is_uncorrected = handed_lab::has_given_mistake(project, self.course);
-        let cause = ran.diagnosis().map_or(Origin::Unknown, |found| found.origin);
         let run = ran.run();
-        let chance = run.and_then(|run| chance_reason(run, errors)).filter(|_| !is_uncorrected);
+        let cause = match run {
+            Some(run) if has_failed_for_setting(run, &outcome.mistakes) => Origin::Node,
+            _ => ran.diagnosis().map_or(Origin::Unknown, |found| found.origin),
+        };
+        let chance = run.and_then(|run| chance_reason(run, &errors)).filter(|_| !is_uncorrected);
         let checks = if chance.is_some() { Vec::new() } else { checked(ran) };
         let finding = |is_predicted| assess(&checks, circumstances(ran, self.course.work, is_predicted));
         let (verdict, reason) = match ran {
@@ -324,7 +329,9 @@ impl Running<'_> {
             });
             let of_pass = hidden.into_iter().chain(lucky_pass_reason(run, &errors));
             doubts.extend(of_pass.map(|text| Explains::Pass.because(text)));
-            doubts.extend(doubt_reason(run, &errors).map(|text| Explains::Answers.because(text)));
+            if !has_failed_for_setting(run, &outcome.mistakes) {
+                doubts.extend(doubt_reason(run, &errors).map(|text| Explains::Answers.because(text)));
+            }
             outcome.notes.extend(asynchronous_note(run));
         }
         outcome

@@ -168,8 +168,7 @@ pub async fn grade(
     let own: Vec<usize> = (0..deliveries.len()).filter(|place| options.partition.has(*place)).collect();
     let in_sheet =
         |delivery: &Delivery| sheet.as_ref()?.assign(&delivery.student, &delivery.identity).rows.first().copied();
-    let expected =
-        course.map_or_else(|| options.expected.clone(), |course| Expected::of(&course.visible().lab.file.topology));
+    let expected = course.map_or_else(|| options.expected.clone(), |course| Expected::for_lab(&course.visible().lab));
     let prepared = in_parallel(&own, |place| {
         let (folder, mut delivery) = (Folder::of(&to, &names[place]), deliveries[place].clone());
         let row = in_sheet(&delivery);

@@ -37,6 +37,7 @@ mod model_answers;
 pub mod mutate;
 pub mod pages;
 pub mod partition;
+pub mod predictions;
 mod publish;
 mod regrade;
 pub mod review;

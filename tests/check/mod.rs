@@ -1,5 +1,6 @@
 //! `labrun check` from the container image, as on a computer that has only Docker Desktop.
 
+mod causes;
 mod image;
 mod russian_page;
 
@@ -20,7 +21,10 @@ const COMMAND: &str =
     "\ndocker run --rm -it -v /var/run/docker.sock:/var/run/docker.sock -v \"${PWD}:/work\" labrun check\n";
 
 pub fn trials() -> Vec<Trial> {
-    let tests: [(&str, fn()); 9] = [
+    let tests: [(&str, fn()); 12] = [
+        ("a_stop_that_ends_in_a_kill_and_a_failed_rewind_are_named", causes::killed_stop_and_failed_rewind),
+        ("a_missing_mode_is_named_before_the_build_and_needs_one_run", causes::missing_mode),
+        ("nodes_in_the_network_of_another_service_get_all_points", causes::shared_network),
         ("the_exported_project_gets_all_points_in_the_job_of_a_repository", all_points),
         ("a_wrong_health_check_is_named_and_a_running_copy_is_not_disturbed", beside_a_running_copy),
         ("a_failed_build_and_a_service_that_ends_are_explained", no_start),
@@ -48,6 +52,12 @@ fn all_points() {
     assert!(report.contains("Анна Иванова") && report.contains("FROM postgres:15\n"), "{report}");
     assert!(!report.contains("labrun-check"), "the student's containers have other names:\n{report}");
     assert_eq!(readme.metadata().unwrap().uid(), desktop.folder().metadata().unwrap().uid());
+    assert!(report.contains("![A row written through HAProxy after the fault"), "{report}");
+
+    // The image keeps no run, and has no browser.
+    fs::write(&readme, report + "\nMy own conclusion.\n").unwrap();
+    desktop.labrun(&["report", "--to", "report", "--format", "pdf"]).ends(4);
+    assert!(fs::read_to_string(readme.with_file_name("report.html")).unwrap().contains("My own conclusion."));
 }
 
 fn beside_a_running_copy() {

@@ -13,6 +13,7 @@ use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, hand_in, output};
 use labrun_grade::check::OwnProject;
 use labrun_grade::course::Course;
+use labrun_grade::predictions::relevant_mistakes;
 use labrun_lab::{library, locale, localized};
 use labrun_record::Verdict;
 use labrun_report::hand_in::{ensure_replaceable, save_logs};
@@ -85,13 +86,14 @@ impl Args {
         let Some((outcome, kept)) = outcome? else { return Ok(exit::INTERRUPTED) };
 
         let mut run = outcome.run.as_ref().map(|run| read_run(&runs.join(run))).transpose()?;
+        let mistakes = relevant_mistakes(&outcome, run.as_ref());
         if let Some(run) = run.as_mut().filter(|run| run.verdict != Verdict::Pass) {
-            run.mistakes = result::errors_for_report(&outcome.mistakes);
+            run.mistakes = result::for_report(&mistakes);
             store::amend(&runs.join(&run.id), run).map_err(VerifyError::from)?;
         }
         if !globals.json {
             let table = run.as_ref().map(|run| summary(run, lang, globals.colors_out()) + "\n");
-            output::paragraphs(&format!("\n{}", result::conclusion(&outcome, table, lang)))?;
+            output::paragraphs(&format!("\n{}", result::conclusion(&outcome, &mistakes, table, lang)))?;
         }
         let saved = run.map(|run| self.names.write(&to, &run, &templates, self.format.is_some())).transpose()?;
         let logs = outcome.attempts.last().and_then(|attempt| attempt.logs.as_ref());

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::{exit, output};
 use labrun_grade::mark::{CheckMark, Mistake, Outcome, Points, Status};
+use labrun_grade::predictions::is_demanded_setting;
 use labrun_lab::answers::Grade;
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
@@ -13,8 +14,8 @@ use labrun_record::{Verdict, texts};
 /// A longer help can be a whole corrected file, with its passwords.
 const LINES_OF_HELP: usize = 3;
 
-/// The errors in the files, as a run stores them.
-pub fn errors_for_report(mistakes: &[Mistake]) -> Vec<FileMistake> {
+/// The mistakes as a run stores them.
+pub fn for_report(mistakes: &[&Mistake]) -> Vec<FileMistake> {
     let stored = |mistake: &Mistake| FileMistake {
         place: mistake
             .file
@@ -23,7 +24,7 @@ pub fn errors_for_report(mistakes: &[Mistake]) -> Vec<FileMistake> {
         message: mistake.message.clone(),
         help: mistake.help.clone().filter(|help| help.en().lines().count() <= LINES_OF_HELP),
     };
-    mistakes.iter().filter(|mistake| !mistake.is_warning).map(stored).collect()
+    mistakes.iter().copied().map(stored).collect()
 }
 
 /// A mistake with its place and what to do.
@@ -45,10 +46,12 @@ fn mistake(mistake: &Mistake, lang: Lang) -> String {
     format!("{place}{kind} {}: {}\n{help}", mistake.code, mistake.message.get(lang))
 }
 
-/// The errors in the files, and the number of warnings.
+/// The errors in the files, the settings that the lab demands, and the number of other warnings.
 pub fn findings(mistakes: &[Mistake], lang: Lang) -> String {
-    let errors: String = mistakes.iter().filter(|one| !one.is_warning).map(|error| mistake(error, lang)).collect();
-    match mistakes.iter().filter(|one| one.is_warning).count() {
+    let (shown, others): (Vec<_>, Vec<_>) =
+        mistakes.iter().partition(|one| !one.is_warning || is_demanded_setting(one));
+    let errors: String = shown.into_iter().map(|error| mistake(error, lang)).collect();
+    match others.len() {
         0 => errors,
         count => localized!(
             "{errors}предупреждений о файлах: {count}; их показывает `labrun lint`\n",
@@ -80,7 +83,7 @@ pub fn where_to_look(outcome: &Outcome, logs: Option<&Path>, containers: &[Strin
 }
 
 /// The notes, the `summary` of the run or else the diagnosis, and the points. What matters most comes last.
-pub fn conclusion(outcome: &Outcome, summary: Option<String>, lang: Lang) -> String {
+pub fn conclusion(outcome: &Outcome, mistakes: &[&Mistake], summary: Option<String>, lang: Lang) -> String {
     let line = |text: &Text| format!("{}\n", text.get(lang));
     let mut lines: String = outcome.details.iter().map(line).collect();
     let has_summary = summary.is_some();
@@ -107,7 +110,7 @@ pub fn conclusion(outcome: &Outcome, summary: Option<String>, lang: Lang) -> Str
         );
     }
     if code(outcome) != exit::OK {
-        lines.extend(outcome.errors().map(|error| mistake(error, lang)));
+        lines.extend(mistakes.iter().map(|one| mistake(one, lang)));
     }
     lines
         + &match (outcome.status, outcome.points.or(outcome.provisional)) {

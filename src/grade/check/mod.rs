@@ -104,7 +104,7 @@ impl OwnProject {
         let _ = fs::remove_dir_all(own.work());
         let own_folder = if output == own.dir { own.folder.path() } else { &output };
         let left_out = copy::copy(&own.dir, &copied, own_folder).map_err(CheckError::from)?;
-        let expected = Expected::of(&course.visible().lab.file.topology);
+        let expected = Expected::for_lab(&course.visible().lab);
         if course.supplied().is_none() {
             project::choose(&[(copied.clone(), 0)], &expected).ok_or_else(no_project)?;
         }

@@ -70,28 +70,28 @@ impl PointsFile {
         let kept = (0..self.table.rows.len()).filter(|row| !is_own(*row));
         let kept: Vec<usize> = kept.collect();
         let mut rows: Vec<Vec<String>> = kept.iter().map(|row| self.table.rows[*row].clone()).collect();
-let key = |row: usize| ["folder", "item", "version"].map(|title| self.cell(row, title));
-let known = HashSet::<_>::from_iter((0..self.table.rows.len()).map(key));
-let filled = HashSet::<_>::from_iter(kept.iter().copied().map(key));
-let mut has_new_rows = self.before.is_empty();
+        let key = |row: usize| ["folder", "item", "version"].map(|title| self.cell(row, title));
+        let known = HashSet::<_>::from_iter((0..self.table.rows.len()).map(key));
+        let filled = HashSet::<_>::from_iter(kept.iter().copied().map(key));
+        let mut has_new_rows = self.before.is_empty();
         for cells in offers::rows(results, entries) {
             let [_, item, .., folder, version] = &cells;
             let key = [folder, item, version].map(String::as_str);
-if !filled.contains(&key) {
-has_new_rows |= !known.contains(&key);
-rows.push(self.arranged(&cells));
+            if !filled.contains(&key) {
+                has_new_rows |= !known.contains(&key);
+                rows.push(self.arranged(&cells));
             }
         }
         self.table.rows = rows;
         let content = self.table.content();
-if content == self.before {
-return Ok(());
-}
+        if content == self.before {
+            return Ok(());
+        }
 
-// A spreadsheet may have the file open. That must not keep the marks from being written only for newer notes.
-let written = put(&self.path, &content);
-if has_new_rows { Ok(written?) } else { Ok(()) }
-}
+        // A spreadsheet may have the file open. That must not keep the marks from being written only for newer notes.
+        let written = put(&self.path, &content);
+        if has_new_rows { Ok(written?) } else { Ok(()) }
+    }
 
     /// Cells in the order of [`TITLES`] as a row of the file, whose columns the instructor may have moved.
     fn arranged(&self, cells: &[String; 9]) -> Vec<String> {

@@ -92,7 +92,11 @@ fn points_stay_in_the_file_and_count_only_for_the_answer_that_was_read() {
         let file = PointsFile::read(dir.path(), b';').unwrap();
         let entries = file.entries(&[("anna", "Анна")]).unwrap();
         let passed = CheckMark { points: Points::new(7, 7), ..with_cause("anna", CauseKind::Wrong).checks.remove(0) };
-file.write(&Results { outcomes: vec![Outcome { checks: vec![passed], ..outcome(why) }], ..Results::default() }, &entries).unwrap();
+        file.write(
+            &Results { outcomes: vec![Outcome { checks: vec![passed], ..outcome(why) }], ..Results::default() },
+            &entries,
+        )
+        .unwrap();
         final_mark(outcome(why), &entries, None).points.map(|points| points.reached.value())
     };
     assert_eq!(graded("=так"), None);
