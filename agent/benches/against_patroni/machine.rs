@@ -24,7 +24,16 @@ pub fn describe() -> String {
         ("Patroni", cast::patroni_bin().unwrap_or_default().join("patroni")),
         ("etcd", "etcd".into()),
     ];
-    format!("{cores} cores, Linux {kernel}{}", programs.into_iter().filter_map(version).collect::<String>())
+    let versions: String = programs.into_iter().filter_map(version).chain(agent_commit()).collect();
+    format!("{cores} cores, Linux {kernel}{versions}")
+}
+
+fn agent_commit() -> Option<String> {
+    let output = Command::new("git").args(["rev-parse", "--short=8", "HEAD"]).output().ok()?;
+    output
+        .status
+        .success()
+        .then(|| format!(", labrun-agent at commit {}", String::from_utf8_lossy(&output.stdout).trim()))
 }
 
 pub fn ticks_per_second() -> f64 {
