@@ -139,7 +139,7 @@ pub fn the_error_of_a_script_stands_beside_a_later_failure() {
 pub fn check_and_grade_give_the_same_mark() {
     let (project, root) = with_lab("minimal");
     let parts = json!([
-        {"id": "built", "title": "Built", "steps": [{"exec": {"on": "app", "argv": ["cat", "/app/b"]}}]},
+        {"id": "built", "title": "Built", "steps": [{"exec": {"on": "app", "argv": ["cat", "/app/b"]}, "expect": ["code == 0"]}]},
         {"id": "network", "title": "Network", "steps": [{"container": {"on": "app"}, "expect": ["'back' in networks"]}]},
     ]);
     let lab = json!({"lab": "labrun/v1", "name": "lab", "title": "Lab", "topology": {"nodes": {"app": {"kind": "service"}}}, "parts": parts});

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::difference::{Difference, Mismatch, Tolerance, comparable, compare};
 
-/// A query that has failed has no values, so it counts as if it had this share of the model's.
+/// A query that has failed has no values, so its words count in their place, and for at least this share of the model's.
 const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
 /// The most characters of a query in a message.
 const LONGEST_QUOTE: usize = 100;
@@ -89,15 +89,16 @@ impl Search {
             Some(error) => Some(Mismatch { difference: Difference::Values, text: Text::Same(error.clone()) }),
             None => compare(&query, &self.model, &self.tolerance),
         };
+        let likeness_of_text = overlap(&query.words(), &self.model.words());
         let likeness_of_result = match mismatch.as_ref().map(|it| it.difference) {
             None => f64::INFINITY,
-            _ if query.error.is_some() => LIKENESS_WITHOUT_VALUES,
+            _ if query.error.is_some() => likeness_of_text.max(LIKENESS_WITHOUT_VALUES),
             Some(Difference::Values) => overlap(&query.values(), &self.model.values()),
             Some(Difference::ExtraColumns) => 1.0,
             Some(Difference::RowOrder | Difference::ColumnOrder) => 3.0,
         };
 
-        let likeness = likeness_of_result + 2.0 * overlap(&query.words(), &self.model.words());
+        let likeness = likeness_of_result + 2.0 * likeness_of_text;
         if self.best.as_ref().is_none_or(|best| likeness > best.likeness) {
             self.best = Some(Candidate { query, mismatch, likeness });
         }
