@@ -62,10 +62,10 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     for one in STAND_INS {
         let there = known(engine, one.image).await?;
         if let (Known::Foreign, false) = (&there, force) {
-// Earlier versions had no replacement for it, and worked beside the official image.
-if one.image == "postgres:17" {
-continue;
-}
+            // Earlier versions had no replacement for it, and worked beside the official image.
+            if one.image == "postgres:17" {
+                continue;
+            }
             return Err(ImageError::Foreign { image: name_in_engine(one.image) });
         }
         wanted.push((one, one.digest(&base_digest), there));
