@@ -44,6 +44,8 @@ pub struct FoundData {
     pub was_primary: bool,
     /// PostgreSQL has run as a primary on it, or in crash recovery, since it was put there.
     pub has_own_wal: bool,
+    /// It was seen to stream from a leader, though still behind it.
+    pub has_streamed: bool,
     /// The last reading of its WAL.
     pub reading: WalReading,
 }
@@ -87,6 +89,15 @@ impl DataVerdict {
                 DataVerdict::Old(OldData { has_own_wal: has_own_wal || old.has_own_wal, ..old })
             }
             _ => DataVerdict::Open(FoundData { end, was_primary, has_own_wal, ..FoundData::default() }),
+        }
+    }
+
+    /// Whether this agent has seen the data take part in the cluster, and nothing shows it to be old.
+    pub fn has_rejoined(&self) -> bool {
+        match self {
+            DataVerdict::Trusted => true,
+            DataVerdict::Open(found) => found.has_streamed,
+            DataVerdict::Old(_) => false,
         }
     }
 
@@ -152,6 +163,9 @@ impl View {
     /// Brings the verdict up to date. Returns the positions for which the WAL has to be read first, if there are any.
     pub fn judge_data(&mut self) -> Option<Vec<Lsn>> {
         let cluster = self.dcs.cluster.as_ref()?;
+        if let DataVerdict::Open(found) = &mut self.facts.data {
+            found.has_streamed |= cluster.leader.is_some() && self.pg.server.as_ref().is_some_and(Server::is_streaming);
+        }
         if let Some(verdict) = lifted_verdict(self, cluster) {
             self.facts.data = verdict;
         }

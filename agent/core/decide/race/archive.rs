@@ -1,6 +1,6 @@
 //! Whether the winner of a race needs the WAL archive for its promotion.
 
-use super::super::{DataVerdict, View, failover};
+use super::super::{View, failover};
 use super::is_overtaken;
 use crate::cluster::PgState;
 use crate::config::SyncMode;
@@ -17,7 +17,7 @@ pub(in super::super) fn has_all_commits(view: &View) -> bool {
     // since its agent started may have been restored, with the last commits only in the archive.
     let is_synchronous = view.settings.sync_mode != SyncMode::Off
         && sync.is_active()
-        && matches!(view.facts.data, DataVerdict::Trusted)
+        && view.facts.data.has_rejoined()
         && !sync.is_leader(name)
         && !failover::is_forced(cluster, name);
     // A leader that hands over publishes where its last record begins.
