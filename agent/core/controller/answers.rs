@@ -18,7 +18,10 @@ impl<R: Rules> Controller<R> {
             return;
         }
         let (pg, refusals) = (&mut self.view.pg, &mut self.busy.own_refusals);
-        pg.is_refusing = matches!(observation, Observation::Refusal(_));
+        pg.refusing_since = match observation {
+            Observation::Refusal(_) => pg.refusing_since.or(Some(self.now)),
+            _ => None,
+        };
         match observation {
             Observation::Answer { server, can_rewind, is_set_aside } => {
                 let streams = server.is_streaming();
@@ -64,6 +67,7 @@ impl<R: Rules> Controller<R> {
     /// Forgets what only applies to the last postmaster.
     pub(super) fn forget_answers(&mut self) {
         (self.view.pg.shutdown, self.view.pg.recovering_since) = (None, None);
+        self.view.pg.refusing_since = None;
         self.busy.own_refusals = Default::default();
         self.busy.chore_backoff.clear();
     }

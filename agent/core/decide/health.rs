@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use super::{Decision, Job, JobKind, Process, StopMode, View, recover, takeover};
+use super::{Decision, Job, JobKind, Process, Role, StopMode, View, recover, takeover};
 use crate::clock::Moment;
 
 /// How long PostgreSQL may be unresponsive before it is considered hung: three quarters of a lease. Queries are sent
@@ -75,6 +75,15 @@ pub(super) fn hangs_before_promotion(view: &View, now: Moment) -> Option<Decisio
     Some(Decision::act(why, Job::Stop { mode: StopMode::Kill }))
 }
 
+/// A promotion needs one answer of PostgreSQL. If readers have taken all connections before that, a restart frees them.
+pub(super) fn refuses_before_promotion(view: &View, now: Moment) -> Option<Decision> {
+    let is_to_be_promoted = view.leads() && view.settings.standby_cluster.is_none() && view.pg.role == Role::Replica;
+    let has_waited = now.since(view.pg.refusing_since?) >= patience(view);
+    let status = "holding the lease, but this standby refuses the agent's connection: restarting it";
+    (is_to_be_promoted && has_waited)
+        .then(|| Decision::act(status, Job::Stop { mode: StopMode::Fast { checkpoint: true } }))
+}
+
 /// Whether PostgreSQL was killed because it hung, and has not run since.
 pub(super) fn was_killed(view: &View) -> bool {
     view.facts.stop_mode == Some(StopMode::Kill) && view.pg.crashed
@@ -97,6 +106,19 @@ mod tests {
         assert!(!wanted(&view).contains(&kill));
         lead_by(&mut view, "pg1");
         assert_eq!(first(&view), kill);
+    }
+
+    #[test]
+    fn a_full_standby_is_restarted_only_if_it_has_the_lease_and_stays_full() {
+        let restart = Job::Stop { mode: StopMode::Fast { checkpoint: true } }.into();
+        let mut view = replica();
+        view.pg.server = None;
+        view.pg.refusing_since = ago(23);
+        assert!(!wanted(&view).contains(&restart));
+        lead_by(&mut view, "pg1");
+        assert!(wanted(&view).contains(&restart));
+        view.pg.refusing_since = ago(22);
+        assert!(!wanted(&view).contains(&restart));
     }
 
     #[test]

@@ -181,7 +181,9 @@ fn policy(view: &View, now: Moment) -> Decision {
     }
     match (view.pg.process, &view.pg.server) {
         (Process::Down, _) => recover::down(view, cluster, now),
-        (Process::Up, None) => follow::silent(view, cluster, now),
+        (Process::Up, None) => {
+            health::refuses_before_promotion(view, now).unwrap_or_else(|| follow::silent(view, cluster, now))
+        }
         (Process::Up, Some(server)) => match &cluster.leader {
             None => loss::before_race(view, cluster, server, now)
                 .unwrap_or_else(|| race::without_leader(view, cluster, server, now)),

@@ -17,7 +17,7 @@ const RECENT_WORK: Duration = Duration::from_secs(3);
 pub(super) fn remove_lost_standbys(view: &View, cluster: &Cluster, server: &Server) -> Option<Step> {
     let now = view.created_at;
     let is_unobserved = now.since(view.pg.observed) > health::patience(view);
-    let works = view.pg.is_refusing || now.since(view.pg.worked_at) < RECENT_WORK;
+    let works = view.pg.refusing_since.is_some() || now.since(view.pg.worked_at) < RECENT_WORK;
     if !is_unobserved || !works || !view.settings.sync_mode.is_on() {
         return None;
     }

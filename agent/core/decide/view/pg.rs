@@ -19,8 +19,8 @@ pub struct Pg {
     pub observed: Moment,
     /// Since when a query has been waiting for an answer; an error is an answer.
     pub silent_since: Option<Moment>,
-    /// The last query has ended with an error.
-    pub is_refusing: bool,
+    /// Since when all queries have ended with an error.
+    pub refusing_since: Option<Moment>,
     /// Since when a process has been waiting for WAL to be flushed while none has been flushed.
     pub wal_stuck_since: Option<Moment>,
     /// When the server was last seen working while a query had no answer.
