@@ -4,29 +4,57 @@ use std::path::{Path, PathBuf};
 
 use crate::lab::entry_points::takes_writes;
 use crate::lab::library::builtin;
-use crate::lab::{Diagnostic, NewFile, into_new_folder};
+use crate::lab::{Diagnostic, NewFile, into_new_folder, localized};
 use crate::topology::{NodePlan, Plan, Service, uses_agent};
 
 /// The paragraph about labrun-agent, if it runs beside HAProxy or PgBouncer.
-const AGENT: &str = "\
+fn agent_note() -> String {
+    localized!(
+        "\
+Программа `labrun-agent` из этой папки работает рядом с HAProxy или PgBouncer и сразу сообщает им о новом лидере. Без неё
+HAProxy ждал бы нескольких проверок состояния, а PgBouncer всегда подключался бы к одному адресу.
+
+",
+        "\
 `labrun-agent` in this folder is a program that runs beside HAProxy or PgBouncer and informs it about a new leader at once. Without it,
 HAProxy would wait for several health checks, and PgBouncer would always connect to the same address.
 
-";
+"
+    )
+}
 
-const AIRPLAY: &str = "
+fn airplay_note() -> String {
+    localized!(
+        "
+На macOS порты 5000 и 7000 может занимать ресивер AirPlay. Выключите его в системных настройках или измените первое число у этих
+портов в `docker-compose.yml`.
+",
+        "
 On macOS, the AirPlay Receiver can occupy the ports 5000 and 7000. Turn it off in the System Settings, or change the first number of
 these ports in `docker-compose.yml`.
-";
+"
+    )
+}
 
 /// The published ports of a project without Patroni, which may have none.
-const TABLE: &str = "
+fn port_table() -> String {
+    localized!(
+        "
+| что | где |
+| --- | --- |
+PORTS
+
+Порты опубликованы только на этом компьютере (127.0.0.1).
+",
+        "
 | what | where |
 | --- | --- |
 PORTS
 
 The ports are published only on this machine (127.0.0.1).
-";
+"
+    )
+}
 
 /// Writes the project of a plan, with a README, to a folder that is empty or does not exist yet.
 pub fn write_project(dir: &Path, plan: &Plan) -> Result<Vec<PathBuf>, Diagnostic> {
@@ -49,33 +77,45 @@ fn readme(plan: &Plan) -> String {
         .collect();
     let has_patroni =
         plan.nodes.iter().any(|node| node.service.port("rest").is_some() && node.service.kind() == "postgres");
-    let template = if has_patroni { "templates/export/README.md" } else { "templates/export/services.md" };
+    let template = if has_patroni { "README" } else { "services" };
+    let template = localized!("templates/export/{template}.ru.md", "templates/export/{template}.md");
     let names: Vec<_> = plan.nodes.iter().map(|node| format!("`{}`", node.name)).collect();
-    let table = if ports.is_empty() { String::new() } else { TABLE.replace("PORTS", &ports.join("\n")) };
-    let text = builtin(template).unwrap_or_default().replace("SERVICES", &names.join(", ")).replace("TABLE", &table);
-    let agent = if uses_agent(&plan.project) { AGENT } else { "" };
-    let text = text.replace("LAB_NAME", &plan.lab).replace("PORTS", &ports.join("\n")).replace("AGENT", agent);
+    let table = if ports.is_empty() { String::new() } else { port_table().replace("PORTS", &ports.join("\n")) };
+    let text = builtin(&template).unwrap_or_default().replace("SERVICES", &names.join(", ")).replace("TABLE", &table);
+    let agent = if uses_agent(&plan.project) { agent_note() } else { String::new() };
+    let text = text.replace("LAB_NAME", &plan.lab).replace("PORTS", &ports.join("\n")).replace("AGENT", &agent);
     let mut published = plan.nodes.iter().flat_map(|node| &node.publish);
-    if published.any(|port| [5000, 7000].contains(&port.host_port)) { text + AIRPLAY } else { text }
+    if published.any(|port| [5000, 7000].contains(&port.host_port)) { text + &airplay_note() } else { text }
 }
 
 fn what(node: &NodePlan, port: u16) -> String {
     let name = &node.name;
     match &node.service {
-        Service::Haproxy { stats_port, .. } if port == *stats_port => format!("`{name}`: statistics"),
+        Service::Haproxy { stats_port, .. } if port == *stats_port => {
+            localized!("`{name}`: статистика", "`{name}`: statistics")
+        }
         Service::Haproxy { .. } => {
             let selects =
                 node.entry_points.iter().find(|point| point.port == port).map(|point| point.selects.as_deref());
             match selects.unwrap_or(Some("/")) {
-                Some(path) if takes_writes(path) => format!("`{name}`: entry point, always connects to the leader"),
+                Some(path) if takes_writes(path) => localized!(
+                    "`{name}`: точка входа, всегда ведёт к лидеру",
+                    "`{name}`: entry point, always connects to the leader"
+                ),
                 Some(path) => {
-                    format!("`{name}`: entry point, connects to the nodes that pass the health check `{path}`")
+                    localized!(
+                        "`{name}`: точка входа, ведёт к узлам, которые проходят проверку `{path}`",
+                        "`{name}`: entry point, connects to the nodes that pass the health check `{path}`"
+                    )
                 }
-                None => format!("`{name}`: entry point with its own health check"),
+                None => localized!(
+                    "`{name}`: точка входа со своей проверкой состояния",
+                    "`{name}`: entry point with its own health check"
+                ),
             }
         }
         Service::Postgres { sql_port, .. } if port == *sql_port => format!("`{name}`: PostgreSQL"),
-        Service::Postgres { .. } => format!("`{name}`: Patroni's REST API"),
+        Service::Postgres { .. } => localized!("`{name}`: REST API Patroni", "`{name}`: Patroni's REST API"),
         other => match &other.named_ports()[..] {
             [_] => format!("`{name}`: {}", other.title()),
             ports => {
@@ -89,6 +129,16 @@ fn what(node: &NodePlan, port: u16) -> String {
 mod tests {
     use super::*;
     use crate::topology::{PlanPlace, sketch};
+
+    #[test]
+    fn the_readme_is_in_the_selected_language() {
+        use crate::lab::locale::{Lang, within};
+        for lab in ["ha-postgres", "nginx-tls"] {
+            let plan = sketch(&crate::lab::load(lab).unwrap(), 0, PlanPlace::Docker).unwrap();
+            let text = within(Lang::Ru, || readme(&plan));
+            assert!(text.contains("работает без labrun") && !text.contains(" the "), "{text}");
+        }
+    }
 
     #[cfg(unix)]
     #[test]
