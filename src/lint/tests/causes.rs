@@ -61,6 +61,7 @@ fn synchronous_settings_are_demanded_only_for_a_lab_that_needs_them() {
         let findings = lint_for_lab(written("etcd", edits).path(), &lab).unwrap().0.findings;
         findings.iter().filter(|finding| finding.rule.code == Code::NotSynchronous).count()
     };
+    assert_eq!(count(true, &[(PATRONI, "ttl: 20", "synchronous_mode: tru")]), 1);
     let quorum = (PATRONI, "ttl: 20", "synchronous_mode: quorum");
     let no_wait = (PATRONI, "max_connections: 50", "synchronous_commit: 'off'");
     assert_eq!(

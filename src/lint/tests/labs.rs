@@ -62,6 +62,7 @@ fn a_lab_of_services_needs_its_services_and_no_cluster() {
     assert_eq!(with(compose), Vec::<String>::new());
     assert_eq!(with(&compose.replace("  lb:", "  balancer:")), [""; 0]);
     assert_eq!(with("services: {web: {image: x}}"), ["compose.yaml starts fewer containers than the lab has nodes"]);
+    assert_eq!(with(&compose.replace("services", "srvices")).len(), 1);
     assert!(with(&compose.replace("[web]", "[wep]"))[0].contains("wep"));
     let same_port = compose.replace("2'}", "2', ports: ['80:80']}") + "    ports: ['80:8080']\n";
     assert_eq!(with(&same_port), ["port 80 of the host is published by both `web` and `lb`"]);

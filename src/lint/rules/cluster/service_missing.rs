@@ -20,7 +20,7 @@ pub(crate) const RULE: Rule = Rule {
 fn check(context: &Context) -> Vec<Problem> {
     let Some((lab, compose)) = context.lab.zip(context.compose.as_ref()) else { return Vec::new() };
     let count = context.project.services.iter().map(|service| service.replicas).fold(0, usize::saturating_add);
-    if count >= lab.services.len() {
+    if count >= lab.services.len() || !context.is_understood {
         return Vec::new();
     }
     let message = text!(

@@ -39,7 +39,10 @@ fn check(context: &Context) -> Vec<Problem> {
 fn mode_off(context: &Context, member: &Member) -> Option<Problem> {
     // A node without this section never creates the cluster.
     member.tree.get("bootstrap")?;
-    if !member.lacks(&MODE) && member.flag(&MODE) != Some(false) {
+    // Patroni takes a value that it does not know for `false`.
+    let is_off = member.known(&MODE).is_some_and(|mode| !mode.eq_ignore_ascii_case("quorum"))
+        && member.flag(&MODE) != Some(true);
+    if !member.lacks(&MODE) && !is_off {
         return None;
     }
     let message = text!(
