@@ -58,7 +58,7 @@ fn a_stored_run_without_transcripts_has_no_prompt() {
     }
     assert_eq!(made.readme.matches("labrun ran the checks").count(), 1);
     assert!(made.readme.matches("observation").count() == 1 && !made.readme.contains("stop pg-master"));
-    assert!(hand_in(&checked(), Lang::Ru).readme.contains("остановке Patroni завершает"));
+    assert!(hand_in(&checked(), Lang::Ru).readme.contains("остановке Patroni удаляет"));
 }
 
 #[test]
