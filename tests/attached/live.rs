@@ -68,7 +68,7 @@ fn the_commands_with_a_prompt_print_the_same_form(project: &Project) {
     let evidence = std::fs::read_to_string(evidence).unwrap();
     let form = |text: &str| String::from_iter(text.lines().next().unwrap().chars().filter(|c| c.is_alphabetic()));
     let terminals = Vec::from_iter(evidence.split("```console\n$ ").skip(1).map(|it| it.split_once('\n').unwrap()));
-    for program in ["docker stop", "docker start", "patronictl", "psql", "curl"] {
+    for program in ["docker stop", "docker start", "patronictl", "psql", "ON CONFLICT"] {
         assert!(terminals.iter().any(|(command, _)| command.contains(program)), "no {program} in {evidence}");
     }
     // labrun has removed its tables, and the nodes must keep running.
