@@ -347,7 +347,7 @@ scenarios! {
     lost_archive::switchover_with_a_failing_archive (labrun);
     lost_archive::failover_with_a_hung_archive (labrun);
     lost_archive::failover_with_a_fatal_restore_command (labrun);
-    lost_archive::archive_fails_after_a_restore;
+    lost_archive::archive_fails_after_a_restore (labrun);
     lost_archive::switchover_with_an_archive_on_each_node;
     lost_archive::stop_with_a_hung_archive_of_the_standby (labrun);
     slow_waits::subscriber_inside_a_large_transaction (labrun);
