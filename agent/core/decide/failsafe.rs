@@ -221,6 +221,14 @@ pub(super) fn promised_leader(view: &View, now: Moment) -> Option<&Call> {
 /// One that still relies on our promise has both of its keys or neither, because they end with the same session.
 fn has_stepped_down(view: &View, leader: &Call) -> bool {
     let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable) else { return false };
+
+    // A backup of the store has the role from before this leader's promotion. A running agent notices the restore. One that
+    // was started after it has never seen this leader in the leader key.
+    let may_be_from_a_backup = view.facts.loss.old_lease.is_some() || !view.facts.leaders_seen.contains(&leader.name);
+    if may_be_from_a_backup {
+        return false;
+    }
+
     let roles = [MemberRole::Demoted, MemberRole::Replica].map(MemberRole::as_str);
     // At another address, it may be another node with that name.
     let member = cluster.members.get(&leader.name).filter(|member| member.data.api_url == leader.api_url);

@@ -57,6 +57,7 @@ impl View {
                 facts.last_leader_url = url;
             }
             facts.last_leader = Some(leader.name.clone());
+            facts.leaders_seen.insert(leader.name.clone());
             facts.returned_members.clear();
         } else if let Some(before) = before {
             for member in cluster.members.values().filter(|member| member.data.is_running()) {

@@ -209,7 +209,17 @@ fn bound() -> View {
     view.peers = Some(Peers { asked: NOW, answers: [("pg2".to_string(), None)].into_iter().collect() });
     let leader = Call { name: "pg2".into(), api_url: "http://127.0.1.2:8008/patroni".into(), ..Call::default() };
     view.facts.failsafe_promise = Some(FailsafePromise { at: NOW, leader });
+    view.facts.leaders_seen.insert("pg2".into());
     view
+}
+
+#[test]
+fn the_role_of_a_leader_that_this_agent_has_never_seen_in_the_leader_key_does_not_end_the_promise() {
+    let mut view = bound();
+    view.facts.leaders_seen.clear();
+    view.dcs.cluster.as_mut().unwrap().members["pg2"].data.role = "replica".into();
+    assert_eq!(wanted(&view), []);
+    assert!(decide(&view, NOW).status.contains("pg2 leads in failsafe mode"));
 }
 
 #[test]
@@ -240,6 +250,7 @@ fn a_short_session_does_not_shorten_the_margin_before_the_promises_end() {
 fn a_former_leader_that_steps_down_does_not_end_the_promise_to_another_one() {
     let mut view = bound();
     add_member(&mut view, "pg3", "127.0.1.3");
+    view.facts.leaders_seen.insert("pg3".into());
     let later = NOW + Duration::from_secs(5);
     view.learn_promise(FailsafePromise {
         at: later,

@@ -1,6 +1,6 @@
 //! Facts from earlier events that are still relevant and cannot be queried again.
 
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 
 use super::super::failsafe::FailsafePromise;
 use super::super::rewind::Divergence;
@@ -113,6 +113,8 @@ pub struct Facts {
     pub wal_advanced: Option<Moment>,
     /// When the cluster was last seen in pause mode.
     pub paused: Option<Moment>,
+    /// All names that this agent has read in the leader key.
+    pub leaders_seen: IndexSet<String>,
     /// The last known leader.
     pub last_leader: Option<String>,
     /// The REST address of its agent.

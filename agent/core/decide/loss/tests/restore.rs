@@ -23,6 +23,22 @@ fn a_leader_key_from_a_backup_does_not_make_a_standby_the_primary() {
 }
 
 #[test]
+fn a_member_key_from_a_backup_does_not_end_a_promise_of_failsafe_mode() {
+    let mut view = running(replica());
+    view.settings.failsafe_mode = true;
+    restore(&mut view, EARLIER, "pg3", 3, "pg1");
+    read(&mut view, EARLIER, |keys| keys.leader = None);
+    let api_url = "http://127.0.1.2:8008/patroni".into();
+    let leader = failsafe::Call { name: "pg2".into(), api_url, ..failsafe::Call::default() };
+    view.learn_promise(failsafe::FailsafePromise { at: Moment(NOW.0 - 1000), leader });
+
+    answer(&mut view, [None, Some((1, POSITION))]);
+    assert_eq!(view.dcs.cluster.as_ref().unwrap().members["pg2"].data.role, "replica");
+    assert!(failsafe::is_active(&view, NOW));
+    assert!(!wanted(&view).iter().any(|action| matches!(action, Action::Write(Write::Sync { .. }))));
+}
+
+#[test]
 fn a_primary_does_not_rely_on_the_standbys_in_a_restored_sync_key() {
     let mut view = running(primary());
     restore(&mut view, NOW, "pg1", 1, "pg2");

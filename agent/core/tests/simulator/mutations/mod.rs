@@ -239,6 +239,10 @@ pub enum Mutation {
     ConfirmsARestoredSyncKey,
     /// Trusts the keys of a backup after twice the ttl, even if the store has not worked in this time.
     TrustsKeysAfterAnOutage,
+    /// A member key from a backup, which calls the leader a replica, ends the promise of failsafe mode.
+    TrustsARestoredMemberKey,
+    /// The same, but only if the agent was started after the restore.
+    TrustsTheRoleOfAnUnknownLeader,
     /// Never trusts a leader again after a loss.
     DoubtsForEver,
     /// Ignores a manual failover if there has been no leader for `loop_wait`.

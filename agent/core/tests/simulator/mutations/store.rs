@@ -1,7 +1,7 @@
 //! Mutations of the rules for a store that loses keys or rejects writes.
 
 use labrun_agent_core::clock::Moment;
-use labrun_agent_core::cluster::Cluster;
+use labrun_agent_core::cluster::{Cluster, MemberRole};
 use labrun_agent_core::decide::takeover::{Limit, Versions};
 use labrun_agent_core::decide::{Action, DataDir, FailedWrites, View, Write, margin};
 
@@ -53,6 +53,13 @@ impl Mutation {
             {
                 facts.loss.old_lease = None;
             }
+            Mutation::TrustsARestoredMemberKey => {
+                facts.failsafe_promise.take_if(|promise| {
+                    let member = cluster.members.get(&promise.leader.name);
+                    member.is_some_and(|member| member.data.role == MemberRole::Replica.as_str())
+                });
+            }
+            Mutation::TrustsTheRoleOfAnUnknownLeader => facts.leaders_seen.extend(cluster.members.keys().cloned()),
             Mutation::IgnoresAStranger if cluster.leader.is_none() => {
                 seen.pg.server.iter_mut().for_each(|server| server.wal_receiver = None);
             }

@@ -110,6 +110,8 @@ impl Mutation {
             }
             Mutation::UsesAKeyThatItCannotDelete => Focus::Scenario(&restores::UNDELETABLE_LEADER_KEY),
             Mutation::ConfirmsARestoredSyncKey => Focus::Scenario(&restores::UNWRITABLE_SYNC_KEY),
+            Mutation::TrustsARestoredMemberKey => Focus::Scenario(&restores::RESTORED_MEMBER_KEY),
+            Mutation::TrustsTheRoleOfAnUnknownLeader => Focus::Scenario(&restores::RESTORED_MEMBER_KEY_UNSEEN),
             Mutation::TrustsKeysAfterAnOutage => Focus::Scenario(&restores::OUTAGE_AFTER_RESTORE),
             Mutation::IgnoresALateFailover | Mutation::ChecksTheTimelineOfAChosenNode => {
                 Focus::Scenario(&stragglers::LATE_FAILOVER)
@@ -271,6 +273,8 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TrustsItsOldSyncKey, "but it lacks the commit acknowledged", 0),
         (UsesAKeyThatItCannotDelete, "the commit acknowledged", 0),
         (ConfirmsARestoredSyncKey, "but it lacks the commit acknowledged", 1),
+        (TrustsARestoredMemberKey, "accepts writes while", 20),
+        (TrustsTheRoleOfAnUnknownLeader, "accepts writes while", 20),
         (TrustsKeysAfterAnOutage, "the commit acknowledged", 0),
         (DoubtsForEver, "repeats writes without a pause", 0),
         (IgnoresALateFailover, "manual failover does not take over", 0),
