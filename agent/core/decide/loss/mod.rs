@@ -34,6 +34,8 @@ pub struct Loss {
     /// The transaction that created a leader key that no node holds.
     pub stray_key: Option<i64>,
     pub sync: Option<Lost<Sync>>,
+    /// When a lost sync key was last found written again. Until then, a primary may have acknowledged commits.
+    pub sync_rewritten: Option<Moment>,
     pub status: Option<Lost<Status>>,
     pub history: Option<Lost<History>>,
     pub failsafe: Option<Lost<IndexMap<String, String>>>,
@@ -93,7 +95,11 @@ impl View {
         let synchronous = self.settings.sync_mode != SyncMode::Off && self.settings.standby_cluster.is_none();
         if let Some(before) = before {
             let was_intact = loss.is_intact();
+            let had_lost_sync = loss.sync.is_some();
             loss.track_keys(before, cluster, emptied || restored);
+            if had_lost_sync && loss.sync.is_none() {
+                loss.sync_rewritten = Some(now);
+            }
             if was_intact && (emptied || restored || strays || loss.sync.is_some()) {
                 loss.members = before.members.values().map(|m| (m.name.clone(), m.data.api_url.clone())).collect();
             }

@@ -173,10 +173,14 @@ pub fn may_report_position(view: &View, now: Moment) -> bool {
 
 /// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has
 /// returned since the question may have more WAL than its silence suggests.
+///
+/// While the sync key was lost, the members may have answered beside a running primary. The new key no longer names that
+/// primary, so its own answer would not count, but their outdated positions would count as votes.
 fn are_valid(view: &View, answers: &Peers, peers: &[(String, String)], now: Moment) -> bool {
     let has_returned = |name: &String| view.facts.returned_members.get(name).is_some_and(|at| *at > answers.asked);
     now.since(answers.asked) < ANSWERS_VALID
         && view.facts.leaderless_since.is_none_or(|since| answers.asked >= since)
+        && view.facts.loss.sync_rewritten.is_none_or(|since| answers.asked >= since)
         && peers.iter().all(|(name, _)| answers.answers.contains_key(name) && !has_returned(name))
 }
 

@@ -236,6 +236,23 @@ fn without_the_sync_key_only_a_node_with_the_commits_of_the_synchronous_standby_
 }
 
 #[test]
+fn a_position_from_before_the_new_sync_key_is_no_vote() {
+    let mut view = without_sync_key("pg3");
+    view.settings.sync_mode = SyncMode::Quorum { strict: false };
+    answer(&mut view, [Some((1, POSITION)), Some((1, POSITION))]);
+    view.peers.as_mut().unwrap().answers["pg2"].as_mut().unwrap().is_primary = true;
+
+    // pg3 has received another commit since, has seen pg2 stop, and has named itself.
+    let later = Moment(NOW.0 + 1000);
+    read(&mut view, later, |keys| keys.sync = Some(Versioned { value: Sync::new("pg3", []), version: 11 }));
+    assert!(matches!(decide(&view, later).actions[0], Action::AskPeers(_)));
+
+    answer(&mut view, [None, Some((1, POSITION))]);
+    view.peers.as_mut().unwrap().asked = later;
+    assert!(matches!(decide(&view, later).actions[0], Action::Write(Write::AcquireLeader { .. })));
+}
+
+#[test]
 fn an_operator_can_let_a_node_lead_that_the_lost_sync_key_excludes() {
     let changes: [fn(&mut Cluster); 2] = [
         |keys| keys.sync = None,
