@@ -247,6 +247,7 @@ scenarios! {
     store_loss::store_restored_after_a_switchover (labrun);
     store_loss::store_created_again_unseen (labrun, network, root);
     store_loss::store_created_again_unseen_by_both (labrun, network, root);
+    store_loss::store_restored_behind_a_failsafe_leader (labrun, network, root);
     store_refusals::store_rejects_writes (labrun);
     watchdog::watchdog;
     watchdog::watchdog_required;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 
 use crate::harness::network::{self, Network};
@@ -143,7 +144,7 @@ pub async fn sync_key_lost_with_the_leader(stage: &Stage) {
     let cluster = plan.node(2, json!({"tags": {"nosync": true}})).started().await;
     cluster.synchronous(0, &[1]).await;
     let receiver = cluster[2].receiver().unwrap();
-    nix::sys::signal::kill(receiver, nix::sys::signal::Signal::SIGSTOP).unwrap();
+    nix::sys::signal::kill(receiver, Signal::SIGSTOP).unwrap();
     cluster[0].execute("create table kept as select 7 as id").await;
     cluster[0].kill();
     cluster[1].kill();
@@ -273,4 +274,37 @@ pub async fn store_restored_while_the_agents_are_stopped(stage: &Stage) {
     cluster.nodes.iter().for_each(|node| node.start());
     let leader = cluster.ready().await;
     assert_eq!(cluster[leader].value("select count(*) from later").await.as_deref(), Ok("1"));
+}
+
+/// The leader goes on in failsafe mode, and the restored store calls it a replica. Its standby keeps its promise all the same.
+pub async fn store_restored_behind_a_failsafe_leader(stage: &Stage) {
+    let network = Network::new().unwrap();
+    let dcs = json!({"failsafe_mode": true, "ttl": 60});
+    let cluster = stage.cluster(2).dcs(dcs).with_network(Some(&network)).started().await;
+    let backup = back_up(stage);
+
+    // With a shorter ttl, the member keys in the backup outlast the wait for the forgotten lease.
+    let session = async |name: &str| Ok::<_, String>(cluster.dcs.get(&format!("members/{name}")).await?.session);
+    let former_sessions = [session("pg1").await.unwrap(), session("pg2").await.unwrap()];
+    cluster.edit_config(json!({"ttl": 20})).await;
+    for (node, former) in cluster.nodes.iter().zip(former_sessions) {
+        let has_new_session = async || ensure(session(&node.name).await? != former, || "it has the old one".into());
+        until(&format!("{} has a session with the new ttl", node.name), has_new_session).await;
+    }
+    super::waits::switch_over(&cluster, 0, 1).await;
+    cluster.ready().await;
+
+    network.cut(&network::between(&[cluster[1].party()], &[stage.store.party()]));
+    cluster[0].logs("following pg2 in failsafe mode", 1).await;
+    stage.store.stop();
+    replace_store(stage, Some(&backup)).await;
+    cluster[0].logs("waiting until the former leader's lease has ended", 1).await;
+    holds(Duration::from_secs(20), "pg2 leads in failsafe mode", async || cluster[1].is_primary().await).await;
+    let restored_key = until("the restored store answers", async || cluster.member(1).await).await;
+    assert_eq!(restored_key["role"], "replica");
+
+    // Its guard stops PostgreSQL only just before the last promise ends.
+    cluster[1].signal(Signal::SIGSTOP);
+    until("pg1 takes over", async || cluster[0].is_primary().await).await;
+    assert!(cluster[1].is_primary().await.is_err(), "both nodes are primaries");
 }
