@@ -348,6 +348,7 @@ scenarios! {
     lost_archive::switchover_with_a_failing_archive (labrun);
     lost_archive::failover_with_a_hung_archive (labrun);
     lost_archive::failover_with_a_fatal_restore_command (labrun);
+    lost_archive::standby_catches_up_unobserved (labrun);
     lost_archive::archive_fails_after_a_restore (labrun);
     lost_archive::switchover_with_an_archive_on_each_node;
     lost_archive::stop_with_a_hung_archive_of_the_standby (labrun);
@@ -368,6 +369,7 @@ scenarios! {
     shutdown::silent_client_during_a_shutdown (labrun);
     shutdown::recovery_of_a_backend_takes_too_long (labrun);
     connections::all_connections_are_taken (labrun);
+    connections::full_standby_has_the_lease (labrun);
     connections::only_the_agent_is_delayed (labrun);
     connections::defaults_of_sessions (labrun);
     children::surroundings_of_postgres (labrun);

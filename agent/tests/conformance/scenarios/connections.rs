@@ -70,6 +70,29 @@ pub async fn all_connections_are_taken(stage: &Stage) {
     cluster.synchronous(1, &[0]).await;
 }
 
+/// The winner's agent is restarted before the promotion, and readers take its connection in the meantime.
+pub async fn full_standby_has_the_lease(stage: &Stage) {
+    let hold = stage.path().join("hold");
+    let script = format!("sh -c 'while test -e {}; do sleep 0.1; done'", hold.display());
+    let dcs = json!({"postgresql": {"parameters": {"max_connections": 25}}});
+    let cluster = stage.cluster(2).dcs(dcs).node(1, json!({"postgresql": {"pre_promote": script}})).started().await;
+    let backend = agents_backend(&cluster[1]).await;
+
+    std::fs::write(&hold, "").unwrap();
+    cluster.lose_leader(0).await;
+    cluster[1].logs("holding the lease: promoting PostgreSQL", 1).await;
+    cluster[1].kill_agent();
+    until("the agent's connection is free", async || ensure(kill(backend, None).is_err(), || "it is in use".into()))
+        .await;
+    let mut readers = Vec::new();
+    fill(&cluster[1], &mut readers).await;
+
+    std::fs::remove_file(hold).unwrap();
+    cluster[1].start();
+    cluster[1].answers("/primary", 200).await;
+    assert!(cluster[1].log().contains("this standby refuses the agent's connection: restarting it"));
+}
+
 /// The backend of the agent's connection.
 async fn agents_backend(node: &Node) -> Pid {
     let statement = "select pid from pg_stat_activity where application_name = 'labrun-agent'";

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
 use serde_json::json;
 
 use super::data_steps::restore;
@@ -11,7 +12,7 @@ use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
 use super::waits::{is_archived, started, switch_over};
 use crate::harness::archive::end_wal_file;
 use crate::harness::wait::{ensure, holds};
-use crate::harness::{Cluster, Stage, obstacles};
+use crate::harness::{Cluster, Stage, obstacles, until};
 
 /// Like rsync, the command has its own exit code for a missing file.
 fn breakable_archive() -> serde_json::Value {
@@ -62,6 +63,37 @@ pub async fn failover_with_a_hung_archive(stage: &Stage) {
 /// ssh ends like this without its host.
 pub async fn failover_with_a_fatal_restore_command(stage: &Stage) {
     fails_over(stage, "echo no route to host >&2; exit 255", "255 / no route to host)").await;
+}
+
+/// A new agent sees its standby stream only while that is behind. It has all commits when the leader and the archive are lost.
+pub async fn standby_catches_up_unobserved(stage: &Stage) {
+    let cluster = with_an_archive(stage).await;
+    let (leader, standby) = (&cluster[0], &cluster[1]);
+    let receiver = standby.receiver().unwrap();
+    standby.kill_agent();
+    kill(receiver, Signal::SIGSTOP).unwrap();
+
+    leader.execute("set synchronous_commit = local; create table kept as select 7 as id").await;
+    let position: u64 = leader.value("select pg_current_wal_lsn() - '0/0'").await.unwrap().parse().unwrap();
+    until("the leader has published its position", async || {
+        let status = cluster.dcs.json("status").await?;
+        ensure(status["optime"].as_u64() >= Some(position), || status.to_string())
+    })
+    .await;
+
+    let following = "a secondary, and following a leader";
+    let earlier_lines = standby.log().matches(following).count();
+    standby.start();
+    standby.logs(following, earlier_lines + 1).await;
+    standby.signal(Signal::SIGSTOP);
+    kill(receiver, Signal::SIGCONT).unwrap();
+    cluster.caught_up(1, 0).await;
+
+    std::fs::write(standby.dir.join("defect"), "sleep 3600").unwrap();
+    cluster.lose_leader(0).await;
+    standby.signal(Signal::SIGCONT);
+    cluster.leads(1).await;
+    assert_eq!(standby.value("select id from kept").await.unwrap(), "7");
 }
 
 /// The archive has the only copy of the rows.
