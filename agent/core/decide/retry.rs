@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::{Action, Decision, View, Write};
+use super::{Action, Decision, View, Write, final_status};
 use crate::clock::Moment;
 
 /// After this many failures in a row, the pauses begin. A leader race can cause fewer.
@@ -35,6 +35,9 @@ impl View {
         // overtake the correction of a key from a backup.
         if matches!(write, Write::Sync { .. }) && facts.loss.has_outdated_sync_key() {
             facts.failed_writes.note(&Write::AcquireLeader { sync: None, status: None, config: None }, now, loop_wait);
+        }
+        if let Write::Status { status, .. } = write {
+            facts.unpublished_position = Some(status.optime);
         }
         let is_persistent = facts.failed_writes.note(write, now, loop_wait);
         if is_persistent {
@@ -117,11 +120,20 @@ fn only_publishes(action: &Action) -> bool {
     )
 }
 
+/// A leader cannot publish its last position after it has released the lease, so that write gets one attempt during a pause.
+/// The store may work again. Without the position, `maximum_lag_on_failover` would not exclude a standby that is far behind.
+fn is_untried_final_status(view: &View, write: &Write) -> bool {
+    let (Write::Status { status, .. }, Some(cluster)) = (write, &view.dcs.cluster) else { return false };
+    let has_failed = view.facts.unpublished_position == Some(status.optime);
+    !has_failed && final_status(view, cluster).as_ref() == Some(write)
+}
+
 /// Removes the writes that must wait, and the actions that depend on them.
 pub(super) fn hold_back(view: &View, now: Moment, decision: &mut Decision) {
     let mut is_interrupted = false;
     decision.actions.retain(|action| {
         let pause = match action {
+            Action::Write(write) if is_untried_final_status(view, write) => None,
             Action::Write(write) => view.facts.failed_writes.pause(write.purpose(), now),
             _ => None,
         };
@@ -143,7 +155,7 @@ mod tests {
     use super::super::testing::*;
     use super::super::*;
     use super::*;
-    use crate::cluster::{Failover, Status, Versioned};
+    use crate::cluster::{Failover, Lsn, Status, Versioned};
 
     fn refuse(view: &mut View, write: &Write) {
         for _ in 0..PERSISTENT {
@@ -200,11 +212,25 @@ mod tests {
         let mut view = primary();
         (view.stopping, view.pg.process, view.pg.server) = (true, Process::Down, None);
         view.pg.control = Some(Control { state: ControlState::ShutDown, ..Control::default() });
-        assert!(matches!(first(&view), Action::Write(Write::Status { .. })));
-        refuse(&mut view, &status());
+        let Action::Write(last_status @ Write::Status { .. }) = first(&view) else { panic!("no status") };
+        while !view.learn_write_failed(&last_status, NOW) {}
         assert_eq!(first(&view), Write::ReleaseLeader.into());
         refuse(&mut view, &Write::ReleaseLeader);
         assert!(matches!(first(&view), Action::Exit { code: crate::exit::OK, .. }));
+    }
+
+    #[test]
+    fn the_final_status_is_tried_once_although_earlier_ones_were_rejected() {
+        let mut view = primary();
+        while !view.learn_write_failed(&status(), NOW) {}
+        (view.stopping, view.pg.process, view.pg.server) = (true, Process::Down, None);
+        let checkpoint = Lsn(2 * POSITION);
+        view.pg.control = Some(Control { state: ControlState::ShutDown, checkpoint, ..Control::default() });
+
+        let Action::Write(write) = first(&view) else { panic!("no write") };
+        assert!(matches!(&write, Write::Status { status, .. } if status.optime == checkpoint));
+        view.learn_write_failed(&write, NOW);
+        assert_eq!(first(&view), Write::ReleaseLeader.into());
     }
 
     #[test]

@@ -249,6 +249,7 @@ scenarios! {
     store_loss::store_created_again_unseen_by_both (labrun, network, root);
     store_loss::store_restored_behind_a_failsafe_leader (labrun, network, root);
     store_refusals::store_rejects_writes (labrun);
+    store_refusals::leader_stops_after_rejected_writes (labrun);
     watchdog::watchdog;
     watchdog::watchdog_required;
     watchdog::watchdog_before_an_early_takeover (labrun);

@@ -19,6 +19,8 @@ pub struct Facts {
     pub config: KnownConfig,
     pub loss: Loss,
     pub failed_writes: FailedWrites,
+    /// The WAL position in the last write of the status key that has failed.
+    pub unpublished_position: Option<Lsn>,
     /// The initialize key that this process created.
     pub initialize_created: Option<i64>,
     /// Since when the initialize key has been empty without a member that could be bootstrapping.

@@ -58,3 +58,24 @@ pub async fn store_rejects_writes(stage: &Stage) {
     reject_writes(stage, &cluster, false).await;
     cluster.leads(1).await;
 }
+
+/// The store works again, but the leader is stopped before it would repeat its status. The standby lacks too much WAL to lead.
+pub async fn leader_stops_after_rejected_writes(stage: &Stage) {
+    let plan = stage.cluster(2).dcs(json!({"ttl": 30, "loop_wait": 10}));
+    let cluster = plan.node(0, json!({"log": {"level": "DEBUG"}})).started().await;
+    let (leader, standby) = (&cluster[0], &cluster[1]);
+    standby.stop().await;
+
+    reject_writes(stage, &cluster, true).await;
+    leader.execute("create table large as select generate_series(1, 100000)").await;
+    // The pause has then grown to 8 s or more.
+    leader.logs("write the status key", 7).await;
+    reject_writes(stage, &cluster, false).await;
+    leader.stop().await;
+
+    standby.start();
+    standby.logs("My wal position exceeds maximum replication lag", 1).await;
+    leader.start();
+    cluster.leads(0).await;
+    cluster.shows(1, "select count(*) from large", "100000").await;
+}
