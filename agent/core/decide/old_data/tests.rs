@@ -179,3 +179,17 @@ fn forked_data_yields_to_a_member_with_more_commits() {
     };
     assert!(yields_to(POSITION) && !yields_to(POSITION - 8));
 }
+
+#[test]
+fn old_data_that_wins_by_votes_asks_for_the_lease_before_it_enters_the_sync_key() {
+    let mut view = replica();
+    view.settings.sync_mode = SyncMode::Quorum { strict: false };
+    view.dcs.cluster.as_mut().unwrap().leader = None;
+    set_sync(&mut view, Sync::new("pg2", []));
+    view.facts.was_found_as_primary = true;
+    view.peers = answers(POSITION);
+    assert!(matches!(first(&view), Action::Write(Write::Sync { .. })));
+
+    view.facts.data = DataVerdict::Old(old(false));
+    assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
+}

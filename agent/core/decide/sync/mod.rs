@@ -93,7 +93,13 @@ pub(super) fn remove_unawaited_standbys(view: &View, cluster: &Cluster) -> Optio
 /// lease would make the other nodes trust it.
 pub(super) fn remove_others_before_lease(view: &View, cluster: &Cluster, server: &Server) -> Option<Decision> {
     let is_in_force = view.settings.sync_mode != SyncMode::Off && view.settings.standby_cluster.is_none();
-    let write = remove_standbys(view, cluster).filter(|_| is_in_force && view.facts.was_found_as_primary)?;
+    // Old data can win by votes while the key does not name it. Once it is alone in the key, nobody could be elected.
+    let is_old = view.facts.data.old().is_some();
+    if !is_in_force || !view.facts.was_found_as_primary || is_old {
+        return None;
+    }
+
+    let write = remove_standbys(view, cluster)?;
     let mut decision = Decision::wait("no leader, and this former primary may lead: writing the sync key first");
     decision.actions.extend(publish::status_before_promotion(cluster, server.position()).map(Action::Write));
     Some(decision.then(write))
