@@ -3,7 +3,7 @@
 use super::super::testing::*;
 use super::super::{Control, ControlState, Job, Peers, Responder, StartAs, Write, decide, may_report_position};
 use super::*;
-use crate::cluster::{Lsn, Sync};
+use crate::cluster::{Lsn, Sync, Versioned};
 use crate::config::SyncMode;
 
 fn at(position: u64) -> WalEnd {
@@ -191,5 +191,21 @@ fn old_data_that_wins_by_votes_asks_for_the_lease_before_it_enters_the_sync_key(
     assert!(matches!(first(&view), Action::Write(Write::Sync { .. })));
 
     view.facts.data = DataVerdict::Old(old(false));
+    assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
+}
+
+#[test]
+fn forked_data_does_not_yield_to_a_member_that_the_failsafe_key_excludes() {
+    let mut view = replica();
+    view.settings.sync_mode = SyncMode::Off;
+    view.settings.failsafe_mode = true;
+    view.facts.data = DataVerdict::Old(old(true));
+    view.peers = answers(POSITION + 8);
+    view.peers.as_mut().unwrap().answers["pg2"].as_mut().unwrap().may_lead = true;
+    view.dcs.cluster.as_mut().unwrap().leader = None;
+    assert!(decide(&view, NOW).status.contains("so pg2 should lead"));
+
+    let members = [("pg1".into(), view.me.api_url.clone())].into();
+    view.dcs.cluster.as_mut().unwrap().failsafe = Some(Versioned { value: members, version: 0 });
     assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
 }

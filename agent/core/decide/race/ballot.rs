@@ -62,8 +62,17 @@ pub(super) fn count(
     if named && failover::is_forced(cluster, &view.me.name) {
         return Verdict::Lead("this node is the requested candidate".into());
     }
+    // A member that may not become the leader, because of its timeline or the failsafe key, is not waited for.
+    let newest = cluster.history.as_ref().and_then(|history| history.value.last_timeline());
+    let former = |peer: &Peer| peer.timeline.zip(newest).is_some_and(|(theirs, newest)| theirs <= newest);
+    let is_able = |(name, peer): &(&str, &Peer)| {
+        let chosen = candidate == Some(*name) && failover::is_forced(cluster, name);
+        (!view.settings.check_timeline || !former(peer) || chosen) && failsafe::key_allows(view, cluster, name)
+    };
+    let able: Vec<_> = answers.iter().copied().filter(is_able).collect();
+
     let doubt = old_data::against_election(view, cluster)
-        .or_else(|| old_data::member_with_more(view, answers))
+        .or_else(|| old_data::member_with_more(view, &able))
         .or_else(|| old_data::awaited_member(view, cluster, &all, now));
     if let Some(reason) = doubt {
         return Verdict::Defer(reason);
@@ -76,14 +85,7 @@ pub(super) fn count(
     }
     let sync = sync_in_force(view, cluster);
     if !named {
-        // A member that may not become the leader, because of its timeline or the failsafe key, is not waited for.
-        let newest = cluster.history.as_ref().and_then(|history| history.value.last_timeline());
-        let former = |peer: &Peer| peer.timeline.zip(newest).is_some_and(|(theirs, newest)| theirs <= newest);
-        let mut able = answers.iter().filter(|(name, peer)| {
-            let chosen = candidate == Some(*name) && failover::is_forced(cluster, name);
-            (!view.settings.check_timeline || !former(peer) || chosen) && failsafe::key_allows(view, cluster, name)
-        });
-        let better = able.find_map(|(name, peer)| better(view, sync.as_ref(), server, candidate, name, peer));
+        let better = able.iter().find_map(|(name, peer)| better(view, sync.as_ref(), server, candidate, name, peer));
         if let Some(reason) = better {
             return Verdict::Defer(reason);
         }
