@@ -8,7 +8,7 @@ impl<R: Rules> Controller<R> {
     pub(super) fn check_identity(&mut self, is_restored: bool) {
         // A new agent takes keys for its own only after the verdict about its data.
         self.judge_data();
-        if self.is_reading_files() && !self.view.facts.identity.has_used_name {
+        if self.is_examining_data() && !self.view.facts.identity.has_used_name {
             return;
         }
 

@@ -119,6 +119,8 @@ struct Busy {
     observing: bool,
     inspecting: bool,
     reading_wal: bool,
+    /// When the last reading of the WAL began.
+    wal_asked: Option<Moment>,
     asking_peers: bool,
     answers_are_new: bool,
     asking_leader: bool,
@@ -221,8 +223,8 @@ impl<R: Rules> Controller<R> {
         &mut self.rules
     }
 
-    fn is_reading_files(&self) -> bool {
-        self.need.inspection || self.busy.inspecting || self.busy.reading_wal
+    fn is_examining_data(&self) -> bool {
+        self.need.inspection || self.busy.inspecting || self.busy.reading_wal || self.awaits_standby_position()
     }
 
     /// All observations that the next decision needs have arrived, or take too long.
@@ -230,7 +232,7 @@ impl<R: Rules> Controller<R> {
         let waiting_for_dcs = self.busy.snapshot && self.need.snapshot;
         let observing = self.need.observation || (self.busy.observing && self.is_up());
         let waiting_for_postgres = observing && !self.is_late();
-        let waiting_for_files = self.is_reading_files();
+        let waiting_for_files = self.is_examining_data();
         let waiting_for_others = self.busy.writing || self.busy.checking_for_duplicate;
         !waiting_for_dcs && !waiting_for_others && !waiting_for_postgres && !waiting_for_files
     }
