@@ -98,9 +98,10 @@ impl View {
             // Another promotion may be attempted, and the retention of slots of absent members starts again.
             Write::AcquireLeader { .. } | Write::TakeOver { .. } => {
                 facts.took_over = matches!(write, Write::TakeOver { .. });
-                // The former leader has stopped, and no longer relies on it.
-                let former = facts.last_leader.as_ref().filter(|_| facts.took_over);
-                facts.failsafe_promise.take_if(|promise| Some(&promise.leader.name) == former);
+                // The former leader has stopped, and no longer relies on it. The keys may already name this node instead.
+                if let (true, Some(former)) = (facts.took_over, &facts.takeover_promise) {
+                    facts.failsafe_promise.take_if(|promise| promise.leader.name == former.request.leader);
+                }
                 facts.failure.take_if(|failure| failure.kind == JobKind::Promote);
                 let status = self.dcs.cluster.as_ref().and_then(|cluster| cluster.status.as_ref());
                 for slot in status.iter().flat_map(|status| status.value.retain_slots.iter().flatten()) {

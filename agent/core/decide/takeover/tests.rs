@@ -367,7 +367,8 @@ fn a_promise_of_failsafe_mode_delays_only_a_takeover_from_another_leader() {
     };
     let mut free = with_promise("pg2", 2000);
     let Action::Write(write @ Write::TakeOver { .. }) = first(&free) else { panic!("{:?}", decide(&free, NOW)) };
-    free.facts.last_leader = Some("pg2".into());
+    // The new keys arrive before the answer to the write.
+    free.facts.last_leader = Some("pg1".into());
     free.learn_written(&write, None, NOW);
     assert_eq!(free.facts.failsafe_promise, None);
 
