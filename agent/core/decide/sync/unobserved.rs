@@ -17,7 +17,9 @@ const RECENT_WORK: Duration = Duration::from_secs(3);
 pub(super) fn remove_lost_standbys(view: &View, cluster: &Cluster, server: &Server) -> Option<Step> {
     let now = view.created_at;
     let is_unobserved = now.since(view.pg.observed) > health::patience(view);
-    let works = view.pg.refusing_since.is_some() || now.since(view.pg.worked_at) < RECENT_WORK;
+    // A refusal shows that it works only until a query stays without an answer.
+    let refuses = view.pg.refusing_since.is_some() && view.pg.silent_since.is_none();
+    let works = refuses || now.since(view.pg.worked_at) < RECENT_WORK;
     if !is_unobserved || !works || !view.settings.sync_mode.is_on() {
         return None;
     }
@@ -46,4 +48,24 @@ pub(super) fn remove_lost_standbys(view: &View, cluster: &Cluster, server: &Serv
         kept => setting::all_of(kept),
     };
     Some(Step::act(Chore::SyncNamesWithoutSql(names)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::super::testing::{NOW, primary};
+    use super::*;
+    use crate::clock::Moment;
+
+    #[test]
+    fn a_primary_that_refused_connections_and_now_hangs_keeps_its_standbys() {
+        let mut view = primary();
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data.replication_state = None;
+        view.pg.observed = Moment(NOW.0 - 25_000);
+        view.pg.refusing_since = Some(view.pg.observed);
+        let (cluster, server) = (view.dcs.cluster.clone().unwrap(), view.pg.server.clone().unwrap());
+        assert!(remove_lost_standbys(&view, &cluster, &server).is_some());
+
+        view.pg.silent_since = Some(Moment(NOW.0 - 5000));
+        assert!(remove_lost_standbys(&view, &cluster, &server).is_none());
+    }
 }
