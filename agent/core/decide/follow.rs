@@ -432,6 +432,11 @@ mod tests {
         assert_eq!(wanted(&view), []);
         view.settings.replace_if_diverged = true;
         assert_eq!(first(&view), stop);
+        // The same comparison stops it again only after a pg_rewind that has had no effect.
+        view.facts.stopped_for = rewind::divergence(&view);
+        assert_eq!(wanted(&view), []);
+        view.learn_job_succeeded(&Job::Rewind { name: "pg2".into(), from: leader }, NOW);
+        assert_eq!(first(&view), stop);
         server(&mut view).received = Lsn(POSITION - 1);
         server(&mut view).replayed = Lsn(POSITION - 1);
         assert_eq!(wanted(&view), []);

@@ -252,7 +252,11 @@ impl View {
                 }
             }
             Job::CrashRecover => facts.crash_recovered = true,
-            Job::Rewind { .. } => facts.rewound_to = facts.leader_timeline.as_ref().map(|leader| leader.timeline),
+            Job::Rewind { .. } => {
+                facts.rewound_to = facts.leader_timeline.as_ref().map(|leader| leader.timeline);
+                // Before the leader's first checkpoint, pg_rewind succeeds without a change. It then has to run again.
+                facts.stopped_for = None;
+            }
             Job::SetAside => {
                 (facts.rewind_failed, facts.crash_recovered) = (false, false);
                 // The comparison was with data that no longer exists.

@@ -44,7 +44,9 @@ pub fn member(view: &View) -> MemberData {
     let busy = view.job.as_ref().is_some_and(|job| job.kind != JobKind::Promote);
     let leads = view.dcs.cluster.as_ref().and_then(|c| c.leader.as_ref()).is_some_and(|leader| view.is_mine(leader));
     let standby = view.settings.standby_cluster.is_some();
-    let unready = server.is_some_and(|server| leads && !standby && (server.in_recovery || !server.checkpointed));
+    // A new agent publishes its primary before it has read that the lease is its own.
+    let unready =
+        !standby && server.is_some_and(|server| if server.in_recovery { leads } else { !server.checkpointed });
     // Other roles tell the members that this node has a cluster's data, so that they create no new one.
     let has_no_data = view.pg.process == Process::Down && view.pg.data.is_new();
     // Its archiver may go on for long, and members that have promised to follow it in failsafe mode wait for this.
@@ -314,6 +316,8 @@ mod tests {
         let mut view = primary();
         view.pg.server.as_mut().unwrap().checkpointed = false;
         assert_eq!(member(&view).checkpoint_after_promote, Some(false));
+        view.dcs.session = Some(77);
+        assert_eq!(member(&view).checkpoint_after_promote, Some(false), "also with a former session's lease");
         let mut view = replica();
         lead_by(&mut view, "pg1");
         assert_eq!(member(&view).checkpoint_after_promote, Some(false));
