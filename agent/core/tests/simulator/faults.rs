@@ -272,7 +272,11 @@ impl World {
         let takes_over = keys.leader_name() == Some(&self.names[node]) && sync.is_some() && !leads;
         // A suspended agent would continue with what it knew before.
         let suspended = self.nodes[node].agent_frozen || self.nodes[node].server_frozen;
-        let acts = takes_over || suspended || self.nodes[node].job.is_some() || self.has_sent(node);
+        // An early takeover replaces the sync key at once, and may be sent before the agent learns of the loss.
+        let has_promised = self.nodes[node].agent.as_ref().is_some_and(|it| it.view().facts.takeover_promise.is_some());
+        let may_take_over_early = has_promised && !self.nodes.iter().any(|it| it.is_writable());
+        let acts =
+            takes_over || may_take_over_early || suspended || self.nodes[node].job.is_some() || self.has_sent(node);
         if !all || !spare || data.content != Content::Complete || acts {
             return;
         }
