@@ -432,9 +432,17 @@ mod tests {
         assert_eq!(wanted(&view), []);
         view.settings.replace_if_diverged = true;
         assert_eq!(first(&view), stop);
-        // The same comparison stops it again only after a pg_rewind that has had no effect.
-        view.facts.stopped_for = rewind::divergence(&view);
-        assert_eq!(wanted(&view), []);
+        // The same comparison stops it again only after a stop that was not clean, or a pg_rewind that has had no effect.
+        for (state, is_stopped_again) in
+            [(ControlState::InArchiveRecovery, true), (ControlState::ShutDownInRecovery, false)]
+        {
+            view.facts.stopped_for = rewind::divergence(&view);
+            view.pg.control = Some(Control { state, ..Control::default() });
+            let start = Job::Start(StartAs::Standby(Some(leader.clone())));
+            view.learn_job_begins(&start, NOW);
+            view.learn_job_succeeded(&start, NOW);
+            assert_eq!(wanted(&view).contains(&stop), is_stopped_again);
+        }
         view.learn_job_succeeded(&Job::Rewind { name: "pg2".into(), from: leader }, NOW);
         assert_eq!(first(&view), stop);
         server(&mut view).received = Lsn(POSITION - 1);

@@ -3,8 +3,8 @@
 use super::sync::SyncOverride;
 use super::takeover::Versions;
 use super::{
-    Chore, FailedPromotions, Job, JobFailure, JobKind, JobView, Preparation, Process, Role, Server, StartAs, StopMode,
-    SyncSetting, View, Write, slot_name,
+    Chore, ControlState, FailedPromotions, Job, JobFailure, JobKind, JobView, Preparation, Process, Role, Server,
+    StartAs, StopMode, SyncSetting, View, Write, slot_name,
 };
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, MemberRole};
@@ -185,6 +185,11 @@ impl View {
         self.facts.data.learn_job_begins(job.kind());
         if job.kind() == JobKind::Stop {
             self.facts.stopped_for = super::rewind::divergence(self).or(self.facts.stopped_for);
+        }
+        // After a stop that was not clean, the control file can be far behind the replay. It has not refuted the divergence.
+        let is_unclean = self.pg.control.as_ref().is_some_and(|it| it.state == ControlState::InArchiveRecovery);
+        if job.kind() == JobKind::StartStandby && is_unclean {
+            self.facts.stopped_for = None;
         }
         // A start that was aborted because it took too long counts as failed.
         let started = |kind| kind == JobKind::StartPrimary || (kind == JobKind::Restart && self.pg.is_primary());
