@@ -96,6 +96,8 @@ pub async fn leader_key_taken_by_a_twin(stage: &Stage) {
 pub async fn renamed_node_after_a_double_failure(stage: &Stage) {
     let cluster = with_a_renamed_node(stage).await;
     let (twin, writer) = (&cluster[2], cluster.writer(0).await);
+    // The leader must not remove its standby from the sync key between the two kills.
+    cluster[0].signal(Signal::SIGSTOP);
     cluster[1].kill();
     cluster.lose_leader(0).await;
     cluster.dcs.delete("members/pg2").await;
