@@ -99,7 +99,9 @@ impl View {
             Write::AcquireLeader { .. } | Write::TakeOver { .. } => {
                 facts.took_over = matches!(write, Write::TakeOver { .. });
                 // The former leader has stopped, and no longer relies on it. The keys may already name this node instead.
-                if let (true, Some(former)) = (facts.took_over, &facts.takeover_promise) {
+                if facts.took_over
+                    && let Some(former) = &facts.takeover_promise
+                {
                     facts.failsafe_promise.take_if(|promise| promise.leader.name == former.request.leader);
                 }
                 facts.failure.take_if(|failure| failure.kind == JobKind::Promote);

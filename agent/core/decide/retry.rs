@@ -123,7 +123,8 @@ fn only_publishes(action: &Action) -> bool {
 /// A leader cannot publish its last position after it has released the lease, so that write gets one attempt during a pause.
 /// The store may work again. Without the position, `maximum_lag_on_failover` would not exclude a standby that is far behind.
 fn is_untried_final_status(view: &View, write: &Write) -> bool {
-    let (Write::Status { status, .. }, Some(cluster)) = (write, &view.dcs.cluster) else { return false };
+    let Write::Status { status, .. } = write else { return false };
+    let Some(cluster) = &view.dcs.cluster else { return false };
     let has_failed = view.facts.unpublished_position == Some(status.optime);
     !has_failed && final_status(view, cluster).as_ref() == Some(write)
 }
