@@ -248,6 +248,7 @@ scenarios! {
     store_loss::store_created_again_unseen (labrun, network, root);
     store_loss::store_created_again_unseen_by_both (labrun, network, root);
     store_loss::store_restored_behind_a_failsafe_leader (labrun, network, root);
+    store_loss::vote_from_before_the_new_sync_key (labrun, network, root);
     store_refusals::store_rejects_writes (labrun);
     store_refusals::leader_stops_after_rejected_writes (labrun);
     watchdog::watchdog;
@@ -281,6 +282,7 @@ scenarios! {
     old_data::standby_restored_after_power_cut (labrun);
     old_data::clone_that_reaches_itself (labrun);
     old_data::leader_returns_after_a_torn_record (labrun);
+    old_data::old_data_wins_by_votes (labrun);
     old_data_running::restored_leader_already_runs (labrun);
     old_data_running::restored_leader_was_started_and_stopped (labrun);
     old_data_running::reverted_leader_already_runs (labrun);
@@ -371,6 +373,7 @@ scenarios! {
     shutdown::recovery_of_a_backend_takes_too_long (labrun);
     connections::all_connections_are_taken (labrun);
     connections::full_standby_has_the_lease (labrun);
+    connections::full_primary_hangs (labrun);
     connections::only_the_agent_is_delayed (labrun);
     connections::defaults_of_sessions (labrun);
     children::surroundings_of_postgres (labrun);

@@ -156,6 +156,13 @@ impl Node {
         process::signal_all(&self.data(), signal);
     }
 
+    /// Sends a signal to the PostgreSQL process that has `kind` in its title, such as `checkpointer`.
+    pub fn signal_child(&self, kind: &str, signal: Signal) {
+        let found = processes_in(&self.data()).into_iter().find(|process| process.command.contains(kind));
+        let child = found.unwrap_or_else(|| panic!("{} has no {kind}", self.name));
+        kill(Pid::from_raw(child.pid), signal).unwrap();
+    }
+
     /// The WAL receiver, if it is running.
     pub fn receiver(&self) -> Option<Pid> {
         let found = processes_in(&self.data()).into_iter().find(|process| process.command.contains("walreceiver"));

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use labrun_agent::supervise::processes_in;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
@@ -93,6 +92,28 @@ pub async fn full_standby_has_the_lease(stage: &Stage) {
     assert!(cluster[1].log().contains("this standby refuses the agent's connection: restarting it"));
 }
 
+/// The leader refuses its agent, and then hangs. The standby loses its stream, but must stay in the sync key to take over.
+pub async fn full_primary_hangs(stage: &Stage) {
+    let parameters = json!({"max_connections": 25, "wal_receiver_timeout": "2s"});
+    let dcs = json!({"synchronous_mode": true, "primary_start_timeout": 0, "postgresql": {"parameters": parameters}});
+    let cluster = stage.cluster(2).dcs(dcs).started().await;
+    cluster.synchronous(0, &[1]).await;
+    let leader = &cluster[0];
+    let backend = agents_backend(leader).await;
+
+    leader.signal(Signal::SIGSTOP);
+    kill(backend, Signal::SIGTERM).unwrap();
+    until("the agent's connection is free", async || ensure(kill(backend, None).is_err(), || "it is in use".into()))
+        .await;
+    let mut sessions = Vec::new();
+    fill(leader, &mut sessions).await;
+    leader.signal(Signal::SIGCONT);
+    leader.logs("too many clients", 3).await;
+
+    leader.signal_postgres(Signal::SIGSTOP);
+    cluster.leads(1).await;
+}
+
 /// The backend of the agent's connection.
 async fn agents_backend(node: &Node) -> Pid {
     let statement = "select pid from pg_stat_activity where application_name = 'labrun-agent'";
@@ -111,8 +132,7 @@ async fn lock(node: &Node, catalog: &str) -> Client {
 
 /// Without its background writer, an idle server writes no WAL at all.
 fn silence(node: &Node) {
-    let writer = processes_in(&node.data()).into_iter().find(|process| process.command.contains("background writer"));
-    kill(Pid::from_raw(writer.unwrap().pid), Signal::SIGSTOP).unwrap();
+    node.signal_child("background writer", Signal::SIGSTOP);
 }
 
 /// A primary that works is not killed, whatever delays the agent. Each of the four clusters has another reason.

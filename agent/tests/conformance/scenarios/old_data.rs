@@ -225,3 +225,19 @@ pub async fn leader_returns_after_a_torn_record(stage: &Stage) {
     cluster.leads(0).await;
     assert!(!node.log().contains(OLD));
 }
+
+/// The former leader lacks only WAL that no standby has got. It is outside the sync key, and the node in it may only vote.
+pub async fn old_data_wins_by_votes(stage: &Stage) {
+    let voter = json!({"tags": {"nofailover": true}});
+    let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": "quorum"})).node(1, voter).started().await;
+    cluster.synchronous(0, &[1]).await;
+    cluster[0].execute("create table later as select 1").await;
+    let published = position(&cluster[0]).await + 100_008;
+    cluster.lose_leader(0).await;
+    cluster.dcs.put("status", &json!({"optime": published}).to_string()).await;
+    cluster.dcs.put("sync", &json!({"leader": "pg2", "sync_standby": null, "quorum": 0}).to_string()).await;
+
+    cluster[0].start();
+    cluster.leads(0).await;
+    cluster.shows(0, ROWS, "1").await;
+}

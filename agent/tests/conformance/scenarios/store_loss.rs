@@ -308,3 +308,34 @@ pub async fn store_restored_behind_a_failsafe_leader(stage: &Stage) {
     until("pg1 takes over", async || cluster[0].is_primary().await).await;
     assert!(cluster[1].is_primary().await.is_err(), "both nodes are primaries");
 }
+
+/// The leader goes on without the store, which has lost the leader key and the sync key. pg2 asks pg3 for its position. Then
+/// pg3 confirms another commit, and is alone in the new sync key. Its earlier answer must not count as a vote for pg2.
+pub async fn vote_from_before_the_new_sync_key(stage: &Stage) {
+    let network = Network::new().unwrap();
+    let dcs = json!({"synchronous_mode": "quorum", "ttl": 60, "retry_timeout": 20});
+    let cluster = stage.cluster(3).dcs(dcs).with_network(Some(&network)).started().await;
+    cluster.synchronous(0, &[1, 2]).await;
+    // The positions must not move by themselves.
+    cluster[0].signal_child("background writer", Signal::SIGSTOP);
+    cluster[0].execute("create table ledger (n int)").await;
+    cluster.caught_up(1, 0).await;
+    cluster.caught_up(2, 0).await;
+
+    network.cut(&network::between(&[cluster[0].party()], &[stage.store.party()]));
+    cluster[1].signal_child("walreceiver", Signal::SIGSTOP);
+    cluster.dcs.delete("sync").await;
+    cluster.dcs.delete("leader").await;
+    cluster[1].logs("pg1 is still a primary", 1).await;
+
+    cluster[2].signal(Signal::SIGSTOP);
+    cluster[0].execute("insert into ledger values (1)").await;
+    cluster[0].kill();
+    cluster.dcs.put("sync", &json!({"leader": "pg3", "sync_standby": null, "quorum": 0}).to_string()).await;
+    let has_no_leader = async || ensure(cluster.leader().await.is_err(), || "pg2 has won".into());
+    holds(Duration::from_secs(4), "there is no leader", has_no_leader).await;
+
+    cluster[2].signal(Signal::SIGCONT);
+    cluster.leads(2).await;
+    cluster.shows(2, "select count(*) from ledger", "1").await;
+}
