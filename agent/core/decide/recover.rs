@@ -215,6 +215,12 @@ fn as_standby(view: &View, cluster: &Cluster, source: Option<Upstream>, now: Mom
         if control.min_recovery_timeline > timeline.timeline {
             return replace(view, cluster, "pg_rewind does not detect our newer timeline", false, now);
         }
+        // It also changes nothing before the leader's first checkpoint. The second failure spaces the attempts out.
+        let fails_to_start =
+            view.facts.failure.as_ref().is_some_and(|it| it.kind == JobKind::StartStandby && it.count >= 2);
+        if fails_to_start && need == Need::Yes {
+            return diverged(view, cluster, timeline, leader, now);
+        }
         return follow("rewound: starting as a standby", now);
     }
     match need {

@@ -125,6 +125,21 @@ fn a_clean_former_primary_follows_or_is_rewound() {
 }
 
 #[test]
+fn data_that_is_still_diverged_and_does_not_start_is_rewound_again() {
+    let rewind: Action = Job::Rewind { name: "pg2".into(), from: pg2() }.into();
+    for (checkpoint, is_rewound) in [(1000, true), (880, false)] {
+        let mut view = former(ControlState::ShutDown, checkpoint);
+        view.facts.rewound_to = Some(2);
+        let start = Job::Start(StartAs::Standby(Some(pg2())));
+        view.learn_job_failed(&start, "no".into(), false, NOW);
+        assert!(!wanted(&view).contains(&rewind));
+
+        view.learn_job_failed(&start, "no".into(), false, NOW);
+        assert_eq!(wanted(&view).contains(&rewind), is_rewound);
+    }
+}
+
+#[test]
 fn a_crashed_former_primary_asks_the_leader_and_then_runs_crash_recovery() {
     let mut view = former(ControlState::Unclean, 1000);
     assert_eq!(first(&view), Job::CrashRecover.into());

@@ -3,12 +3,12 @@
 use std::process::Command;
 
 use nix::sys::signal::Signal;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::data_steps::{diverge, forced, names, pg_ctl, reinitialize, rejoins, script};
 use crate::harness::settings::REPLICATOR;
 use crate::harness::wait::ensure;
-use crate::harness::{Stage, until};
+use crate::harness::{Cluster, Stage, until};
 
 /// A failed pg_rewind costs no data unless the operator allows that. It is repeated if it has changed nothing. Otherwise
 /// the data is not started, not even on request or by the next agent.
@@ -127,6 +127,43 @@ pub async fn standby_receives_a_timeline_that_it_cannot_replay(stage: &Stage) {
     assert!(Command::new("cp").arg("--preserve").args([from, to]).status().unwrap().success());
     node.start();
     node.logs("rewound to the timeline", 1).await;
+    rejoins(&cluster, 2).await;
+}
+
+/// Three nodes. pg3 may not lead, and keeps running with a commit that pg2 lacks. The leader is lost, and pg2 is stopped.
+async fn with_a_standby_that_will_diverge(stage: &Stage, settings: Value) -> Cluster {
+    let tags = json!({"tags": {"nofailover": true}});
+    let cluster = stage.cluster(3).node(2, tags).node(2, settings).started().await;
+    cluster.caught_up(1, 0).await;
+    cluster[1].stop().await;
+    cluster[0].execute("create table lost (id int)").await;
+    cluster.caught_up(2, 0).await;
+    cluster.lose_leader(0).await;
+    cluster
+}
+
+/// Before the leader's first checkpoint, pg_rewind succeeds without a change.
+pub async fn rewind_without_an_effect(stage: &Stage) {
+    let first_call = "case $1 in -D) test -e called || { touch called; exit 0; };; esac";
+    let wrapper = script(stage, "rewind.sh", &format!("{first_call}\nexec pg_rewind \"$@\""));
+    let settings = json!({"postgresql": {"bin_name": {"pg_rewind": wrapper}}});
+    let cluster = with_a_standby_that_will_diverge(stage, settings).await;
+
+    cluster[1].start();
+    cluster.leads(1).await;
+    rejoins(&cluster, 2).await;
+    assert!(cluster[2].dir.join("called").exists());
+}
+
+/// The stop before pg_rewind becomes an immediate one, so the control file does not show the replayed commit.
+pub async fn diverged_standby_stops_uncleanly(stage: &Stage) {
+    let settings = json!({"postgresql": {"parameters": {"bgwriter_lru_maxpages": 0}}});
+    let cluster = with_a_standby_that_will_diverge(stage, settings).await;
+    cluster[2].signal_child("checkpointer", Signal::SIGSTOP);
+
+    cluster[1].start();
+    cluster.leads(1).await;
+    cluster[2].logs("requesting an immediate one", 1).await;
     rejoins(&cluster, 2).await;
 }
 
