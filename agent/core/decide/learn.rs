@@ -50,6 +50,8 @@ impl View {
         if self.settings.pause {
             facts.paused = Some(now);
         }
+        // The leader of a standby cluster keeps its lease until an operator has it promoted.
+        facts.is_chosen_by_operator |= self.settings.standby_cluster.is_some();
         let newly_leaderless = cluster.leader.is_none() && facts.leaderless_since.is_none();
         if let Some(leader) = &cluster.leader {
             let url = cluster.leader_member().map(|member| member.data.api_url.clone());
@@ -76,6 +78,7 @@ impl View {
     pub fn learn_write_begins(&mut self, write: &Write) {
         if matches!(write, Write::AcquireLeader { .. } | Write::TakeOver { .. }) {
             self.facts.has_all_commits = super::race::has_all_commits(self);
+            self.facts.is_chosen_by_operator = super::race::is_chosen_by_operator(self);
         }
         match write {
             Write::Failsafe { members, version } => self.facts.failsafe_sent = Some((members.clone(), *version)),
@@ -272,6 +275,7 @@ impl View {
             // The answer to an earlier query may still arrive and report a standby.
             Job::Promote => {
                 facts.has_all_commits = false;
+                facts.is_chosen_by_operator = false;
                 (self.pg.role, facts.may_be_promoting, facts.failsafe_promise) = (Role::Primary, true, None)
             }
             Job::CopySlots { .. } => facts.slots_copied = Some(now),

@@ -28,12 +28,18 @@ pub(in super::super) fn has_all_commits(view: &View) -> bool {
     (is_synchronous || has_last_record) && !is_behind && server.in_recovery && view.settings.standby_cluster.is_none()
 }
 
+/// Whether this standby, which is about to acquire the lease, is the candidate of a manual failover.
+pub(in super::super) fn is_chosen_by_operator(view: &View) -> bool {
+    view.dcs.cluster.as_ref().is_some_and(|cluster| failover::is_forced(cluster, &view.me.name))
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::super::testing::*;
     use super::super::tests::orphan;
     use super::*;
     use crate::cluster::{Failover, History, Sync, Versioned};
+    use crate::decide::Write;
 
     fn request(view: &mut View, leader: Option<&str>) {
         let value = Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), scheduled_at: None };
@@ -58,6 +64,19 @@ mod tests {
             doubt(&mut view);
             assert!(!has_all_commits(&view), "{index}");
         }
+    }
+
+    #[test]
+    fn a_manual_failover_is_an_operators_choice_but_a_switchover_must_lose_nothing() {
+        let mut view = orphan();
+        let is_chosen = |view: &mut View| {
+            view.learn_write_begins(&Write::acquire(view.dcs.cluster.as_ref().unwrap()));
+            view.facts.is_chosen_by_operator
+        };
+        request(&mut view, None);
+        assert!(is_chosen(&mut view));
+        request(&mut view, Some("pg2"));
+        assert!(!is_chosen(&mut view));
     }
 
     #[test]

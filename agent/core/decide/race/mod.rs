@@ -14,7 +14,7 @@ use super::{
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Sync};
 use crate::config::SyncMode;
-pub(super) use archive::has_all_commits;
+pub(super) use archive::{has_all_commits, is_chosen_by_operator};
 use ballot::Verdict;
 pub(super) use ballot::rivals;
 pub(super) use fitness::{after_failed_promotion, is_overtaken, may_lead_by_sync_key, newest_timeline, unfit};

@@ -254,3 +254,13 @@ fn without_a_leader_a_new_member_is_restored_by_a_method_of_the_standby_cluster(
     }));
     assert!(matches!(first(&view), Action::Run(Job::Clone { from: None, created: None, .. })));
 }
+
+#[test]
+fn the_promotion_of_a_standby_leader_is_an_operators_choice() {
+    let mut view = leader();
+    let cluster = view.dcs.cluster.clone().unwrap();
+    view.learn_cluster(cluster.clone(), NOW);
+    view.settings.standby_cluster = None;
+    view.learn_cluster(cluster, NOW);
+    assert!(view.facts.is_chosen_by_operator);
+}

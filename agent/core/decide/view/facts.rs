@@ -106,6 +106,8 @@ pub struct Facts {
     pub took_over: bool,
     /// It had all acknowledged commits when it requested the lease, so its promotion needs no WAL from an archive.
     pub has_all_commits: bool,
+    /// An operator has asked for its promotion, by a manual failover or by ending a standby cluster. Either can lose commits.
+    pub is_chosen_by_operator: bool,
     /// Since when there has been no leader, as far as we know.
     pub leaderless_since: Option<Moment>,
     /// When members first began to run in that time. Later starts do not count, so that a member which keeps
