@@ -16,7 +16,9 @@ use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;
 use crate::postgres::postmaster::{self, Postmaster};
 use crate::postgres::server_log::LogPosition;
-use crate::postgres::{Error, archive, chores, clone, custom, datadir, initdb, promote, rewind, slots, start, stop};
+use crate::postgres::{
+    Error, archive, archive_wait, chores, clone, custom, datadir, initdb, promote, rewind, slots, start, stop,
+};
 use crate::postgres::{replay, unarchived};
 
 pub(super) struct Context {
@@ -198,6 +200,9 @@ async fn start_with(context: &Context, settings: &Settings, wanted: &Wanted) -> 
         begins_to_follow(config, settings, pid);
     }
     start::ready(config, settings, wanted, pid, &log).await?;
+    if let Some(Some(_)) = wanted.standby {
+        archive_wait::warn_in_advance(config, settings);
+    }
     Ok(pid)
 }
 

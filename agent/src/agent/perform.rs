@@ -98,9 +98,13 @@ impl Agent {
         let is_planned = jobs::is_planned_stop(&job) && self.controller.view().leads() && !timeout.is_zero();
         let planned = is_planned.then(|| self.poolers.plan_stop(timeout));
         let view = self.controller.view();
-        let complete = view.pg.server.as_ref().filter(|_| view.facts.has_all_commits);
+        let archive = match &view.pg.server {
+            Some(server) if view.facts.has_all_commits => Archive::ForTimeline(server.timeline + 1),
+            _ if view.facts.is_chosen_by_operator => Archive::Wanted,
+            _ => Archive::Needed,
+        };
         let context = jobs::Context {
-            archive: complete.map_or(Archive::Needed, |server| Archive::ForTimeline(server.timeline + 1)),
+            archive,
             handover: decide::Handover::of(view),
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,

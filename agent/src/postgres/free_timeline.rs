@@ -3,27 +3,20 @@
 //! If a promotion used one of them again, its archiver would fail for good and the other nodes would not start. So the
 //! candidate of a handover asks while the leader still serves. In a failover it asks during the promotion, for a short time.
 
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::{archive, kept, program, restore};
+use super::restore_call::{self, NO_SUCH_FILE};
+use super::{kept, restore};
 use crate::config::{Config, Settings};
 
-/// PostgreSQL removes files with the prefix `pgsql_tmp` from here when it starts, and its programs do not copy them.
-const TEMPORARY: &str = "base/pgsql_tmp";
 /// The leader may wait for its consumers and for a checkpoint after the answer.
 const VALID: Duration = Duration::from_secs(180);
 /// How long a promotion that needs no WAL from the archive waits for it.
 pub const PATIENCE: Duration = Duration::from_secs(10);
 /// The exit codes for a missing file: that of most programs, and that of WAL-G.
 const MISSING: [i32; 2] = [1, 74];
-/// The first timeline has no history.
-const NO_SUCH_FILE: &str = "00000001.history";
-/// How many bytes are quoted from the end of the command's output.
-const QUOTED: usize = 600;
 
 struct Answer {
     at: Instant,
@@ -33,7 +26,6 @@ struct Answer {
 }
 
 static ANSWER: Mutex<Option<Answer>> = Mutex::new(None);
-static CALLS: AtomicU32 = AtomicU32::new(0);
 
 /// A call that has neither delivered its file nor ended with a code in `MISSING`.
 struct Failure {
@@ -53,13 +45,6 @@ pub async fn code_for_missing_file(config: &Config, settings: &Settings, archive
     let line = settings.recovery.get("restore_command").or(settings.parameters.get("restore_command"))?;
     fetch(config, line, archived, |_| Some(())).await.ok()??;
     fetch(config, line, NO_SUCH_FILE, |_| Some(())).await.err()?.code
-}
-
-/// Why the archive would end PostgreSQL now, if it would.
-pub(super) async fn fatal_error(config: &Config) -> Option<String> {
-    let line = kept::existing(config)?.text("SELECT current_setting('restore_command')").await.ok()??;
-    let failure = fetch(config, &line, NO_SUCH_FILE, |_| Some(())).await.err()?;
-    failure.code.is_none().then_some(failure.why)
 }
 
 /// What the leader knows about its own archive.
@@ -183,27 +168,11 @@ async fn fetch<T>(
     file: &str,
     read: impl Fn(&Path) -> Option<T>,
 ) -> Result<Option<T>, Failure> {
-    let path = format!("{TEMPORARY}/pgsql_tmp.restored{}", CALLS.fetch_add(1, Ordering::Relaxed));
-    let _ = std::fs::DirBuilder::new().mode(0o750).create(config.data_dir.join(TEMPORARY));
-    // As in PostgreSQL, this value of `%r` lets the command remove nothing.
-    let parts = restore::without_traps(line).split("%%").map(|part| part.replace("%r", &"0".repeat(24)));
-    let line = archive::expand(&parts.collect::<Vec<_>>().join("%%"), file, &path);
-    let mut command = program::command(Path::new("/bin/sh"));
-    // A pipe would stay open if the command leaves a process behind that fetches further files.
-    command.args(["-c", &format!("exec >{path}.log 2>&1\n{line}")]).current_dir(&config.data_dir);
-    let status = program::exit_status(command, &OnceLock::new()).await;
-    let (restored, log) = (config.data_dir.join(&path), config.data_dir.join(format!("{path}.log")));
-    let (content, output) = (read(&restored), std::fs::read(&log).unwrap_or_default());
-    let _ = [restored, log].map(std::fs::remove_file);
-    let status = status.map_err(|error| Failure { why: format!("fails ({error})"), code: None })?;
-    match status.code() {
+    let (ending, content) = restore_call::call(config, line, file, read).await;
+    match ending.code {
         Some(0) => Ok(content),
         Some(code) if MISSING.contains(&code) => Ok(None),
-        code => {
-            let output = String::from_utf8_lossy(&output[output.len().saturating_sub(QUOTED)..]);
-            let details = format!("{status}\n{output}").trim().replace('\n', " / ");
-            Err(Failure { why: format!("fails for {file} ({details})"), code: code.filter(|code| *code <= 125) })
-        }
+        code => Err(Failure { why: ending.describe_failure(), code }),
     }
 }
 

@@ -12,8 +12,8 @@ use crate::supervise::Process;
 
 use super::server_log::LogPosition;
 use super::{
-    Error, activity, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program, replay, restore,
-    stop,
+    Error, activity, archive_wait, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program,
+    replay, restore, stop,
 };
 
 const LOOK: Duration = Duration::from_millis(10);
@@ -32,6 +32,8 @@ const STATE: &str = "SELECT pg_is_in_recovery()::text, pid, wait_event, pg_last_
 pub enum Archive {
     /// It may have commits that this node lacks.
     Needed,
+    /// It may have such commits, but an operator has asked for this promotion, and accepts a loss. Only a fatal error prevents it.
+    Wanted,
     /// Only whether this timeline exists already.
     ForTimeline(u32),
     Unneeded,
@@ -40,9 +42,11 @@ pub enum Archive {
 /// Requests the promotion like `pg_ctl promote`, and waits until the server accepts writes.
 pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Archive) -> Result<(), Error> {
     replay::stop_hurrying();
-    if archive == Archive::Needed {
-        until_archive_answers(config, settings).await?;
-    }
+    let accepted_codes = match archive {
+        Archive::Needed => Some(archive_wait::until_it_works(config, settings).await?),
+        Archive::Wanted => Some(archive_wait::until_no_fatal_error(config, settings).await?),
+        Archive::ForTimeline(_) | Archive::Unneeded => None,
+    };
     if let Some(line) = &settings.hooks.pre_promote {
         tracing::info!("the promotion waits for the script pre_promote");
         let ended = program::call(line, &[], &[]).await;
@@ -55,8 +59,8 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     }
     let is_known = matches!(archive, Archive::ForTimeline(next) if free_timeline::use_answer(config, next));
     let archive = if is_known { Archive::Unneeded } else { archive };
-    if archive == Archive::Needed {
-        restore::show_errors(&config.data_dir).map_err(Error::file("write to", &config.data_dir))?;
+    if let Some(codes) = &accepted_codes {
+        restore::show_errors(&config.data_dir, codes).map_err(Error::file("write to", &config.data_dir))?;
     }
     let log = LogPosition::now(&config.data_dir);
     let trigger = config.data_dir.join("promote");
@@ -106,34 +110,6 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     }
 }
 
-/// If the standby has met an error of the archive, waits until that is over. PostgreSQL would end in its promotion.
-/// After `ttl` the lease is released, because another node may reach the archive.
-async fn until_archive_answers(config: &Config, settings: &Settings) -> Result<(), Error> {
-    if !restore::take_hidden_error(&config.data_dir) {
-        return Ok(());
-    }
-
-    let mut last_error = None;
-    let wait = async {
-        while let Some(why) = free_timeline::fatal_error(config).await {
-            if last_error.is_none() {
-                tracing::warn!(
-                    "the promotion waits for the archive, which may have commits that this node lacks: `restore_command` {why}"
-                );
-            }
-            last_error = Some(why);
-            tokio::time::sleep(PROGRESS).await;
-        }
-    };
-    match (tokio::time::timeout(settings.ttl, wait).await, last_error) {
-        (Err(_), Some(why)) => Err(Error::Other(format!(
-            "`restore_command` {why}. Repair the archive, or remove that setting to go on without the WAL in it"
-        ))),
-        // An archive that is only slow is PostgreSQL's to wait for.
-        _ => Ok(()),
-    }
-}
-
 /// The wait for the end of the promotion.
 struct Wait<'a> {
     config: &'a Config,
@@ -170,9 +146,7 @@ impl Wait<'_> {
             }
         }
         match self.archive {
-            Archive::Needed => {
-                self.log("`restore_command`: the archive may have WAL or a timeline that this node lacks")
-            }
+            Archive::Needed | Archive::Wanted => self.log(archive_wait::SLOW_ARCHIVE),
             _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
             Archive::ForTimeline(next) => {
                 self.log("`restore_command`, to learn whether the archive already has the next timeline");

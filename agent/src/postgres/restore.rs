@@ -4,28 +4,37 @@
 //! cancels a call. If a signal ends the command, the whole server stops. So the agent lets the command's shell turn a
 //! signal into the exit code for "not in the archive". The same goes for exit codes above 125, such as that of ssh without
 //! its host: the standby would end, and not start again before the archive is back. That is harmless while the standby only
-//! tries again. A promotion would take it for the end of the WAL, so one that needs the archive sees the real codes.
+//! tries again. A promotion would take it for the end of the WAL. So in one that needs the archive, every code is fatal that
+//! does not mean "no such file" (see `missing_file`).
 //!
 //! A standby skips a file in the archive that is too short, but during its promotion the same file is a fatal error. After
 //! such a crash, the command reports an incomplete file as missing.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
+use super::missing_file::WAL_G_CODE;
 use super::{durable, off_the_loop, postmaster};
 use crate::config::{Config, Settings};
 use crate::supervise::descendants;
 
 /// A process without this trap ignores the signal. (The commands of PostgreSQL cannot catch SIGURG.)
 const TRAP: &str = "trap 'exit 1' WINCH; ";
-const HIDE_ERRORS: &str = "trap 'test $? -le 125 || test -e pg_stat_tmp/archive_needed || { true >pg_stat_tmp/archive_failed; exit 1; }' EXIT; ";
-/// A server that an earlier release has started has this one until its next reload.
-const RELEASED_TRAP: &str = "trap 'test $? -le 125 || exit 1' EXIT; ";
-/// The two files of [`HIDE_ERRORS`]. Backups and pg_rewind leave their folder out.
+const MAP_CODES: &str = "trap 'c=$?; f=pg_stat_tmp/archive; test $c -le 1 || true >${f}_failed; \
+    if test -e ${f}_needed; then test $c -gt 125 || grep -qx $c ${f}_needed || exit 255; \
+    else test $c -le 125 || exit 1; fi' EXIT; ";
+/// A server that an earlier agent has started has one of these in place of [`MAP_CODES`] until its next reload.
+const EARLIER_TRAPS: [&str; 2] = [
+    "trap 'test $? -le 125 || exit 1' EXIT; ",
+    "trap 'test $? -le 125 || test -e pg_stat_tmp/archive_needed || { true >pg_stat_tmp/archive_failed; exit 1; }' EXIT; ",
+];
+/// The exit codes that are not fatal, one on each line. Backups and pg_rewind leave this folder out.
 const ARCHIVE_NEEDED: &str = "pg_stat_tmp/archive_needed";
+/// It exists if a call has ended with a code above 1.
 const ARCHIVE_FAILED: &str = "pg_stat_tmp/archive_failed";
 
 /// A process that cannot be stopped is killed after this many attempts.
@@ -39,15 +48,20 @@ pub(super) fn require_size(bytes: u64) {
     let _ = REQUIRED_SIZE.set(bytes);
 }
 
-/// Whether an error was hidden since the last call of this function.
-pub(super) fn take_hidden_error(data_dir: &Path) -> bool {
-    std::fs::remove_file(data_dir.join(ARCHIVE_FAILED)).is_ok()
+/// Whether one of PostgreSQL's calls has ended with a code above 1.
+pub(super) fn has_met_unusual_code(data_dir: &Path) -> bool {
+    data_dir.join(ARCHIVE_FAILED).exists()
 }
 
-/// From now on, an exit code above 125 ends PostgreSQL.
-pub(super) fn show_errors(data_dir: &Path) -> std::io::Result<()> {
+/// From now on, any other exit code than these ends PostgreSQL.
+pub(super) fn show_errors(data_dir: &Path, accepted_codes: &BTreeSet<i32>) -> std::io::Result<()> {
+    let lines: String = accepted_codes.iter().map(|code| format!("{code}\n")).collect();
     std::fs::create_dir_all(data_dir.join("pg_stat_tmp"))?;
-    std::fs::write(data_dir.join(ARCHIVE_NEEDED), "")
+
+    // A call that ends meanwhile must not find an empty list.
+    let new = data_dir.join(ARCHIVE_NEEDED).with_extension("new");
+    std::fs::write(&new, lines)?;
+    std::fs::rename(new, data_dir.join(ARCHIVE_NEEDED))
 }
 
 /// Undoes [`show_errors`] for the next run of PostgreSQL.
@@ -63,15 +77,18 @@ pub(super) fn wrapped(config: &Config, settings: &Settings, name: &str, value: &
     }
     let line = REQUIRED_SIZE.get().map_or(value.to_owned(), |bytes| {
         let quoted = value.replace('\'', "'\\''");
-        format!("sh -c '{quoted}' && case %f in *.history) ;; *) test $(wc -c < %p) -eq {bytes};; esac")
+        // This code means "no such file" with any command.
+        let check = format!("test $(wc -c < %p) -eq {bytes} || exit {WAL_G_CODE}");
+        format!("sh -c '{quoted}' && case %f in *.history) ;; *) {check};; esac")
     });
     // PostgreSQL 13 needs a restart for another command, which Patroni would do when it takes the node back.
-    if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{HIDE_ERRORS}{line}") } else { line }
+    if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{MAP_CODES}{line}") } else { line }
 }
 
 /// The command with its own exit codes.
 pub(super) fn without_traps(line: &str) -> &str {
-    line.trim_start_matches(TRAP).trim_start_matches(HIDE_ERRORS).trim_start_matches(RELEASED_TRAP)
+    let rest = line.trim_start_matches(TRAP).trim_start_matches(MAP_CODES);
+    EARLIER_TRAPS.iter().fold(rest, |rest, trap| rest.trim_start_matches(trap))
 }
 
 pub(super) fn is_interruptible(line: &str) -> bool {
@@ -139,17 +156,20 @@ mod tests {
         for shell in ["sh", "bash"] {
             let data = tempfile::tempdir().unwrap();
             let codes = || {
-                ["true", "exit 103", "sh -c 'exit 255'", "/no/such/program"].map(|line| {
+                ["true", "exit 23", "exit 103", "sh -c 'exit 200'", "/no/such/program"].map(|line| {
                     let mut command = std::process::Command::new(shell);
-                    command.args(["-c", &format!("{TRAP}{HIDE_ERRORS}{line}")]).current_dir(&data);
+                    command.args(["-c", &format!("{TRAP}{MAP_CODES}{line}")]).current_dir(&data);
                     command.output().unwrap().status.code().unwrap()
                 })
             };
 
-            show_errors(data.path()).unwrap();
-            assert_eq!((codes(), take_hidden_error(data.path())), ([0, 103, 255, 127], false), "{shell}");
+            show_errors(data.path(), &[0, 1, 23].into()).unwrap();
+            assert!(!has_met_unusual_code(data.path()));
+            assert_eq!(codes(), [0, 23, 255, 200, 127], "{shell}");
+            assert!(has_met_unusual_code(data.path()));
+
             hide_errors(data.path());
-            assert_eq!((codes(), take_hidden_error(data.path())), ([0, 103, 1, 1], true), "{shell}");
+            assert_eq!(codes(), [0, 23, 103, 1, 1], "{shell}");
         }
     }
 
@@ -158,7 +178,7 @@ mod tests {
         for shell in ["sh", "bash"] {
             for line in ["sleep 600", "sleep 600; true", "sleep 600 | cat", "(sleep 600 || sleep 600) && true"] {
                 let mut startup = tokio::process::Command::new("sh");
-                startup.args(["-c", "\"$@\"; exit $?", "-", shell, "-c", &format!("{TRAP}{HIDE_ERRORS}{line}")]);
+                startup.args(["-c", "\"$@\"; exit $?", "-", shell, "-c", &format!("{TRAP}{MAP_CODES}{line}")]);
                 let mut startup = startup.kill_on_drop(true).spawn().unwrap();
                 let pid = startup.id().unwrap() as i32;
                 while startup.try_wait().unwrap().is_none() {

@@ -1,21 +1,17 @@
 //! The candidate cannot reach the archive, or has another one than the leader.
 
-use std::time::Duration;
-
 use nix::sys::signal::{Signal, kill};
 use serde_json::json;
 
-use super::data_steps::restore;
 use super::modes::Mode;
 use super::preparation::is_refused;
-use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
 use super::waits::{is_archived, started, switch_over};
 use crate::harness::archive::end_wal_file;
-use crate::harness::wait::{ensure, holds};
+use crate::harness::wait::ensure;
 use crate::harness::{Cluster, Stage, obstacles, until};
 
 /// Like rsync, the command has its own exit code for a missing file.
-fn breakable_archive() -> serde_json::Value {
+pub(super) fn breakable_archive() -> serde_json::Value {
     let command = "if test -e ../defect; then sh ../defect; else cp ../../archive/%f %p 2>/dev/null || exit 23; fi";
     json!({"postgresql": {"recovery_conf": {"restore_command": command}}})
 }
@@ -96,30 +92,16 @@ pub async fn standby_catches_up_unobserved(stage: &Stage) {
     assert_eq!(standby.value("select id from kept").await.unwrap(), "7");
 }
 
-/// The archive has the only copy of the rows.
-pub async fn archive_fails_after_a_restore(stage: &Stage) {
-    let cluster = with_a_backup(stage, breakable_archive()).await;
-    stop_agents(&cluster).await;
-    remove_keys(&cluster).await;
-    let node = &cluster[0];
-    restore(node, &stage.path().join("backup"));
-    std::fs::write(node.data().join("standby.signal"), "").unwrap();
-    std::fs::write(node.dir.join("defect"), "echo the network is down >&2; exit 126").unwrap();
-
-    node.start();
-    let is_no_primary = async || ensure(node.is_primary().await.is_err(), || "it was promoted".into());
-    holds(Duration::from_secs(30), "the node waits for the archive", is_no_primary).await;
-    std::fs::remove_file(node.dir.join("defect")).unwrap();
-    both_have(&cluster, "2").await;
-}
-
-/// The candidate lacks what the leader has archived, and its command has an unusual code for a missing file.
-pub async fn switchover_with_an_archive_on_each_node(stage: &Stage) {
-    let archive = json!({
+/// A standby lacks what the leader has archived, and its command has an unusual code for a missing file.
+pub(super) fn archive_on_each_node() -> serde_json::Value {
+    json!({"postgresql": {
         "parameters": {"archive_command": "mkdir -p ../own && gzip < %p > ../own/%f.gz"},
         "recovery_conf": {"restore_command": "gunzip < ../own/%f.gz > %p || exit 2"},
-    });
-    let cluster = started(stage, 2, Mode::Synchronous, json!({"postgresql": archive})).await;
+    }})
+}
+
+pub async fn switchover_with_an_archive_on_each_node(stage: &Stage) {
+    let cluster = started(stage, 2, Mode::Synchronous, archive_on_each_node()).await;
     let file = end_wal_file(&cluster[0]).await;
     cluster.shows(0, &format!("select last_archived_wal >= '{file}' from pg_stat_archiver"), "t").await;
 

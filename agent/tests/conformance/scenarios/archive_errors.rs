@@ -1,0 +1,185 @@
+//! A node that may lack commits is promoted, and has to tell an error of the archive from the end of the WAL.
+
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use serde_json::{Value, json};
+
+use super::data_steps::{restore, script};
+use super::lost_archive::{archive_on_each_node, breakable_archive};
+use super::modes::Mode;
+use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
+use super::waits::{is_archived, started};
+use crate::harness::archive::end_wal_file;
+use crate::harness::wait::{ensure, holds};
+use crate::harness::{Cluster, Stage, obstacles};
+
+/// pgBackRest ends like this without its repository.
+const NO_REPOSITORY: &str = "echo unable to find a valid repository >&2; exit 103";
+const WAITS: &str = "the promotion waits for the archive";
+const WARNING: &str = "a failover to this node may have to wait for the archive";
+
+/// The archive has the only copy of the rows, and fails for longer than `ttl`.
+async fn waits_after_a_restore(stage: &Stage, defect: &str) {
+    let cluster = with_a_backup(stage, breakable_archive()).await;
+    stop_agents(&cluster).await;
+    remove_keys(&cluster).await;
+    let node = &cluster[0];
+    restore(node, &stage.path().join("backup"));
+    std::fs::write(node.data().join("standby.signal"), "").unwrap();
+    std::fs::write(node.dir.join("defect"), defect).unwrap();
+
+    node.start();
+    let is_no_primary = async || ensure(node.is_primary().await.is_err(), || "it was promoted".into());
+    holds(Duration::from_secs(30), "the node waits for the archive", is_no_primary).await;
+    std::fs::remove_file(node.dir.join("defect")).unwrap();
+    both_have(&cluster, "2").await;
+}
+
+pub async fn archive_fails_after_a_restore(stage: &Stage) {
+    waits_after_a_restore(stage, "echo the network is down >&2; exit 126").await;
+}
+
+pub async fn archive_fails_with_a_low_code_after_a_restore(stage: &Stage) {
+    waits_after_a_restore(stage, NO_REPOSITORY).await;
+}
+
+pub async fn archive_fails_with_code_1_after_a_restore(stage: &Stage) {
+    waits_after_a_restore(stage, "echo cp: cannot stat: Stale file handle >&2; exit 1").await;
+}
+
+/// A standby may lead however far it is behind, and gets WAL from the archive only in its promotion.
+fn lagging_standby() -> Value {
+    json!({"maximum_lag_on_failover": 1 << 30, "postgresql": {"parameters": {"wal_retrieve_retry_interval": "1h"}}})
+}
+
+/// Makes a commit that the standby does not receive, and returns its WAL file. The standby's receiver stays suspended.
+async fn commit_without_the_standby(cluster: &Cluster) -> String {
+    cluster[1].signal_child("walreceiver", Signal::SIGSTOP);
+    cluster[0].execute("select pg_terminate_backend(pid) from pg_stat_replication").await;
+    cluster.shows(0, "select count(*) from pg_stat_replication", "0").await;
+    cluster[0].execute("create table only_archived as select 1 as n").await;
+    end_wal_file(&cluster[0]).await
+}
+
+/// Two asynchronous nodes. The leader is lost with a commit that only the archive has, which ends with `defect` on the
+/// standby. That node runs `pre_promote` between the agent's question to the archive and its promotion.
+async fn lose_leader_with_an_archived_commit(stage: &Stage, defect: &str, pre_promote: &str) -> Cluster {
+    let cluster = stage
+        .cluster(2)
+        .dcs(obstacles::settings())
+        .dcs(breakable_archive())
+        .dcs(lagging_standby())
+        .node(1, json!({"postgresql": {"pre_promote": pre_promote}}))
+        .started()
+        .await;
+    std::fs::write(cluster[1].dir.join("defect"), defect).unwrap();
+
+    is_archived(&cluster, &commit_without_the_standby(&cluster).await).await;
+    cluster.lose_leader(0).await;
+    cluster[1].signal_child("walreceiver", Signal::SIGCONT);
+    cluster
+}
+
+async fn has_the_commit_after_a_repair(cluster: &Cluster) {
+    std::fs::remove_file(cluster[1].dir.join("defect")).unwrap();
+    cluster.leads(1).await;
+    assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
+}
+
+pub async fn asynchronous_failover_with_a_failing_archive(stage: &Stage) {
+    let cluster = lose_leader_with_an_archived_commit(stage, NO_REPOSITORY, "true").await;
+    let postmaster = cluster[1].postmaster();
+    cluster[1].logs(WAITS, 1).await;
+    has_the_commit_after_a_repair(&cluster).await;
+    assert_eq!(cluster[1].postmaster(), postmaster);
+}
+
+/// The real pgBackRest, whose repository is away for a while.
+pub async fn failover_without_the_repository_of_pgbackrest(stage: &Stage) {
+    let folder = stage.folder("pgbackrest");
+    let options = "--stanza=test --repo1-path=$folder/repository --lock-path=$folder/locks --log-level-file=off";
+    // On the command line, pgBackRest rejects an option that a command does not use.
+    let variables = "PGBACKREST_PG1_PATH=$PWD PGBACKREST_PG1_SOCKET_PATH=${PWD%/*} PGBACKREST_PG1_USER=postgres";
+    let text = format!("folder={}\n{variables} exec pgbackrest --no-config {options} \"$@\"", folder.display());
+    let pgbackrest = script(stage, "pgbackrest.sh", &text).display().to_string();
+    let archive = json!({"postgresql": {
+        "parameters": {"archive_mode": "on", "archive_command": format!("{pgbackrest} archive-push %p")},
+        "recovery_conf": {"restore_command": format!("{pgbackrest} archive-get %f %p")},
+    }});
+    let cluster = stage.cluster(2).dcs(archive).dcs(lagging_standby()).prepared();
+    cluster[0].start();
+    cluster.leads(0).await;
+    cluster[0].execute(&format!("copy (select 1 where false) to program '{pgbackrest} stanza-create'")).await;
+    cluster[1].start();
+    cluster.ready().await;
+
+    let file = commit_without_the_standby(&cluster).await;
+    cluster.shows(0, &format!("select last_archived_wal >= '{file}' from pg_stat_archiver"), "t").await;
+    std::fs::rename(folder.join("repository"), folder.join("away")).unwrap();
+    cluster.lose_leader(0).await;
+    cluster[1].signal_child("walreceiver", Signal::SIGCONT);
+    cluster[1].logs(WAITS, 1).await;
+
+    std::fs::rename(folder.join("away"), folder.join("repository")).unwrap();
+    cluster.leads(1).await;
+    assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
+}
+
+/// The archive seems to work when the agent asks, but fails for PostgreSQL.
+pub async fn archive_fails_during_a_promotion(stage: &Stage) {
+    let defect = format!("test -e ../promoting || exit 1; {NO_REPOSITORY}");
+    let cluster = lose_leader_with_an_archived_commit(stage, &defect, "touch promoting").await;
+    cluster[1].logs("during the promotion: FATAL:  could not restore file", 1).await;
+    has_the_commit_after_a_repair(&cluster).await;
+}
+
+/// An operator follows the advice in the log.
+pub async fn manual_failover_with_a_failing_archive(stage: &Stage) {
+    let cluster = lose_leader_with_an_archived_commit(stage, NO_REPOSITORY, "true").await;
+    cluster[1].logs("or choose a node with `labrun-agent ctl failover`", 1).await;
+    cluster.dcs.vanishes("leader").await.unwrap();
+
+    let answer = cluster[1].call("POST", "/failover", &json!({"candidate": "pg2"})).await;
+    assert_eq!(answer.status, 200, "{}", answer.body);
+    cluster.leads(1).await;
+    assert!(cluster[1].log().contains("goes on without the WAL that only the archive may have"));
+}
+
+pub async fn standby_warns_of_a_failing_archive(stage: &Stage) {
+    let command = json!({"postgresql": {"recovery_conf": {"restore_command": NO_REPOSITORY}}});
+    let cluster = stage.cluster(2).dcs(command).started().await;
+    cluster[1].logs(WARNING, 1).await;
+}
+
+async fn fails_over_without_a_wait(stage: &Stage, archive: Value) -> Cluster {
+    let cluster = started(stage, 2, Mode::Asynchronous, archive).await;
+    cluster.shows(0, "select archived_count >= 2 from pg_stat_archiver", "t").await;
+    let postmaster = cluster[1].postmaster();
+    cluster.lose_leader(0).await;
+    cluster.leads(1).await;
+    assert!(!cluster[1].log().contains(WAITS));
+    assert_eq!(cluster[1].postmaster(), postmaster);
+    cluster
+}
+
+/// The command prints nothing, so only a file that it delivers shows that the archive works.
+pub async fn failover_with_an_unusual_code_for_missing_files(stage: &Stage) {
+    fails_over_without_a_wait(stage, breakable_archive()).await;
+}
+
+/// The standby's archive is empty, so only the command's output shows what its code means.
+pub async fn failover_with_an_archive_on_each_node(stage: &Stage) {
+    let cluster = fails_over_without_a_wait(stage, archive_on_each_node()).await;
+    assert!(!cluster[1].log().contains(WARNING));
+}
+
+pub async fn failover_with_another_code_for_missing_wal_files(stage: &Stage) {
+    let command = "cp ../../archive/%f %p 2>/dev/null || case %f in *.history) exit 1;; *) exit 2;; esac";
+    fails_over_without_a_wait(stage, json!({"postgresql": {"recovery_conf": {"restore_command": command}}})).await;
+}
+
+pub async fn failover_with_a_command_that_ignores_errors(stage: &Stage) {
+    let command = "(echo Connection refused >&2; exit 103) || exit 1";
+    fails_over_without_a_wait(stage, json!({"postgresql": {"recovery_conf": {"restore_command": command}}})).await;
+}
