@@ -12,8 +12,8 @@ use crate::supervise::Process;
 
 use super::server_log::LogPosition;
 use super::{
-    Error, activity, archive_wait, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program,
-    replay, restore, stop,
+    Error, activity, archive_wait, control, free_timeline, kept, last_commit, marks, off_the_loop, postmaster,
+    presence, program, replay, restore, stop,
 };
 
 const LOOK: Duration = Duration::from_millis(10);
@@ -42,6 +42,9 @@ pub enum Archive {
 /// Requests the promotion like `pg_ctl promote`, and waits until the server accepts writes.
 pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Archive) -> Result<(), Error> {
     replay::stop_hurrying();
+    if archive != Archive::Wanted {
+        check_replayed_wal(config).await?;
+    }
     let accepted_codes = match archive {
         Archive::Needed => Some(archive_wait::until_it_works(config, settings).await?),
         Archive::Wanted => Some(archive_wait::until_no_fatal_error(config, settings).await?),
@@ -108,6 +111,24 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
         }
         tokio::time::sleep(if is_slow { LOOK_CLOSELY } else { LOOK }).await;
     }
+}
+
+/// A standby reconnects by itself to a former primary that was restored and started, and takes that WAL in place of its own.
+/// Its promotion would crash, and the recovery after that would replay the other WAL. Until then it still shows the commits.
+async fn check_replayed_wal(config: &Config) -> Result<(), Error> {
+    let Some(connection) = kept::existing(config) else { return Ok(()) };
+    let query = "SELECT pg_last_wal_replay_lsn() WHERE current_setting('wal_block_size') = '8192'";
+    let answer = connection.text(query).await.ok().flatten();
+    let Some(replayed) = answer.and_then(|text| text.parse().ok()) else { return Ok(()) };
+
+    if last_commit::lacks_replayed_record(&config.data_dir, replayed).await {
+        return Err(Error::Other(format!(
+            "this standby has replayed WAL up to {replayed}, but its file now has other records, as from a primary with old \
+             data. A promotion or a restart would lose commits that it still shows. Save them with pg_dump, and then choose \
+             a node with `labrun-agent ctl failover`"
+        )));
+    }
+    Ok(())
 }
 
 /// The wait for the end of the promotion.
