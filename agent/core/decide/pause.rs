@@ -1,7 +1,7 @@
 //! Pause mode (maintenance): nothing is started, stopped or promoted automatically. A running primary keeps or acquires
 //! the lease, a standby keeps following, and explicit requests are executed.
 
-use super::{Action, Job, JobKind, StartAs, handover, race, standby};
+use super::{Action, Job, JobKind, StartAs, handover, old_data, race, standby};
 use super::{
     DataDir, Decision, Process, Server, View, Write, bootstrap, failover, final_status, follow, lead, recover,
 };
@@ -85,7 +85,7 @@ fn down(view: &View, cluster: &Cluster, mine: Option<&LeaderKey>, now: Moment) -
 /// A free lease can only be acquired by a primary or by the named candidate. The candidate has to fulfil the usual
 /// conditions of a leader race, because it may lack WAL that other nodes have. A primary that the cluster has already
 /// replaced does not acquire it, even if it is the candidate, because it lacks the commits acknowledged since. (Patroni
-/// allows this.)
+/// allows this.) A primary with old data acquires it only if an operator chooses it.
 fn without_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Decision {
     // Nothing that is scheduled happens in pause mode.
     let request = cluster.failover().filter(|failover| failover.scheduled_at.is_none());
@@ -99,6 +99,12 @@ fn without_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) 
             }
             _ => Decision::wait("paused: continue to run as primary without lock: the cluster has a newer timeline"),
         };
+    }
+    if !server.in_recovery
+        && !starts_anew
+        && let Some(decision) = old_data::before_free_lease(view, cluster)
+    {
+        return decision;
     }
     match candidate {
         Some(name) if name == view.me.name && server.in_recovery => race::without_leader(view, cluster, server, now),

@@ -290,6 +290,10 @@ scenarios! {
     old_data_running::reverted_leader_already_runs (labrun);
     old_data_running::reverted_asynchronous_leader_already_runs (labrun);
     old_data_running::reverted_leader_runs_as_a_standby (labrun);
+    old_data_running::standby_streams_from_a_reverted_leader (labrun);
+    old_data_running::restored_leader_runs_in_a_pause (labrun);
+    old_data_running::restored_leader_is_chosen_in_a_pause (labrun);
+    old_data_running::forked_leader_with_an_excluded_standby (labrun);
     procedures::recovery_to_a_point;
     procedures::recovery_to_a_point_without_keys;
     procedures::recovery_to_the_latest_commit;

@@ -110,6 +110,14 @@ pub(super) fn before_free_lease(view: &View, cluster: &Cluster) -> Option<Decisi
         return None;
     }
 
+    // Nothing is stopped in a pause. With the lease, it would get the clients and keep leading after the pause.
+    if view.settings.pause {
+        return Some(Decision::wait(format!(
+            "paused: continue to run as primary without lock: {old}. To accept the loss, choose this node with \
+             `labrun-agent ctl failover`, and reinitialise the others"
+        )));
+    }
+
     // A clean shutdown would put its WAL into the archive, under the name of a file with the real commits.
     Some(Decision::act(format!("no leader, but {old}: stopping PostgreSQL"), Job::Stop { mode: StopMode::Immediate }))
 }

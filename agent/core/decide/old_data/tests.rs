@@ -3,7 +3,7 @@
 use super::super::testing::*;
 use super::super::{Control, ControlState, Job, Peers, Responder, StartAs, Write, decide, may_report_position};
 use super::*;
-use crate::cluster::{Lsn, Sync, Versioned};
+use crate::cluster::{Failover, Lsn, Sync, Versioned};
 use crate::config::SyncMode;
 
 fn at(position: u64) -> WalEnd {
@@ -116,6 +116,17 @@ fn an_old_primary_is_stopped_and_stays_old_when_its_wal_grows() {
     view.learn_server(standby, NOW);
     view.judge_data();
     assert!(has_forked(&view) && !may_report_position(&view, NOW));
+}
+
+#[test]
+fn in_a_pause_an_old_primary_runs_without_the_lease_until_it_is_chosen() {
+    let mut view = started_by_hand(1);
+    view.settings.pause = true;
+    assert_eq!(wanted(&view), []);
+
+    let request = Failover { candidate: Some("pg1".into()), ..Failover::default() };
+    view.dcs.cluster.as_mut().unwrap().failover = Some(Versioned { value: request, version: 0 });
+    assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
 }
 
 #[test]
