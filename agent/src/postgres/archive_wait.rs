@@ -1,11 +1,11 @@
-//! The wait for an archive that fails, before the promotion of a node that may lack commits.
+//! The wait for an archive that fails, before a node that may lack commits ends its recovery.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::missing_file::{self, ArchiveFailure};
 use super::restore_call::HIGHEST_ORDINARY_CODE;
-use super::{Error, free_timeline, kept, replay, restore};
+use super::{Error, free_timeline, kept, pending, replay, restore};
 use crate::config::{Config, Settings};
 
 /// What a promotion waits for while a call takes long.
@@ -50,6 +50,23 @@ pub(super) async fn until_no_fatal_error(config: &Config, settings: &Settings) -
         ),
     }
     Ok((0..=HIGHEST_ORDINARY_CODE).collect())
+}
+
+/// For the recovery of a custom bootstrap, which PostgreSQL ends by itself at the first error. There is no time limit, because
+/// a failed bootstrap would restore the whole backup again. A fatal error makes that bootstrap fail anyway.
+pub(super) async fn before_recovery(config: &Config) {
+    let line = pending::after_a_start(config, "restore_command").await.unwrap_or_default();
+    let mut is_logged = false;
+    while let Err(ArchiveFailure { why, is_fatal: false }) = missing_file::exit_codes(config, &line).await {
+        if !is_logged {
+            tracing::warn!(
+                "the recovery waits for the archive: `restore_command` {why}. Repair the archive, or end the command with \
+                 `|| exit 1` and restart the agent to go on without the WAL in it"
+            );
+            is_logged = true;
+        }
+        tokio::time::sleep(ASK_AGAIN).await;
+    }
 }
 
 fn with_remedy(failure: ArchiveFailure) -> Error {

@@ -14,7 +14,7 @@ use super::conf::{self, Wanted};
 use super::conf_files::ConfFiles;
 use super::datadir::Filler;
 use super::sql::{self, Connection};
-use super::{Error, auto_conf, control, datadir, initdb, pending, postmaster, program};
+use super::{Error, archive_wait, auto_conf, control, datadir, initdb, pending, postmaster, program};
 
 const LOOK: Duration = Duration::from_millis(100);
 
@@ -69,7 +69,7 @@ fn set_signals(dir: &Path, recovery: &RestoredRecovery) -> Result<(), Error> {
     }
 }
 
-/// The configuration for the first start.
+/// The configuration for the first start, as soon as the archive works.
 pub async fn first_start(
     config: &Config,
     settings: &Settings,
@@ -89,6 +89,7 @@ pub async fn first_start(
     // These settings may also have been raised after the backup. A hot standby stops replaying at that point.
     if ends_by_itself(config).await {
         settings.parameters.insert("hot_standby".into(), "off".into());
+        archive_wait::before_recovery(config).await;
     }
     Ok((settings, wanted))
 }

@@ -363,6 +363,7 @@ scenarios! {
     archive_errors::archive_fails_after_a_restore (labrun);
     archive_errors::archive_fails_with_a_low_code_after_a_restore (labrun);
     archive_errors::archive_fails_with_code_1_after_a_restore (labrun);
+    archive_errors::archive_fails_in_a_custom_bootstrap (labrun);
     archive_errors::asynchronous_failover_with_a_failing_archive (labrun);
     archive_errors::failover_without_the_repository_of_pgbackrest (labrun);
     archive_errors::archive_fails_during_a_promotion (labrun);

@@ -12,7 +12,7 @@ use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
 use super::waits::{is_archived, started};
 use crate::harness::archive::end_wal_file;
 use crate::harness::wait::{ensure, holds};
-use crate::harness::{Cluster, Stage, obstacles};
+use crate::harness::{Cluster, Stage, obstacles, until};
 
 /// pgBackRest ends like this without its repository.
 const NO_REPOSITORY: &str = "echo unable to find a valid repository >&2; exit 103";
@@ -46,6 +46,29 @@ pub async fn archive_fails_with_a_low_code_after_a_restore(stage: &Stage) {
 
 pub async fn archive_fails_with_code_1_after_a_restore(stage: &Stage) {
     waits_after_a_restore(stage, "echo cp: cannot stat: Stale file handle >&2; exit 1").await;
+}
+
+/// A new cluster is made from the backup, and PostgreSQL would end that recovery by itself.
+pub async fn archive_fails_in_a_custom_bootstrap(stage: &Stage) {
+    let source = with_a_backup(stage, json!({})).await;
+    stop_agents(&source).await;
+    let copy = script(stage, "restore.sh", &format!("cp -a {} data", stage.path().join("backup").display()));
+    let method = json!({"command": copy, "recovery_conf": breakable_archive()["postgresql"]["recovery_conf"]});
+    let bootstrap = json!({"bootstrap": {"method": "restore", "restore": method}});
+    let cluster = stage.cluster(1).named("restored", "new").with(bootstrap).prepared();
+    let node = &cluster[0];
+    std::os::unix::fs::symlink(obstacles::archive(&source), obstacles::archive(&cluster)).unwrap();
+    std::fs::write(node.dir.join("defect"), NO_REPOSITORY).unwrap();
+
+    node.start();
+    until("the node waits, or leads", async || {
+        let waits = node.log().contains("the recovery waits for the archive");
+        ensure(waits || cluster.leader().await.is_ok(), || "it does neither".into())
+    })
+    .await;
+    std::fs::remove_file(node.dir.join("defect")).unwrap();
+    cluster.leads(0).await;
+    assert_eq!(node.value("select count(*) from orders").await.unwrap(), "2");
 }
 
 /// A standby may lead however far it is behind, and gets WAL from the archive only in its promotion.
