@@ -19,7 +19,7 @@ pub(super) fn paused(view: &View, cluster: &Cluster, now: Moment) -> Decision {
         (Process::Up, Some(server)) => match &cluster.leader {
             None => without_leader(view, cluster, server, now),
             Some(leader) if view.is_mine(leader) => with_lease(view, cluster, server, now),
-            Some(leader) if leader.name == view.me.name && has_a_leaders_role(view, server) => Decision::act(
+            Some(leader) if leader.name == view.me.name && may_take_its_key_over(view, server) => Decision::act(
                 "paused: an earlier session of this node owns the leader key: taking it over",
                 Write::reclaim(cluster),
             ),
@@ -29,8 +29,9 @@ pub(super) fn paused(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     }
 }
 
-fn has_a_leaders_role(view: &View, server: &Server) -> bool {
-    !server.in_recovery || view.settings.standby_cluster.is_some()
+fn may_take_its_key_over(view: &View, server: &Server) -> bool {
+    let has_a_leaders_role = !server.in_recovery || view.settings.standby_cluster.is_some();
+    has_a_leaders_role && view.facts.data.old().is_none()
 }
 
 /// The data directory was replaced with that of another cluster: nothing about it may be published.

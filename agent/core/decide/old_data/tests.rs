@@ -130,6 +130,18 @@ fn in_a_pause_an_old_primary_runs_without_the_lease_until_it_is_chosen() {
 }
 
 #[test]
+fn in_a_pause_an_old_primary_does_not_take_over_its_former_leader_key() {
+    let mut view = primary();
+    view.settings.pause = true;
+    view.dcs.session = Some(77);
+    let reclaims = |view: &View| wanted(view).iter().any(|it| matches!(it, Action::Write(Write::ReclaimLeader { .. })));
+    assert!(reclaims(&view));
+
+    view.facts.data = DataVerdict::Old(old(true));
+    assert!(!reclaims(&view));
+}
+
+#[test]
 fn a_point_in_time_recovery_is_not_old() {
     assert!(started_by_hand(2).facts.data.old().is_none());
     let promoted = WalEnd { timeline: 2, position: Lsn(8) };
