@@ -8,6 +8,10 @@ use crate::exit;
 impl<R: Rules> Controller<R> {
     pub(super) fn inspected(&mut self, inspection: Inspection) {
         self.busy.inspecting = false;
+        if inspection.data.system_identifier().is_some() && self.is_giving_up_lease_without_data() {
+            return;
+        }
+
         let is_found = inspection.wal_end.is_some() && !self.is_up() && self.view.job.is_none();
         if self.view.job.is_none()
             && let Some(verdict) = inspection.first_verdict(self.is_up())
@@ -28,6 +32,16 @@ impl<R: Rules> Controller<R> {
         if (is_found || pg.role == Role::Uninitialized) && pg.data.system_identifier().is_some() {
             pg.role = if pg.standby_signal { Role::Replica } else { Role::Demoted };
         }
+    }
+
+    /// Without usable data, the agent takes its leader key over only to release it. A restore that ends meanwhile must not
+    /// inherit that lease, so a later inspection finds its data.
+    fn is_giving_up_lease_without_data(&self) -> bool {
+        let view = &self.view;
+        let is_unusable = matches!(view.pg.data, DataDir::Empty | DataDir::Damaged { .. });
+        let has_leader_key = view.dcs.cluster.as_ref().is_some_and(|it| it.leader_name() == Some(&view.me.name));
+        let may_run = self.is_up() || view.pg.unknown_server.is_some();
+        is_unusable && has_leader_key && view.job.is_none() && !may_run
     }
 
     /// Once the initialize key contains the new cluster's system identifier, its data directory is treated like any
@@ -185,10 +199,10 @@ mod tests {
     use std::time::Duration;
 
     use super::super::testing::{PID, after, controller};
-    use super::super::{Event, Observation};
+    use super::super::{Event, Inspection, Observation};
     use crate::decide::requests::Restart;
     use crate::decide::testing::{NOW, primary, replica, wanted};
-    use crate::decide::{Job, JobKind, JobView, ShutdownReport, StopMode};
+    use crate::decide::{DataDir, Job, JobKind, JobView, ShutdownReport, StopMode};
 
     #[test]
     fn a_primary_that_was_started_by_hand_is_stopped_after_the_pause_before_it_answers() {
@@ -205,6 +219,22 @@ mod tests {
             controller.view.settings.pause = false;
             assert_eq!(crate::decide::guard(&controller.view, NOW).is_none(), standby_signal);
         }
+    }
+
+    #[test]
+    fn restored_data_is_found_only_after_the_lease_was_released() {
+        let mut controller = controller(primary());
+        controller.effects_of(Event::PostmasterEnded(PID), NOW);
+        let damaged = DataDir::Damaged { reason: "no control file".into() };
+        let restored = std::mem::replace(&mut controller.view.pg.data, damaged.clone());
+        let inspected = || Event::Inspected(Inspection { data: restored.clone(), ..Inspection::default() });
+
+        controller.effects_of(inspected(), NOW);
+        assert_eq!(controller.view.pg.data, damaged);
+
+        controller.view.dcs.cluster.as_mut().unwrap().leader = None;
+        controller.effects_of(inspected(), NOW);
+        assert_eq!(controller.view.pg.data, restored);
     }
 
     #[test]

@@ -278,6 +278,7 @@ scenarios! {
     old_data::leader_restored_after_power_cut;
     old_data::leader_restored_after_stop (labrun);
     old_data::leader_restored_while_its_agent_runs (labrun);
+    old_data::restore_ends_before_the_lease_is_released (labrun, zookeeper);
     old_data::leader_restored_in_a_pause (labrun);
     old_data::leader_reverted_within_ttl (labrun);
     old_data::leader_reverted_behind_its_standby (labrun);

@@ -11,6 +11,7 @@ use serde_json::json;
 use super::data_steps::restore;
 use super::identity::owner;
 use super::pause::pause;
+use super::store_refusals::reject_writes;
 use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Node, Stage, process, until};
 
@@ -129,6 +130,25 @@ pub async fn leader_restored_while_its_agent_runs(stage: &Stage) {
     std::fs::rename(control, cluster[0].data().join("global/pg_control")).unwrap();
     reports_old_data(&cluster[0], 0).await;
     cluster[1].start();
+    standby_leads_and_both_have_the_commit(&cluster).await;
+}
+
+/// The agent means to take its leader key over and release it. ZooKeeper delays that until the restore has ended.
+pub async fn restore_ends_before_the_lease_is_released(stage: &Stage) {
+    let (cluster, snapshot) = with_a_snapshot(stage).await;
+    let node = &cluster[0];
+    node.kill();
+    let control = node.dir.join("pg_control");
+    std::fs::rename(snapshot.join("global/pg_control"), &control).unwrap();
+    restore(node, &snapshot);
+    reject_writes(stage, &cluster, true).await;
+    node.start();
+    node.logs("with a growing pause", 1).await;
+
+    std::fs::rename(control, node.data().join("global/pg_control")).unwrap();
+    let is_down = async || ensure(node.postmaster().is_none(), || "it was started".into());
+    holds(Duration::from_secs(3), "PostgreSQL stays down while the agent looks at the data", is_down).await;
+    reject_writes(stage, &cluster, false).await;
     standby_leads_and_both_have_the_commit(&cluster).await;
 }
 

@@ -11,7 +11,7 @@ use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Stage};
 
 /// In etcd, this raises or ends the alarm of an exceeded quota. In ZooKeeper, it changes who may write the keys.
-async fn reject_writes(stage: &Stage, cluster: &Cluster, rejects: bool) {
+pub(super) async fn reject_writes(stage: &Stage, cluster: &Cluster, rejects: bool) {
     let hosts = stage.store.hosts();
     match stage.store.kind() {
         Kind::Etcd => {
