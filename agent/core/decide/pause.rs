@@ -1,12 +1,17 @@
 //! Pause mode (maintenance): nothing is started, stopped or promoted automatically. A running primary keeps or acquires
 //! the lease, a standby keeps following, and explicit requests are executed.
 
+use std::time::Duration;
+
 use super::{Action, Job, JobKind, StartAs, handover, old_data, race, standby};
 use super::{
     DataDir, Decision, Process, Server, View, Write, bootstrap, failover, final_status, follow, lead, recover,
 };
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Failover, LeaderKey};
+use crate::cluster::{Cluster, Failover, LeaderKey, MemberRole, PgState};
+
+/// The end of a stream causes no event.
+const SOON: Duration = Duration::from_millis(500);
 
 pub(super) fn paused(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     let mine = cluster.leader.as_ref().filter(|leader| view.is_mine(leader));
@@ -107,6 +112,13 @@ fn without_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) 
     {
         return decision;
     }
+    if let Some(former) = request.and_then(|failover| failover.leader.as_deref())
+        && candidate == Some(&view.me.name)
+        && server.in_recovery
+        && may_still_be_a_primary(view, cluster, server, former)
+    {
+        return Decision::wait(format!("paused: the switchover waits until {former} has stopped")).recheck(SOON);
+    }
     match candidate {
         Some(name) if name == view.me.name && server.in_recovery => race::without_leader(view, cluster, server, now),
         Some(name) if name == view.me.name => {
@@ -121,6 +133,17 @@ fn without_leader(view: &View, cluster: &Cluster, server: &Server, now: Moment) 
         ),
         _ => Decision::wait("paused: no leader"),
     }
+}
+
+/// In a pause, a primary outlives its lease. So a free lease does not show that the leader of a switchover has handed over:
+/// its agent may be down, or cut off from the store.
+fn may_still_be_a_primary(view: &View, cluster: &Cluster, server: &Server, former: &str) -> bool {
+    if view.settings.standby_cluster.is_some() {
+        return false;
+    }
+    let Some(member) = cluster.members.get(former) else { return server.is_streaming() };
+    let is_down = [PgState::Stopped, PgState::Crashed].iter().any(|state| member.data.state == state.as_str());
+    member.data.role == MemberRole::Primary.as_str() && !is_down
 }
 
 fn initialised(cluster: &Cluster) -> bool {
@@ -215,8 +238,7 @@ mod tests {
         assert!(matches!(first(&view), Action::AskPeers(_)));
 
         let mut view = paused(replica());
-        ask(&mut view, "pg2", Some("pg1"));
-        view.dcs.cluster.as_mut().unwrap().leader = None;
+        hand_over(&mut view);
         assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
         lead_by(&mut view, "pg1");
         set_sync(&mut view, Sync::new("pg1", []));
@@ -225,10 +247,34 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_must_be_in_the_sync_key_or_get_enough_votes() {
+    fn the_candidate_of_a_switchover_waits_while_the_leader_may_run_without_its_lease() {
         let mut view = paused(replica());
         ask(&mut view, "pg2", Some("pg1"));
         view.dcs.cluster.as_mut().unwrap().leader = None;
+        assert_eq!(wanted(&view), [], "its member key names a primary");
+
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data.state = "stopped".into();
+        assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
+
+        view.dcs.cluster.as_mut().unwrap().members.shift_remove("pg2");
+        assert_eq!(wanted(&view), [], "it still sends WAL");
+
+        view.pg.server.as_mut().unwrap().wal_receiver = None;
+        assert!(matches!(first(&view), Action::Write(Write::AcquireLeader { .. })));
+    }
+
+    /// The leader pg2 has stopped, and has released the lease.
+    fn hand_over(view: &mut View) {
+        ask(view, "pg2", Some("pg1"));
+        let cluster = view.dcs.cluster.as_mut().unwrap();
+        cluster.leader = None;
+        cluster.members["pg2"].data.role = "demoted".into();
+    }
+
+    #[test]
+    fn a_candidate_must_be_in_the_sync_key_or_get_enough_votes() {
+        let mut view = paused(replica());
+        hand_over(&mut view);
         set_sync(&mut view, Sync::new("pg2", []));
         assert_eq!(wanted(&view), []);
         view.settings.sync_mode = crate::config::SyncMode::Quorum { strict: false };

@@ -127,6 +127,7 @@ scenarios! {
     schedule::scheduled_restart;
     schedule::schedule_refused;
     pause::pause_leaves_postgres_alone;
+    pause::switchover_in_a_pause_without_the_leaders_agent (labrun);
     pause::pause_outlives_agent;
     pause::timeline_of_a_standby_alone;
     pause::pause_switchover;

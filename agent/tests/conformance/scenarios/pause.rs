@@ -150,3 +150,18 @@ pub async fn pause_restart_and_reinitialize(stage: &Stage) {
     pause(&cluster, false).await;
     assert_eq!(cluster.ready().await, 0);
 }
+
+/// The leader's agent is down, so its lease expires while PostgreSQL runs. That is no handover.
+pub async fn switchover_in_a_pause_without_the_leaders_agent(stage: &Stage) {
+    let cluster = stage.cluster(2).started().await;
+    pause(&cluster, true).await;
+    cluster[0].signal(Signal::SIGTERM);
+    cluster[0].ended().await;
+    super::waits::request(&cluster, 0, 1).await;
+    cluster.dcs.vanishes("leader").await.unwrap();
+
+    let is_standby = async || ensure(cluster[1].is_primary().await.is_err(), || "both nodes are primaries".into());
+    holds(Duration::from_secs(5), "pg2 waits", is_standby).await;
+    super::data_steps::pg_ctl(&cluster[0], &["stop"]).await;
+    cluster.leads(1).await;
+}
