@@ -251,6 +251,7 @@ scenarios! {
     store_loss::store_created_again_unseen (labrun, network, root);
     store_loss::store_created_again_unseen_by_both (labrun, network, root);
     store_loss::store_restored_behind_a_failsafe_leader (labrun, network, root);
+    store_loss::failsafe_key_overwritten_behind_the_leader (labrun, network, root);
     store_loss::vote_from_before_the_new_sync_key (labrun, network, root);
     store_refusals::store_rejects_writes (labrun);
     store_refusals::leader_stops_after_rejected_writes (labrun);

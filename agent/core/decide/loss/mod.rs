@@ -180,8 +180,11 @@ impl Loss {
         track(&mut self.sync, sync, &found.sync, is_active, on_purpose);
         track(&mut self.status, before.status.as_ref(), &found.status, true, on_purpose);
         track(&mut self.history, before.history.as_ref(), &found.history, true, on_purpose);
-        track(&mut self.failsafe, before.failsafe.as_ref(), &found.failsafe, true, on_purpose);
-        if !is_total && self.old_lease.is_none() {
+        // A key that is overwritten names no members. The leader may still rely on the last list, and ask nobody else.
+        let has_members = found.failsafe.as_ref().is_some_and(|key| !key.value.is_empty());
+        let failsafe = before.failsafe.as_ref().filter(|key| !key.value.is_empty() || self.failsafe.is_some());
+        track(&mut self.failsafe, failsafe, &found.failsafe, has_members || on_purpose, on_purpose);
+        if !is_total && self.old_lease.is_none() && has_members {
             // Only this key has gone back, so a leader has created it again, and may rely on it in failsafe mode.
             self.failsafe.take_if(|lost| lost.found.is_some());
         }

@@ -339,3 +339,28 @@ pub async fn vote_from_before_the_new_sync_key(stage: &Stage) {
     cluster.leads(2).await;
     cluster.shows(2, "select count(*) from ledger", "1").await;
 }
+
+/// The leader is alone in the failsafe key, so it asks nobody when it is cut off. A member that has joined since must not
+/// take over because that key is overwritten.
+pub async fn failsafe_key_overwritten_behind_the_leader(stage: &Stage) {
+    let network = Network::new().unwrap();
+    let cluster = stage.cluster(2).dcs(json!({"failsafe_mode": true})).with_network(Some(&network)).prepared();
+    cluster[0].start();
+    cluster.leads(0).await;
+    until("the failsafe key exists", async || cluster.dcs.get("failsafe").await).await;
+    super::data_steps::back_up(&cluster[0], &cluster[1].data()).await;
+    std::fs::write(cluster[1].data().join("standby.signal"), "").unwrap();
+
+    network.cut(&network::between(&[cluster[0].party()], &[stage.store.party()]));
+    cluster[1].start();
+    cluster[1].logs("following a leader", 1).await;
+    network.cut(&network::between(&[cluster[0].party()], &[stage.store.party(), cluster[1].party()]));
+    cluster.dcs.put("failsafe", "garbage").await;
+    cluster.dcs.vanishes("leader").await.unwrap();
+
+    holds(Duration::from_secs(8), "only pg1 is a primary", async || {
+        cluster[0].is_primary().await?;
+        ensure(cluster[1].is_primary().await.is_err(), || "both nodes are primaries".into())
+    })
+    .await;
+}

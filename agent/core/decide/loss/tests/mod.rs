@@ -206,6 +206,20 @@ fn a_primary_that_cannot_write_the_leader_key_stops_before_the_promises_of_fails
 }
 
 #[test]
+fn an_overwritten_failsafe_key_still_excludes_a_node() {
+    let mut view = running(replica());
+    view.settings.failsafe_mode = true;
+    let members = [("pg2".into(), String::new())].into();
+    read(&mut view, EARLIER, |keys| keys.failsafe = Some(Versioned { value: members, version: 0 }));
+    read(&mut view, EARLIER, |keys| keys.failsafe = Some(Versioned { value: Default::default(), version: 1 }));
+
+    for _ in 0..2 {
+        read(&mut view, NOW, |keys| keys.leader = None);
+        assert!(!crate::decide::failsafe::key_allows(&view, view.dcs.cluster.as_ref().unwrap(), "pg1"));
+    }
+}
+
+#[test]
 fn nothing_of_a_replaced_cluster_is_written_into_its_successor() {
     let mut view = running(primary());
     empty(&mut view, NOW, &["pg1"]);
