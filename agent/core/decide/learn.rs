@@ -29,10 +29,15 @@ impl View {
         facts.bootstrap_idle_since = idle.then(|| facts.bootstrap_idle_since.unwrap_or(now));
         if before.is_none_or(|before| leader_state(before) != leader_state(&cluster)) {
             facts.leader_changed = now;
-            // The remote cluster has failed over, although our leader key has not changed.
-            let published = cluster.leader_member().and_then(|leader| leader.data.timeline);
-            let remote = self.settings.standby_cluster.is_some();
-            facts.leader_timeline.take_if(|known| remote && published > Some(known.timeline));
+            // The leader was promoted again, or the remote cluster has failed over, although our leader key has not changed.
+            // The comparison must not become valid again when that leader stops, and publishes no timeline.
+            let timeline = |keys: &Cluster| keys.leader_member().and_then(|leader| leader.data.timeline);
+            let published = timeline(&cluster).max(before.and_then(timeline));
+            let is_remote = self.settings.standby_cluster.is_some();
+            let created = cluster.leader.as_ref().map(|key| key.created);
+            facts
+                .leader_timeline
+                .take_if(|known| (is_remote || created == Some(known.created)) && published > Some(known.timeline));
         }
         if before.is_none_or(|before| before.failover != cluster.failover) {
             facts.failover_changed = now;
@@ -412,6 +417,27 @@ mod tests {
         view.facts.leader_timeline = Some(known);
         view.learn_job_succeeded(&Job::SetAside, NOW);
         assert_eq!(view.facts.leader_timeline, None);
+    }
+
+    #[test]
+    fn an_outdated_timeline_of_the_leader_is_forgotten_when_the_leader_stops() {
+        for (published, is_kept) in [(1, true), (2, false)] {
+            let mut view = replica();
+            view.dcs.cluster.as_mut().unwrap().members["pg2"].data.timeline = Some(published);
+            view.facts.leader_timeline = Some(LeaderTimeline {
+                upstream: Upstream { host: "127.0.1.2".into(), port: 5432 },
+                created: 1,
+                timeline: 1,
+                history: Default::default(),
+                can_be_source: true,
+                shared: true,
+            });
+
+            let mut next = cluster(&view);
+            next.members["pg2"].data.timeline = None;
+            view.learn_cluster(next, NOW);
+            assert_eq!(view.facts.leader_timeline.is_some(), is_kept);
+        }
     }
 
     #[test]
