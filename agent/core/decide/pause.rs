@@ -251,6 +251,7 @@ mod tests {
         let mut view = paused(replica());
         ask(&mut view, "pg2", Some("pg1"));
         view.dcs.cluster.as_mut().unwrap().leader = None;
+        view.dcs.cluster.as_mut().unwrap().members["pg2"].data.role = "primary".into();
         assert_eq!(wanted(&view), [], "its member key names a primary");
 
         view.dcs.cluster.as_mut().unwrap().members["pg2"].data.state = "stopped".into();

@@ -230,7 +230,7 @@ fn a_deleted_sync_key_skips_the_version_of_a_write_that_may_still_arrive() {
 fn a_failsafe_key_with_a_lower_version_is_lost_only_together_with_other_keys() {
     for (status, is_lost) in [(10, false), (4, true)] {
         let mut view = running(replica());
-        let key = |version| Some(Versioned { value: Default::default(), version });
+        let key = |version| Some(Versioned { value: [("pg2".into(), String::new())].into(), version });
         read(&mut view, NOW, |keys| keys.failsafe = key(2));
         read(&mut view, NOW, |keys| (keys.failsafe, keys.status.as_mut().unwrap().version) = (key(1), status));
         assert_eq!(view.facts.loss.failsafe.is_some(), is_lost);
