@@ -32,7 +32,8 @@ impl View {
             // The leader was promoted again, or the remote cluster has failed over, although our leader key has not changed.
             // The comparison must not become valid again when that leader stops, and publishes no timeline.
             let timeline = |keys: &Cluster| keys.leader_member().and_then(|leader| leader.data.timeline);
-            let published = timeline(&cluster).max(before.and_then(timeline));
+            let with_same_leader = before.filter(|before| before.leader == cluster.leader);
+            let published = timeline(&cluster).max(with_same_leader.and_then(timeline));
             let is_remote = self.settings.standby_cluster.is_some();
             let created = cluster.leader.as_ref().map(|key| key.created);
             facts
