@@ -95,9 +95,15 @@ fn stop_if_diverged(
         return Some(Decision::act(status, Job::Stop { mode: StopMode::Fast { checkpoint: false } }));
     }
 
+    // Streaming would overwrite the only records that can show such a fork.
+    let known = recover::known_timeline(view, cluster, leader);
+    let is_uncompared = view.facts.data.old().is_some() && known.is_none() && server.upstream.as_ref() != source;
+    if is_uncompared && recover::can_be_repaired(view) {
+        return Some(recover::ask_leader(view, leader.clone(), now));
+    }
+
     let data = &cluster.leader_member()?.data;
     let theirs = data.timeline?;
-    let known = recover::known_timeline(view, cluster, leader);
     let streams = server.is_streaming() && server.upstream.as_ref() == source;
     if streams
         || (theirs == server.timeline && !may_differ(view, server, data, known, source))
@@ -294,7 +300,15 @@ mod tests {
     fn timeline(history: &str, shared: bool) -> LeaderTimeline {
         let history = History::parse(history.as_bytes());
         let upstream = Upstream { host: "127.0.1.2".into(), port: 5432 };
-        LeaderTimeline { upstream, created: 1, timeline: 2, history, can_be_source: true, shared }
+        LeaderTimeline {
+            upstream,
+            created: 1,
+            timeline: 2,
+            history,
+            can_be_source: true,
+            shared,
+            has_other_record: false,
+        }
     }
 
     #[test]
@@ -471,6 +485,7 @@ mod tests {
             history: Default::default(),
             can_be_source: true,
             shared: true,
+            has_other_record: false,
         });
         assert_eq!(wanted(&view), []);
         view.dcs.cluster.as_mut().unwrap().members["pg2"].data.timeline = Some(9);

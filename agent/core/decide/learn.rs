@@ -414,6 +414,7 @@ mod tests {
             history: Default::default(),
             can_be_source: true,
             shared: false,
+            has_other_record: false,
         };
         view.facts.leader_timeline = Some(known);
         view.learn_job_succeeded(&Job::SetAside, NOW);
@@ -432,6 +433,7 @@ mod tests {
                 history: Default::default(),
                 can_be_source: true,
                 shared: true,
+                has_other_record: false,
             });
 
             let mut next = cluster(&view);

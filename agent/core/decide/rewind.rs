@@ -98,6 +98,7 @@ mod tests {
             history: History::parse(br#"[[1,1000,"x"],[2,2000,"y"]]"#),
             can_be_source: true,
             shared: true,
+            has_other_record: false,
         }
     }
 

@@ -41,15 +41,20 @@ pub(super) async fn is_shared(
     let Some((began, sample)) = off_the_loop(move || Ok(newest(&wal, &lineage))).await? else { return Ok(true) };
     let Sample { segment, offset, bytes } = sample;
     let Some(leader) = leader.filter(|_| began) else { return Ok(began) };
+    Ok(!differs(leader, &segment, offset, &bytes).await?)
+}
+
+/// Whether the leader's file has other bytes at this offset. False if it has no such file.
+pub(super) async fn differs(leader: &Connection, segment: &str, offset: u64, bytes: &[u8]) -> Result<bool, Error> {
     let length = bytes.len();
     let statement = format!("SELECT encode(pg_read_binary_file('pg_wal/{segment}', {offset}, {length}, true), 'hex')");
     let theirs = leader.text(&statement).await?.unwrap_or_default();
     let ours: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(theirs.len() < ours.len() || theirs == ours)
+    Ok(theirs.len() >= ours.len() && theirs != ours)
 }
 
 /// The leader's timelines, except the first, and where each one began.
-fn lineage(timeline: u32, history: &History) -> Vec<(u32, Lsn)> {
+pub(super) fn lineage(timeline: u32, history: &History) -> Vec<(u32, Lsn)> {
     let numbers = history.0.iter().skip(1).map(|line| line.timeline).chain([timeline]);
     numbers.zip(history.0.iter().map(|line| line.switchpoint)).collect()
 }
@@ -70,11 +75,14 @@ pub(super) fn may_have_record(wal: &Path, timeline: u32, position: Lsn) -> bool 
     first_record(wal, timeline, position).is_some()
 }
 
+pub(super) fn segment_name(timeline: u32, number: u64, size: u64) -> String {
+    let per_file = (1 << 32) / size;
+    format!("{timeline:08X}{:08X}{:08X}", number / per_file, number % per_file)
+}
+
 fn first_record(wal: &Path, timeline: u32, begins: Lsn) -> Option<Sample> {
     let size = segment_size(wal)?;
-    let segment = begins.0 / size;
-    let per_file = (1 << 32) / size;
-    let segment = format!("{timeline:08X}{:08X}{:08X}", segment / per_file, segment % per_file);
+    let segment = segment_name(timeline, begins.0 / size, size);
     let header = match begins.0 % size {
         0 => LONG_HEADER,
         offset if offset % PAGE == 0 => HEADER,

@@ -148,10 +148,44 @@ fn find_end(wal: &Path) -> io::Result<WalEnd> {
         // The rest of the page may have the beginning of a torn header.
         let (end, page_end) = (end.next_multiple_of(8), end.next_multiple_of(PAGE));
         let position = Lsn(if page_end - end < RECORD.into() { page_end } else { end });
-        let timeline = path.file_name().and_then(|name| u32::from_str_radix(name.to_str()?.get(..8)?, 16).ok());
-        return Ok(WalEnd { timeline: timeline.unwrap_or_default(), position });
+        return Ok(WalEnd { timeline: timeline_of(&path), position });
     }
     Err(io::Error::other("no file has a valid header"))
+}
+
+fn timeline_of(path: &Path) -> u32 {
+    path.file_name().and_then(|name| u32::from_str_radix(name.to_str()?.get(..8)?, 16).ok()).unwrap_or_default()
+}
+
+/// The first bytes of a record, and where they are.
+pub(super) struct RecordHeader {
+    pub timeline: u32,
+    pub start: Lsn,
+    pub segment_size: u64,
+    pub bytes: Vec<u8>,
+}
+
+/// The last header that lies within one page. The rest of its record may be torn.
+pub(super) fn last_header(wal: &Path) -> io::Result<Option<RecordHeader>> {
+    let mut reader = Reader::open(wal, Lsn(0))?;
+    let segment_size = reader.segment_size;
+    let mut files: Vec<_> = reader.segments.iter().map(|(number, path)| (path.clone(), *number)).collect();
+    files.sort();
+
+    for (path, number) in files.into_iter().rev() {
+        let (file, file_start) = (File::open(&path)?, number * segment_size);
+        if continuation(&file, file_start, 0).is_none() {
+            continue;
+        }
+        for offset in (0..segment_size / PAGE).rev().map(|page| page * PAGE) {
+            let Some(rest) = continuation(&file, file_start, offset) else { continue };
+            let Some(start) = reader.last_start_on(file_start + offset, rest)? else { continue };
+            let mut bytes = vec![0; RECORD as usize];
+            file.read_exact_at(&mut bytes, start - file_start)?;
+            return Ok(Some(RecordHeader { timeline: timeline_of(&path), start: Lsn(start), segment_size, bytes }));
+        }
+    }
+    Ok(None)
 }
 
 /// How much of a record is left when a page begins. `None` if the page is unused, or has its address from before the recycling.
@@ -230,6 +264,24 @@ impl Reader {
             (end, previous) = (self.position, Some(record.start));
         }
         Ok(end)
+    }
+
+    /// The start of the last record whose whole header is on `page`, which begins with the `rest` of one.
+    fn last_start_on(&mut self, page: u64, rest: u64) -> io::Result<Option<u64>> {
+        if rest >= PAGE {
+            return Ok(None);
+        }
+
+        (self.position, self.file) = (page, None);
+        self.skip(rest);
+        let mut last = None;
+        while let Some(record) = self.record()?
+            && last.is_none_or(|start| start == record.previous)
+            && record.start + u64::from(RECORD) <= page + PAGE
+        {
+            last = Some(record.start);
+        }
+        Ok(last)
     }
 
     /// Skips the bytes of a record.
@@ -357,6 +409,28 @@ mod tests {
         assert_eq!(ends.map(is_lost), [false, false]);
         write(1, 200);
         assert_eq!(ends.map(is_lost), [true, false]);
+    }
+
+    #[test]
+    fn the_last_header_is_the_last_one_within_a_page() {
+        let last_start = |wal: &Wal| {
+            let dir = tempfile::tempdir().unwrap();
+            wal.write(dir.path(), 1);
+            let header = last_header(dir.path()).unwrap().unwrap();
+            assert_eq!(header.bytes, wal.bytes[header.start.0 as usize..][..RECORD as usize]);
+            header.start.0
+        };
+
+        let mut wal = Wal::after_a_checkpoint(0);
+        let until_the_last_8_bytes = (PAGE - 8 - 160) as u32;
+        wal.add(INSERT, until_the_last_8_bytes);
+        wal.add(COMMIT, 34);
+        assert_eq!(last_start(&wal), 160, "the commit's header is on two pages");
+
+        for length in [34, 20_000, 2 * SIZE as u32] {
+            wal.add(INSERT, length);
+            assert_eq!(last_start(&wal), wal.previous, "{length}");
+        }
     }
 
     #[test]

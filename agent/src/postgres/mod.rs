@@ -26,6 +26,7 @@ mod control;
 pub mod custom;
 pub mod datadir;
 pub mod durable;
+mod fork;
 pub mod free_timeline;
 pub mod initdb;
 pub mod inquiry;

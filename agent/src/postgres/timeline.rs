@@ -12,7 +12,7 @@ use crate::decide::{LeaderTimeline, Upstream};
 
 use super::login::{self, Login};
 use super::sql::Connection;
-use super::{Error, branch, conninfo, pgpass, program, rewind_user};
+use super::{Error, branch, conninfo, fork, pgpass, program, rewind_user};
 
 /// The time limit for one run of psql.
 const LIMIT: Duration = Duration::from_secs(5);
@@ -65,7 +65,16 @@ async fn by_sql(
     let sockets = "SELECT 1 FROM pg_ls_dir('.', true, false) AS name WHERE name ~ '^[.]s[.]PGSQL[.][0-9]+$' LIMIT 1";
     let can_be_source = connection.text(sockets).await?.is_none();
     let shared = branch::is_shared(&config.data_dir, Some(&connection), timeline, &history).await?;
-    Ok(Some(LeaderTimeline { upstream: from.clone(), created, timeline, history, can_be_source, shared }))
+    let has_other_record = fork::has_other_record(&config.data_dir, &connection, timeline, &history).await?;
+    Ok(Some(LeaderTimeline {
+        upstream: from.clone(),
+        created,
+        timeline,
+        history,
+        can_be_source,
+        shared,
+        has_other_record,
+    }))
 }
 
 /// The same without SQL. Whether pg_rewind can read from the leader is then found out by running it.
@@ -80,7 +89,15 @@ async fn by_replication(config: &Config, from: &Upstream, created: i64) -> Resul
         history = History::parse_file(answer.split_once('|').map_or("", |(_name, contents)| contents));
     }
     let shared = branch::is_shared(&config.data_dir, None, timeline, &history).await?;
-    Ok(Some(LeaderTimeline { upstream: from.clone(), created, timeline, history, can_be_source: true, shared }))
+    Ok(Some(LeaderTimeline {
+        upstream: from.clone(),
+        created,
+        timeline,
+        history,
+        can_be_source: true,
+        shared,
+        has_other_record: false,
+    }))
 }
 
 /// The timeline that a standby is replaying. SQL cannot tell it.

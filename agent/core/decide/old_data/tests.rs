@@ -159,6 +159,41 @@ fn longer_wal_with_other_records_is_old() {
 }
 
 #[test]
+fn old_data_has_forked_if_the_leader_has_other_wal_in_place_of_its_last_record() {
+    for has_other_record in [false, true] {
+        let mut view = replica();
+        view.learn_down();
+        view.facts.leader_timeline = Some(crate::decide::LeaderTimeline {
+            upstream: view.leader_upstream(view.dcs.cluster.as_ref().unwrap()).unwrap(),
+            created: 1,
+            timeline: 2,
+            history: History::parse(format!(r#"[[1,{POSITION},""]]"#).as_bytes()),
+            can_be_source: true,
+            shared: true,
+            has_other_record,
+        });
+        meet(&mut view, at(POSITION - 8), true);
+        assert_eq!(view.facts.data.old().unwrap().has_own_wal, has_other_record);
+
+        view.facts.data = DataVerdict::Old(old(false));
+        view.judge_data();
+        assert_eq!(has_forked(&view), has_other_record, "the verdict came before the answer");
+    }
+}
+
+#[test]
+fn an_old_standby_is_compared_with_the_leader_before_it_follows() {
+    let mut view = replica();
+    view.settings.replace_if_diverged = true;
+    let server = view.pg.server.as_mut().unwrap();
+    (server.upstream, server.wal_receiver) = (None, None);
+    assert!(matches!(first(&view), Action::Chore(crate::decide::Chore::Follow(_))));
+
+    view.facts.data = DataVerdict::Old(old(false));
+    assert!(matches!(first(&view), Action::ReadLeaderTimeline(_)));
+}
+
+#[test]
 fn only_data_without_wal_of_its_own_catches_up() {
     for has_own_wal in [false, true] {
         let mut view = replica();

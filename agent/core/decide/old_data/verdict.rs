@@ -166,6 +166,12 @@ impl View {
         if let DataVerdict::Open(found) = &mut self.facts.data {
             found.has_streamed |= cluster.leader.is_some() && self.pg.server.as_ref().is_some_and(Server::is_streaming);
         }
+
+        // It has run as a primary, and has crashed before an agent could judge it.
+        let is_contradicted = self.facts.leader_timeline.as_ref().is_some_and(|leader| leader.has_other_record);
+        if let DataVerdict::Old(old) = &mut self.facts.data {
+            old.has_own_wal |= is_contradicted;
+        }
         if let Some(verdict) = lifted_verdict(self, cluster) {
             self.facts.data = verdict;
         }
@@ -181,7 +187,7 @@ impl View {
             return Some(evidence.iter().map(|it| it.position).collect());
         }
         if let Some(mut old) = missing_wal(found, self.pg.server.as_ref(), evidence) {
-            old.has_own_wal |= has_own_shutdown(self, cluster, found);
+            old.has_own_wal |= is_contradicted || has_own_shutdown(self, cluster, found);
             self.facts.data = DataVerdict::Old(old);
         }
         None

@@ -23,6 +23,7 @@ fn former(state: ControlState, checkpoint: u64) -> View {
         history: History::parse(br#"[[1,1000,"x"]]"#),
         can_be_source: true,
         shared: true,
+        has_other_record: false,
     });
     view
 }

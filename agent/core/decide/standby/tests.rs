@@ -112,6 +112,7 @@ fn a_standby_leader_that_has_diverged_is_stopped_for_pg_rewind() {
         history: history(at),
         can_be_source: true,
         shared: true,
+        has_other_record: false,
     };
     view.facts.leader_timeline = Some(known(POSITION));
     assert_eq!(wanted(&view), []);

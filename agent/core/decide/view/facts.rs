@@ -199,4 +199,6 @@ pub struct LeaderTimeline {
     /// Whether our newest timeline is the same as the leader's with that number. False if two nodes were promoted to
     /// the same number.
     pub shared: bool,
+    /// The leader was seen to have other WAL in place of our last record, before it left that timeline.
+    pub has_other_record: bool,
 }

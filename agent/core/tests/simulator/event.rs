@@ -196,7 +196,7 @@ pub enum Event {
     LeaderTimeline {
         upstream: Upstream,
         created: i64,
-        answer: Option<(u32, History, bool)>,
+        answer: Option<TimelineAnswer>,
     },
     /// Who answers at this address under this node's name.
     DuplicateChecked(String, labrun_agent_core::decide::Responder),
@@ -208,4 +208,13 @@ pub enum Event {
     RequestTimeout {
         id: u64,
     },
+}
+
+/// What a leader says about its timeline, and how its WAL compares with that of the node that asks.
+#[derive(Debug, Clone)]
+pub struct TimelineAnswer {
+    pub timeline: u32,
+    pub history: History,
+    pub shared: bool,
+    pub has_other_record: bool,
 }

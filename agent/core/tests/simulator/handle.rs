@@ -1,12 +1,11 @@
 //! Translates the events of an agent into those of its controller.
 
 use labrun_agent_core::clock::Moment;
-use labrun_agent_core::cluster::History;
 use labrun_agent_core::controller::{self, Failure, Observation};
 use labrun_agent_core::decide::{Chore, DataDir, Job, LeaderTimeline, Server as ServerView, Upstream, Write};
 
 use crate::agent::{Purpose, Writes};
-use crate::event::Event;
+use crate::event::{Event, TimelineAnswer};
 use crate::link::ClientEvent;
 use crate::mutations::Mutation;
 use crate::world::World;
@@ -189,15 +188,16 @@ impl World {
         self.inform(node, controller::Event::ChoreDone { chore, result });
     }
 
-    fn leader_timeline(&mut self, node: usize, upstream: Upstream, created: i64, answer: Option<(u32, History, bool)>) {
+    fn leader_timeline(&mut self, node: usize, upstream: Upstream, created: i64, answer: Option<TimelineAnswer>) {
         let can_be_source = self.plan.can_be_source;
-        let timeline = answer.map(|(timeline, history, shared)| LeaderTimeline {
+        let timeline = answer.map(|TimelineAnswer { timeline, history, shared, has_other_record }| LeaderTimeline {
             upstream,
             created,
             timeline,
             history,
             can_be_source,
             shared,
+            has_other_record,
         });
         self.inform(node, controller::Event::LeaderTimeline(timeline.ok_or_else(|| "no answer".into())));
     }

@@ -8,7 +8,8 @@ use labrun_agent_core::decide::{Action, Chore, Job, StartAs, StopMode, Upstream,
 
 use crate::agent::{Purpose, Writes};
 use crate::data::Content;
-use crate::event::{Event, Target};
+use crate::event::{Event, Target, TimelineAnswer};
+use crate::mutations::Mutation;
 use crate::world::World;
 use crate::zookeeper::Request;
 
@@ -229,8 +230,14 @@ impl World {
         let reachable = source.filter(|source| self.can_connect(node, *source));
         let answer =
             reachable.and_then(|source| self.server(source).filter(|server| server.is_primary())).map(|server| {
-                let shared = self.wal.shares_timeline(server.inserted, self.nodes[node].data.tip);
-                (self.wal.timeline(server.inserted), self.wal.history(server.inserted), shared)
+                let (theirs, mine) = (server.inserted, self.nodes[node].data.tip);
+                TimelineAnswer {
+                    timeline: self.wal.timeline(theirs),
+                    history: self.wal.history(theirs),
+                    shared: self.wal.shares_timeline(theirs, mine),
+                    has_other_record: self.wal.has_other_record(theirs, mine)
+                        && self.plan.mutation != Some(Mutation::SkipsTheLastRecord),
+                }
             });
         let delay = if reachable.is_some() { self.random.delay(5, 30) } else { self.random.between(5, SQL) };
         self.after(delay, target, Event::LeaderTimeline { upstream: from, created, answer });

@@ -119,6 +119,12 @@ impl Wal {
         branch == ours || self.branches[branch.0 as usize].timeline != self.timeline(mine)
     }
 
+    /// Whether `theirs` has other WAL in place of the record `mine`, before it leaves that timeline (agent: `postgres::fork`).
+    pub fn has_other_record(&self, theirs: WalPoint, mine: WalPoint) -> bool {
+        let switchpoint = self.history(theirs).switchpoint(self.timeline(mine));
+        switchpoint.is_some_and(|at| self.start(mine) < at) && !self.contains(theirs, mine)
+    }
+
     pub fn switchpoints(&self, point: WalPoint) -> &[(u32, u64)] {
         &self.info(point).history
     }

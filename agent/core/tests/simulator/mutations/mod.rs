@@ -331,6 +331,8 @@ pub enum Mutation {
     TrustsARunningServer,
     /// WAL that ends after a position counts as containing it.
     JudgesByTheEndOfWal,
+    /// Old data follows a leader without a comparison of its last record.
+    SkipsTheLastRecord,
 }
 
 /// The value of LABRUN_SIM_MUTATION.

@@ -27,6 +27,7 @@ impl Mutation {
             Mutation::HidesArchiveErrors => Focus::Scenario(&old_data::ONLY_THE_ARCHIVE_HAS_IT),
             Mutation::TrustsARunningServer => Focus::Scenario(&old_data::OLD_PRIMARY_RUNS),
             Mutation::JudgesByTheEndOfWal => Focus::Scenario(&old_data::OLD_DATA_LOOKS_NEW),
+            Mutation::SkipsTheLastRecord => Focus::Scenario(&old_data::OLD_PRIMARY_CRASHES),
             Mutation::VotesUnread => Focus::Scenario(&elections::VOTER_REPLAYS),
             Mutation::TakesASessionForALease => Focus::Scenario(&elections::SESSION_WITHOUT_KEY),
             Mutation::BreaksItsWord | Mutation::ForgetsItsWord | Mutation::TakesSilenceForConsent => Focus::Failsafe,
@@ -319,6 +320,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (WaitsForTheArchive, "writes do not resume", 32),
         (TrustsARunningServer, "becomes a primary without the commit", 0),
         (JudgesByTheEndOfWal, "becomes a primary without the commit", 0),
+        (SkipsTheLastRecord, "WAL that does not continue its own", 0),
         (HidesArchiveErrors, "becomes a primary without the commit", 0),
     ]
 };

@@ -10,8 +10,14 @@ use crate::store_faults::StoreFault;
 use crate::world::World;
 use labrun_agent_core::decide::StopMode;
 
-pub const ALL: &[Scenario] =
-    &[OLD_PRIMARY_RUNS, OLD_STANDBY_RUNS, OLD_DATA_LOOKS_NEW, ONLY_THE_ARCHIVE_HAS_IT, REVIVED_LEADER_KEY];
+pub const ALL: &[Scenario] = &[
+    OLD_PRIMARY_RUNS,
+    OLD_PRIMARY_CRASHES,
+    OLD_STANDBY_RUNS,
+    OLD_DATA_LOOKS_NEW,
+    ONLY_THE_ARCHIVE_HAS_IT,
+    REVIVED_LEADER_KEY,
+];
 
 /// PostgreSQL runs as a primary before the agent starts.
 pub const OLD_PRIMARY_RUNS: Scenario = Scenario {
@@ -20,6 +26,20 @@ pub const OLD_PRIMARY_RUNS: Scenario = Scenario {
     steps: |script, cast| {
         restore_the_leader(script, cast);
         script.act(move |world| world.start_by_hand(cast.leader));
+        a_standby_takes_over(script, cast);
+    },
+};
+
+/// PostgreSQL has run as a primary and is killed, so that the agent finds what looks like a snapshot.
+pub const OLD_PRIMARY_CRASHES: Scenario = Scenario {
+    name: "OldPrimaryCrashes",
+    settings: synchronous,
+    steps: |script, cast| {
+        let leader = cast.leader;
+        restore_the_leader(script, cast);
+        script.act(move |world| world.start_by_hand(leader));
+        script.wait_until(30_000, move |world| world.nodes[leader].is_writable());
+        script.act(move |world| world.kill_server(leader, true));
         a_standby_takes_over(script, cast);
     },
 };
