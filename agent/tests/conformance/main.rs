@@ -290,6 +290,8 @@ scenarios! {
     old_data::old_data_wins_by_votes (labrun);
     old_data_running::restored_leader_already_runs (labrun);
     old_data_running::restored_leader_was_started_and_stopped (labrun);
+    old_data_running::restored_leader_was_started_and_killed (labrun);
+    old_data_running::killed_old_primary_starts_before_the_election (labrun);
     old_data_running::reverted_leader_already_runs (labrun);
     old_data_running::reverted_asynchronous_leader_already_runs (labrun);
     old_data_running::reverted_leader_runs_as_a_standby (labrun);

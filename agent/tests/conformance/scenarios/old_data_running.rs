@@ -77,6 +77,30 @@ pub async fn restored_leader_was_started_and_stopped(stage: &Stage) {
     cluster.leads(0).await;
 }
 
+/// It has written less than it lacks, so only its records show that it cannot catch up.
+async fn with_a_killed_old_primary(stage: &Stage) -> Cluster {
+    let cluster = with_a_restored_leader(stage, Mode::Synchronous, Loss::BothNodesAndTheLease).await;
+    start_by_hand(&cluster[0]).await;
+    cluster[0].execute("set synchronous_commit = local; insert into later select from generate_series(1, 5)").await;
+    pg_ctl(&cluster[0], &["stop", "--mode=immediate"]).await;
+    cluster
+}
+
+pub async fn restored_leader_was_started_and_killed(stage: &Stage) {
+    let cluster = with_a_killed_old_primary(stage).await;
+    cluster[1].start();
+    cluster.leads(1).await;
+    cluster[0].start();
+    standby_leads_and_both_have_the_commit(&cluster).await;
+}
+
+pub async fn killed_old_primary_starts_before_the_election(stage: &Stage) {
+    let cluster = with_a_killed_old_primary(stage).await;
+    starts_and_does_not_lead(&cluster).await;
+    cluster[1].start();
+    standby_leads_and_both_have_the_commit(&cluster).await;
+}
+
 async fn is_replaced_although_it_runs(cluster: &Cluster) {
     start_by_hand(&cluster[0]).await;
     cluster[0].start();
