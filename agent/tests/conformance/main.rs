@@ -218,6 +218,7 @@ scenarios! {
     data_rewinds::standby_receives_a_timeline_that_it_cannot_replay (labrun);
     data_rewinds::rewind_without_an_effect (labrun);
     data_rewinds::diverged_standby_stops_uncleanly (labrun);
+    data_rewinds::standby_crashes_while_its_leader_stops (labrun);
     data_rewinds::output_of_a_failed_crash_recovery (labrun);
     lost_source::source_of_a_rewind_hangs (labrun);
     lost_source::source_of_a_copy_hangs (labrun);

@@ -167,6 +167,48 @@ pub async fn diverged_standby_stops_uncleanly(stage: &Stage) {
     rejoins(&cluster, 2).await;
 }
 
+/// The standby has compared its data with the leader's first timeline, and then followed it to a second one under the same lease.
+pub async fn standby_crashes_while_its_leader_stops(stage: &Stage) {
+    let gate = stage.folder("gate").join("closed");
+    let before_stop = script(stage, "before_stop.sh", &format!("while test -e {}; do sleep 0.1; done", gate.display()));
+    let settings = json!({"postgresql": {"use_pg_rewind": false, "remove_data_directory_on_diverged_timelines": true}});
+    let plan = stage.cluster(2).dcs(settings).node(0, json!({"postgresql": {"before_stop": before_stop}}));
+    let cluster = plan.started().await;
+    let (leader, standby) = (&cluster[0], &cluster[1]);
+
+    // Its agent would ask again if it saw the standby between the timelines.
+    standby.signal(Signal::SIGSTOP);
+    std::fs::write(leader.data().join("standby.signal"), "").unwrap();
+    pg_ctl(leader, &["stop"]).await;
+    cluster.shows(0, "select substr(pg_walfile_name(pg_current_wal_lsn()), 8, 1)", "2").await;
+    leader.execute("create table later (); checkpoint").await;
+    cluster.shows(1, "select count(*) from later", "0").await;
+    standby.execute("checkpoint").await;
+    standby.signal(Signal::SIGCONT);
+    let publishes = async |index: usize, timeline: Value| {
+        until("the member key has the timeline", async || {
+            let member = cluster.member(index).await?;
+            ensure(member["timeline"] == timeline, || member.to_string())
+        })
+        .await
+    };
+    publishes(1, json!(2)).await;
+
+    std::fs::write(&gate, "").unwrap();
+    leader.signal(Signal::SIGTERM);
+    publishes(0, Value::Null).await;
+    let postmaster = standby.postmaster();
+    standby.signal_postgres(Signal::SIGKILL);
+    until("the standby starts again", async || {
+        assert!(!standby.log().contains("making a new copy"), "the standby gives up its data");
+        ensure(standby.postmaster().is_some_and(|pid| Some(pid) != postmaster), || "it is down".into())
+    })
+    .await;
+
+    std::fs::remove_file(&gate).unwrap();
+    cluster.leads(1).await;
+}
+
 /// The log tells why a crash recovery has failed.
 pub async fn output_of_a_failed_crash_recovery(stage: &Stage) {
     let cluster = stage.cluster(1).started().await;
