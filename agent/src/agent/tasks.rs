@@ -10,7 +10,9 @@ use crate::controller::{Event, Inspection};
 use crate::dcs::Written;
 use crate::decide::{Action, Chore, ControlState, DataDir, Upstream, Write};
 use crate::postgres::presence::{self, Presence};
-use crate::postgres::{self, activity, conf, datadir, last_commit, observe, pending, timeline};
+use crate::postgres::wal_files::end::wal_end;
+use crate::postgres::wal_files::{last_commit, overwritten};
+use crate::postgres::{self, activity, conf, datadir, observe, pending, timeline};
 
 impl Agent {
     /// Starts a task. Its result is reported as an event.
@@ -102,7 +104,7 @@ impl Agent {
 
     pub(super) fn read_wal(&self, positions: Vec<crate::cluster::Lsn>) {
         let config = self.controller.config().clone();
-        self.report(async move { Event::WalRead(last_commit::look_for(&config.data_dir, positions).await) });
+        self.report(async move { Event::WalRead(overwritten::look_for(&config.data_dir, positions).await) });
     }
 
     pub(super) fn inspect(&self, finds_last_commit: bool, finds_wal_end: bool) {
@@ -209,7 +211,7 @@ pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bo
     let presence = presence::of(&config.data_dir);
     let wal_end = match (&presence, &data) {
         (Presence::Absent | Presence::Running(_), DataDir::Present { .. }) if finds_wal_end => {
-            last_commit::wal_end(&config.data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok()
+            wal_end(&config.data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok()
         }
         _ => None,
     };

@@ -5,8 +5,8 @@
 
 use std::path::Path;
 
-use super::last_commit::{RecordHeader, last_header};
 use super::sql::Connection;
+use super::wal_files::last_header::{RecordHeader, last_header};
 use super::{Error, branch, off_the_loop};
 use crate::cluster::History;
 

@@ -31,7 +31,6 @@ pub mod free_timeline;
 pub mod initdb;
 pub mod inquiry;
 mod kept;
-pub mod last_commit;
 pub mod login;
 mod marks;
 mod missed_switch;
@@ -65,6 +64,7 @@ mod tablespaces;
 pub mod timeline;
 pub mod unarchived;
 mod version;
+pub mod wal_files;
 
 use std::path::PathBuf;
 

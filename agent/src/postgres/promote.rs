@@ -11,9 +11,10 @@ use crate::decide::StopMode;
 use crate::supervise::Process;
 
 use super::server_log::LogPosition;
+use super::wal_files::overwritten;
 use super::{
-    Error, activity, archive_wait, control, free_timeline, kept, last_commit, marks, off_the_loop, postmaster,
-    presence, program, replay, restore, stop,
+    Error, activity, archive_wait, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program,
+    replay, restore, stop,
 };
 
 const LOOK: Duration = Duration::from_millis(10);
@@ -121,7 +122,7 @@ async fn check_replayed_wal(config: &Config) -> Result<(), Error> {
     let answer = connection.text(query).await.ok().flatten();
     let Some(replayed) = answer.and_then(|text| text.parse().ok()) else { return Ok(()) };
 
-    if last_commit::lacks_replayed_record(&config.data_dir, replayed).await {
+    if overwritten::lacks_replayed_record(&config.data_dir, replayed).await {
         return Err(Error::Other(format!(
             "this standby has replayed WAL up to {replayed}, but its file now has other records, as from a primary with old \
              data. A promotion or a restart would lose commits that it still shows. Save them with pg_dump, and then choose \
