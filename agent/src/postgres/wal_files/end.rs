@@ -23,10 +23,8 @@ fn find_end(wal: &Path) -> io::Result<WalEnd> {
         return Ok(WalEnd::default());
     }
     let mut reader = Reader::open(wal, Lsn(0))?;
-    let mut files: Vec<_> = reader.segments.iter().map(|(number, path)| (path.clone(), *number)).collect();
-    files.sort();
-    for (path, number) in files.into_iter().rev() {
-        let (file, start) = (File::open(&path)?, number * reader.segment_size);
+    for (path, start) in reader.newest_files_first() {
+        let file = File::open(&path)?;
         if continuation(&file, start, 0).is_none() {
             continue;
         }
@@ -37,7 +35,8 @@ fn find_end(wal: &Path) -> io::Result<WalEnd> {
             end = end.max(reader.end_from(page, rest)?);
         }
         // The rest of the page may have the beginning of a torn header.
-        let (end, page_end) = (end.next_multiple_of(8), end.next_multiple_of(PAGE));
+        let page_end = end.next_multiple_of(PAGE);
+        let end = end.next_multiple_of(8);
         let position = Lsn(if page_end - end < RECORD.into() { page_end } else { end });
         return Ok(WalEnd { timeline: timeline_of(&path), position });
     }
@@ -52,7 +51,8 @@ mod tests {
 
     #[test]
     fn the_end_includes_a_torn_record_and_a_switch_but_no_recycled_file() {
-        let (dir, mut wal) = (tempfile::tempdir().unwrap(), Wal::after_a_checkpoint(SIZE));
+        let dir = tempfile::tempdir().unwrap();
+        let mut wal = Wal::after_a_checkpoint(SIZE);
         assert!(find_end(&dir.path().join("pg_wal")).is_err());
         std::fs::write(dir.path().join("backup_label"), "").unwrap();
         assert_eq!(find_end(&dir.path().join("pg_wal")).unwrap(), WalEnd::default());

@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn the_wal_continues_after_a_switch_and_on_a_new_timeline() {
-        let (dir, mut wal) = (tempfile::tempdir().unwrap(), Wal::after_a_checkpoint(96));
+        let dir = tempfile::tempdir().unwrap();
+        let mut wal = Wal::after_a_checkpoint(96);
         wal.write(dir.path(), 1);
         wal.add((XLOG, SWITCH), RECORD);
         wal.bytes.resize(SIZE as usize, 0);

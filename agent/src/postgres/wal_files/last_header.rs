@@ -21,11 +21,9 @@ pub struct RecordHeader {
 pub fn last_header(wal: &Path) -> io::Result<Option<RecordHeader>> {
     let mut reader = Reader::open(wal, Lsn(0))?;
     let segment_size = reader.segment_size;
-    let mut files: Vec<_> = reader.segments.iter().map(|(number, path)| (path.clone(), *number)).collect();
-    files.sort();
 
-    for (path, number) in files.into_iter().rev() {
-        let (file, file_start) = (File::open(&path)?, number * segment_size);
+    for (path, file_start) in reader.newest_files_first() {
+        let file = File::open(&path)?;
         if continuation(&file, file_start, 0).is_none() {
             continue;
         }

@@ -65,12 +65,23 @@ impl Reader {
         Ok(Reader { segments, segment_size, position: start.0, file: None })
     }
 
+    /// Each file with the position at which it begins.
+    pub fn newest_files_first(&self) -> Vec<(PathBuf, u64)> {
+        let files = self.segments.iter().map(|(number, path)| (path.clone(), number * self.segment_size));
+        let mut files: Vec<_> = files.collect();
+        files.sort();
+        files.reverse();
+        files
+    }
+
     /// The next record; `None` at the end of the WAL.
     pub fn record(&mut self) -> io::Result<Option<Record>> {
         self.position = self.position.next_multiple_of(8);
         self.skip_page_header();
         let start = self.position;
-        let (mut length, mut previous, mut kind) = ([0; 8], [0; 8], [0; 8]);
+        let mut length = [0; 8];
+        let mut previous = [0; 8];
+        let mut kind = [0; 8];
         // The header can continue on the next page, but only after a multiple of 8 bytes.
         for part in [&mut length, &mut previous, &mut kind] {
             if !self.read(part)? {
@@ -80,7 +91,9 @@ impl Reader {
         let length = u32::from_ne_bytes([length[0], length[1], length[2], length[3]]);
         let Some(left) = length.checked_sub(RECORD).map(u64::from) else { return Ok(None) };
         self.skip(left);
-        let (manager, kind, previous) = (kind[1], kind[0] & 0xF0, u64::from_ne_bytes(previous));
+        let manager = kind[1];
+        let kind = kind[0] & 0xF0;
+        let previous = u64::from_ne_bytes(previous);
         let record = Record { start, end: self.position, previous, manager, kind };
         if (manager, kind) == (XLOG, SWITCH) {
             self.position = self.position.next_multiple_of(self.segment_size);
@@ -90,7 +103,8 @@ impl Reader {
 
     /// The end of the records that follow each other from `page` on, which begins with the `rest` of one.
     pub fn end_from(&mut self, page: u64, rest: u64) -> io::Result<u64> {
-        (self.position, self.file) = (page, None);
+        self.position = page;
+        self.file = None;
         self.skip(rest);
         let (mut end, mut previous) = (self.position, None);
         while let Some(record) = self.record()?.filter(|it| previous.is_none_or(|start| start == it.previous)) {
@@ -105,7 +119,8 @@ impl Reader {
             return Ok(None);
         }
 
-        (self.position, self.file) = (page, None);
+        self.position = page;
+        self.file = None;
         self.skip(rest);
         let mut last = None;
         while let Some(record) = self.record()?
