@@ -230,7 +230,8 @@ impl World {
         let reachable = source.filter(|source| self.can_connect(node, *source));
         let answer =
             reachable.and_then(|source| self.server(source).filter(|server| server.is_primary())).map(|server| {
-                let (theirs, mine) = (server.inserted, self.nodes[node].data.tip);
+                let theirs = server.inserted;
+                let mine = self.nodes[node].data.tip;
                 TimelineAnswer {
                     timeline: self.wal.timeline(theirs),
                     history: self.wal.history(theirs),

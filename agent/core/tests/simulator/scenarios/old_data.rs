@@ -37,8 +37,7 @@ pub const OLD_PRIMARY_CRASHES: Scenario = Scenario {
     steps: |script, cast| {
         let leader = cast.leader;
         restore_the_leader(script, cast);
-        script.act(move |world| world.start_by_hand(leader));
-        script.wait_until(30_000, move |world| world.nodes[leader].is_writable());
+        run_as_a_primary(script, leader);
         script.act(move |world| world.kill_server(leader, true));
         a_standby_takes_over(script, cast);
     },
@@ -65,8 +64,7 @@ pub const OLD_DATA_LOOKS_NEW: Scenario = Scenario {
     steps: |script, cast| {
         let leader = cast.leader;
         restore_the_leader(script, cast);
-        script.act(move |world| world.start_by_hand(leader));
-        script.wait_until(30_000, move |world| world.nodes[leader].is_writable());
+        run_as_a_primary(script, leader);
         script.act(move |world| world.on_server(leader, Event::Stop(StopMode::Fast { checkpoint: false })));
         script.wait_until(90_000, move |world| world.server(leader).is_none());
         a_standby_takes_over(script, cast);
@@ -151,4 +149,9 @@ impl World {
         self.start_server(node);
         self.nodes[node].epoch_by_hand = Some(self.nodes[node].epochs);
     }
+}
+
+fn run_as_a_primary(script: &mut Script, node: usize) {
+    script.act(move |world| world.start_by_hand(node));
+    script.wait_until(30_000, move |world| world.nodes[node].is_writable());
 }
