@@ -58,7 +58,11 @@ SELECT r.rec::text,
   (SELECT count(*) > 0 FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'IO' AND lower(wait_event) IN
       ('walsync', 'walwrite', 'walinitsync', 'walinitwrite'))::text,
   (SELECT count(*) > 0 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup' AND lower(wait_event) IN
-      ('recoverywalall', 'recoverywalstream', 'recoveryretrieveretryinterval'))::text
+      ('recoverywalall', 'recoverywalstream', 'recoveryretrieveretryinterval'))::text,
+  (SELECT count(*) > 0 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup' AND wait_event = 'RecoveryPause'
+    AND concat(current_setting('recovery_target'), current_setting('recovery_target_lsn'),
+      current_setting('recovery_target_name'), current_setting('recovery_target_time'),
+      current_setting('recovery_target_xid')) <> '')::text
 FROM (SELECT pg_is_in_recovery() AS rec) r, pg_control_checkpoint() c";
 
 /// The SQLSTATE of a server that is starting, recovering or shutting down.
@@ -111,6 +115,8 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
     let in_recovery = text(0) == "true";
     let timeline = text(1).parse().unwrap_or(0);
     let receivers: Vec<ReceiverRow> = list(row.get(15));
+    // A restore to a point never reads further. A standby with a target may have acknowledged later commits.
+    let is_at_restore_target = text(21) == "true" && config.data_dir.join("recovery.signal").exists();
     let server = Server {
         in_recovery,
         timeline,
@@ -121,7 +127,7 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
         replay_paused: text(5) == "true",
         has_missed_switch: false,
         // PostgreSQL requests WAL only after it has read all WAL in its data directory.
-        has_read_all: row.get(3).is_some() || text(20) == "true",
+        has_read_all: row.get(3).is_some() || text(20) == "true" || is_at_restore_target,
         replay_timestamp: owned(6),
         start_time: text(7).to_owned(),
         version: text(8).parse().unwrap_or(0),

@@ -302,6 +302,8 @@ scenarios! {
     old_data_running::forked_leader_with_an_excluded_standby (labrun);
     procedures::recovery_to_a_point;
     procedures::recovery_to_a_point_without_keys;
+    procedures::recovery_paused_at_a_point (labrun);
+    procedures::recovery_paused_at_a_point_without_keys;
     procedures::recovery_to_the_latest_commit;
     procedures::recovery_to_the_latest_commit_without_keys;
     procedures::recovery_to_a_point_in_a_pause;

@@ -14,6 +14,7 @@ use super::waits::started;
 use crate::harness::{Cluster, Node, Stage, machine, process, sql};
 
 const ROWS: &str = "select count(*) from orders";
+pub(super) const REPLAY_WAITS_FOR: &str = "select wait_event from pg_stat_activity where backend_type = 'startup'";
 
 /// Two synchronous nodes with an archive and a backup. After it come a row, a restore point, and a second row.
 pub(super) async fn with_a_backup(stage: &Stage, dcs: serde_json::Value) -> Cluster {
@@ -114,6 +115,33 @@ pub async fn recovery_to_a_point(stage: &Stage) {
 
 pub async fn recovery_to_a_point_without_keys(stage: &Stage) {
     recover_without_agents(stage, Target::Point, Keys::Removed).await;
+}
+
+/// By default, PostgreSQL pauses at the target. The agent's promotion must not go on to the second row in the archive.
+async fn recover_until_the_pause(stage: &Stage, keys: Keys) -> Cluster {
+    let cluster = with_a_backup(stage, json!({})).await;
+    stop_agents(&cluster).await;
+    if keys == Keys::Removed {
+        remove_keys(&cluster).await;
+    }
+    restore_with(stage, &cluster[0], "recovery_target_name = 'between'");
+    start_by_hand(&cluster[0]).await;
+    cluster.shows(0, REPLAY_WAITS_FOR, "RecoveryPause").await;
+    cluster[0].start();
+    cluster
+}
+
+pub async fn recovery_paused_at_a_point_without_keys(stage: &Stage) {
+    both_have(&recover_until_the_pause(stage, Keys::Removed).await, "1").await;
+}
+
+/// Nobody has promoted this data, and the keys show that it lacks a commit. So the operator has to choose it.
+pub async fn recovery_paused_at_a_point(stage: &Stage) {
+    let cluster = recover_until_the_pause(stage, Keys::Kept).await;
+    cluster[0].logs("the data is old", 1).await;
+    cluster[0].answers("/liveness", 200).await;
+    cluster.dcs.put("failover", &json!({"member": cluster[0].name}).to_string()).await;
+    both_have(&cluster, "1").await;
 }
 
 /// The status key has the shutdown checkpoint, which PostgreSQL does not archive.
