@@ -142,13 +142,12 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
                 custom::make(config, method, created).await?;
             }
             let pid = match context.pid {
-                Some(pid) => pid,
+                Some(pid) => custom::recover(config, settings, async { Ok(pid) }).await?,
                 None => {
-                    let (settings, wanted) = custom::first_start(config, settings, method).await?;
-                    start_with(context, &settings, &wanted).await?
+                    let (first, wanted) = custom::first_start(config, settings, method).await?;
+                    custom::recover(config, settings, start_with(context, &first, &wanted)).await?
                 }
             };
-            custom::recovered(config, settings, pid).await?;
             initdb::populate(config, settings).await?;
             stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None).await;
             custom::close(config, settings)?;

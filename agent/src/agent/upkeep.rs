@@ -1,4 +1,6 @@
-//! Repairs beside a running PostgreSQL. No decision depends on them, so the controller does not know them.
+//! Repairs and records beside a running PostgreSQL. No decision depends on them, so the controller does not know them.
+
+mod archive;
 
 use std::sync::Arc;
 
@@ -10,6 +12,8 @@ use crate::postgres::{Error, own_files, slot_wal};
 
 pub(super) fn start(configs: Receiver<Arc<Config>>, views: Receiver<Arc<View>>) {
     crate::task::spawn(keep_files(configs.clone(), views.clone()));
+    crate::task::spawn(archive::note_joins(configs.clone(), views.clone()));
+    crate::task::spawn(archive::look_for_shared_archive(configs.clone(), views.clone()));
     crate::task::spawn(complete_slots(configs, views));
 }
 

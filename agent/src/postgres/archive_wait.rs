@@ -1,15 +1,13 @@
-//! The wait for an archive that fails, before a node that may lack commits ends its recovery.
+//! The wait for an archive that fails, before a node that may lack commits is promoted.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use super::archive_end::{catch_up, probe};
+use super::archive_patience::{ArchivePatience, Obstacle};
 use super::missing_file::{self, ArchiveFailure};
-use super::restore_call::HIGHEST_ORDINARY_CODE;
-use super::{Error, free_timeline, kept, pending, replay, restore};
+use super::{Error, free_timeline, kept, pending, restore, restore_call};
 use crate::config::{Config, Settings};
-
-/// What a promotion waits for while a call takes long.
-pub(super) const SLOW_ARCHIVE: &str = "`restore_command`: the archive may have WAL or a timeline that this node lacks";
 
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
@@ -24,7 +22,7 @@ pub fn warn_in_advance(config: &Config, settings: &Settings) {
     let settings = settings.clone();
     crate::task::spawn(async move {
         let line = restore_command(&config, &settings).await;
-        let answer = tokio::time::timeout(free_timeline::PATIENCE, missing_file::exit_codes(&config, &line)).await;
+        let answer = tokio::time::timeout(free_timeline::PATIENCE, probe::check(&config, &line)).await;
         if let Ok(Err(ArchiveFailure { why, .. })) = answer {
             tracing::warn!(
                 "a failover to this node may have to wait for the archive: `restore_command` {why}. Repair the archive, or \
@@ -34,39 +32,39 @@ pub fn warn_in_advance(config: &Config, settings: &Settings) {
     });
 }
 
-/// Waits until the archive works, and returns the exit codes that the promotion may take for the end of the WAL.
-pub(super) async fn until_it_works(config: &Config, settings: &Settings) -> Result<BTreeSet<i32>, Error> {
-    wait_while(config, settings, |_| true).await?.map_err(with_remedy)
+/// Waits until the standby has all WAL of the archive. Returns the exit codes that the promotion may take for its end.
+pub(super) async fn until_all_is_restored(
+    config: &Config,
+    settings: &Settings,
+    postmaster: i32,
+) -> Result<BTreeSet<i32>, Error> {
+    let patience = ArchivePatience::new(config, settings);
+    let ask = || async {
+        let line = restore_command(config, settings).await;
+        if line.trim().is_empty() || missing_file::ignores_errors(&line) {
+            return Ok(restore_call::ordinary_codes());
+        }
+        catch_up::restore_all(config, settings, postmaster, &line, &patience).await
+    };
+    wait_while(settings, ask, |_| true).await?.map_err(with_remedy)
 }
 
 /// Waits only for the end of an error that would end PostgreSQL. Returns all exit codes that do not.
 pub(super) async fn until_no_fatal_error(config: &Config, settings: &Settings) -> Result<BTreeSet<i32>, Error> {
-    match wait_while(config, settings, |failure| failure.is_fatal).await? {
-        Ok(_) => {}
+    let patience = ArchivePatience::new(config, settings);
+    let ask = || async {
+        let line = restore_command(config, settings).await;
+        patience.limit(probe::check(config, &line)).await
+    };
+    match wait_while(settings, ask, |failure| failure.is_fatal).await? {
+        Ok(()) => {}
         Err(failure) if failure.is_fatal => return Err(with_remedy(failure)),
         Err(failure) => tracing::warn!(
             "the requested promotion goes on without the WAL that only the archive may have: `restore_command` {}",
             failure.why
         ),
     }
-    Ok((0..=HIGHEST_ORDINARY_CODE).collect())
-}
-
-/// For the recovery of a custom bootstrap, which PostgreSQL ends by itself at the first error. There is no time limit, because
-/// a failed bootstrap would restore the whole backup again. A fatal error makes that bootstrap fail anyway.
-pub(super) async fn before_recovery(config: &Config) {
-    let line = pending::after_a_start(config, "restore_command").await.unwrap_or_default();
-    let mut is_logged = false;
-    while let Err(ArchiveFailure { why, is_fatal: false }) = missing_file::exit_codes(config, &line).await {
-        if !is_logged {
-            tracing::warn!(
-                "the recovery waits for the archive: `restore_command` {why}. Repair the archive, or end the command with \
-                 `|| exit 1` and restart the agent to go on without the WAL in it"
-            );
-            is_logged = true;
-        }
-        tokio::time::sleep(ASK_AGAIN).await;
-    }
+    Ok(restore_call::ordinary_codes())
 }
 
 fn with_remedy(failure: ArchiveFailure) -> Error {
@@ -79,18 +77,24 @@ fn with_remedy(failure: ArchiveFailure) -> Error {
 
 /// Asks the archive again while its failure `is_obstacle`, and returns its last answer. That ends after `ttl`, so that the
 /// lease is released: another node may reach the archive.
-async fn wait_while(
-    config: &Config,
+async fn wait_while<T, Answer>(
     settings: &Settings,
+    ask: impl Fn() -> Answer,
     is_obstacle: impl Fn(&ArchiveFailure) -> bool,
-) -> Result<Result<BTreeSet<i32>, ArchiveFailure>, Error> {
+) -> Result<Result<T, ArchiveFailure>, Error>
+where
+    Answer: Future<Output = Result<T, Obstacle>>,
+{
     let begun = Instant::now();
     let mut is_first = true;
     loop {
-        let answer = ask(config, settings, is_first).await?;
-        let Err(failure) = &answer else { return Ok(answer) };
-        if !is_obstacle(failure) || begun.elapsed() >= settings.ttl {
-            return Ok(answer);
+        let failure = match ask().await {
+            Ok(answer) => return Ok(Ok(answer)),
+            Err(Obstacle::Final(error)) => return Err(error),
+            Err(Obstacle::Archive(failure)) => failure,
+        };
+        if !is_obstacle(&failure) || begun.elapsed() >= settings.ttl {
+            return Ok(Err(failure));
         }
 
         if is_first {
@@ -104,31 +108,15 @@ async fn wait_while(
     }
 }
 
-/// Asks the archive once. A call that hangs gets as long as it would in the promotion itself.
-async fn ask(
-    config: &Config,
-    settings: &Settings,
-    logs_delay: bool,
-) -> Result<Result<BTreeSet<i32>, ArchiveFailure>, Error> {
-    let line = restore_command(config, settings).await;
-    let mut question = std::pin::pin!(missing_file::exit_codes(config, &line));
-    if let Ok(answer) = tokio::time::timeout(replay::GRACE, &mut question).await {
-        return Ok(answer);
-    }
-
-    if logs_delay {
-        tracing::info!("the promotion waits for {SLOW_ARCHIVE}");
-    }
-    let limit = settings.primary_start_timeout.max(settings.ttl);
-    let answer = tokio::time::timeout(limit, question).await;
-    answer.map_err(|_| Error::Other(format!("no progress for {} s: `restore_command` does not end", limit.as_secs())))
-}
-
 /// The command in force, which an operator may change during the wait. It is empty if there is none.
 async fn restore_command(config: &Config, settings: &Settings) -> String {
     if let Some(connection) = kept::existing(config)
         && let Ok(Some(line)) = connection.text("SELECT current_setting('restore_command')").await
     {
+        return line;
+    }
+    // It may also come from `postgresql.auto.conf`.
+    if let Some(line) = pending::after_a_start(config, "restore_command").await {
         return line;
     }
     let configured = settings.recovery.get("restore_command").or(settings.parameters.get("restore_command"));

@@ -6,8 +6,11 @@
 use std::path::Path;
 
 use super::Error;
-use super::conf::replace;
+use super::conf::{escaped, replace};
 use crate::config::Parameters;
+
+/// It marks the line of [`set_override`].
+const OVERRIDE_END: &str = " # temporary, by labrun-agent\n";
 
 /// Removes what determines the upstream and the end of recovery, and the settings in `configured`. Others, such as the
 /// `restore_command` of a restore tool, stay. Returns true if the file has changed.
@@ -19,6 +22,31 @@ pub(super) fn remove_overrides(data_dir: &Path, configured: &Parameters) -> Resu
 pub(super) fn remove_recovery(data_dir: &Path) -> Result<bool, Error> {
     let others = ["restore_command", "archive_cleanup_command", "recovery_end_command", "recovery_min_apply_delay"];
     remove(data_dir, &|name| is_managed(name) || others.contains(&name))
+}
+
+/// Adds a setting that hides those in all other files and lines. It replaces the former override.
+pub(super) fn set_override(data_dir: &Path, name: &str, value: &str) -> Result<(), Error> {
+    replace_override(data_dir, &format!("{name} = '{}'{OVERRIDE_END}", escaped(value)))
+}
+
+pub(super) fn end_override(data_dir: &Path) -> Result<(), Error> {
+    replace_override(data_dir, "")
+}
+
+fn replace_override(data_dir: &Path, new_line: &str) -> Result<(), Error> {
+    let path = data_dir.join("postgresql.auto.conf");
+    let former = std::fs::read(&path).unwrap_or_default();
+    let lines = former.split_inclusive(|byte| *byte == b'\n');
+    let mut text = lines.filter(|line| !line.ends_with(OVERRIDE_END.as_bytes())).collect::<Vec<_>>().concat();
+
+    if !new_line.is_empty() && text.last().is_some_and(|byte| *byte != b'\n') {
+        text.push(b'\n');
+    }
+    text.extend(new_line.bytes());
+    if text != former {
+        replace(&path, &text)?;
+    }
+    Ok(())
 }
 
 fn is_managed(name: &str) -> bool {
@@ -62,6 +90,21 @@ mod tests {
         assert_eq!(std::fs::read_to_string(&path).unwrap(), format!("{others}restore_command = 'cp'"));
         assert!(remove_recovery(dir.path()).unwrap());
         assert_eq!(std::fs::read_to_string(&path).unwrap(), others);
+    }
+
+    #[test]
+    fn an_override_replaces_the_former_one_and_keeps_the_operators_command() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("postgresql.auto.conf");
+        std::fs::write(&path, "restore_command = 'own'").unwrap();
+        for command in ["first", "second\n"] {
+            set_override(dir.path(), "restore_command", command).unwrap();
+        }
+        let expected = "restore_command = 'own'\nrestore_command = 'second\\n' # temporary, by labrun-agent\n";
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), expected);
+
+        end_override(dir.path()).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "restore_command = 'own'\n");
     }
 
     #[test]

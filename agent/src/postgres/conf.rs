@@ -259,7 +259,7 @@ fn setting(text: &mut String, name: &str, value: &str) {
     let _ = writeln!(text, "{name} = '{}'", escaped(value));
 }
 
-fn escaped(value: &str) -> String {
+pub(super) fn escaped(value: &str) -> String {
     value.replace('\\', "\\\\").replace('\'', "\\'").replace('\n', "\\n")
 }
 

@@ -44,6 +44,12 @@ pub async fn read(config: &Config) -> Result<Read, Error> {
     Ok(read)
 }
 
+/// The bytes in a WAL file.
+pub(super) async fn segment_size(config: &Config) -> Result<u64, Error> {
+    let size = read(config).await?.segment_size.filter(|size| *size > 0);
+    size.ok_or_else(|| Error::Other("pg_controldata does not show the size of WAL files".into()))
+}
+
 fn parse(text: &str) -> Option<Read> {
     let field = |name: &str| {
         let line = text.lines().find(|line| line.split(':').next().is_some_and(|key| key.trim() == name))?;

@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use crate::config::{Config, CustomBootstrap, RestoredRecovery, Settings};
 
+use super::archive_end::bootstrap::{self, FailedCalls};
 use super::conf::{self, Wanted};
 use super::conf_files::ConfFiles;
 use super::datadir::Filler;
 use super::sql::{self, Connection};
-use super::{Error, archive_wait, auto_conf, control, datadir, initdb, pending, postmaster, program};
+use super::{Error, auto_conf, control, datadir, initdb, pending, postmaster, program};
 
 const LOOK: Duration = Duration::from_millis(100);
 
@@ -69,7 +70,7 @@ fn set_signals(dir: &Path, recovery: &RestoredRecovery) -> Result<(), Error> {
     }
 }
 
-/// The configuration for the first start, as soon as the archive works.
+/// The configuration for the first start.
 pub async fn first_start(
     config: &Config,
     settings: &Settings,
@@ -89,7 +90,7 @@ pub async fn first_start(
     // These settings may also have been raised after the backup. A hot standby stops replaying at that point.
     if ends_by_itself(config).await {
         settings.parameters.insert("hot_standby".into(), "off".into());
-        archive_wait::before_recovery(config).await;
+        bootstrap::intercept_failures(config).await?;
     }
     Ok((settings, wanted))
 }
@@ -100,13 +101,20 @@ async fn ends_by_itself(config: &Config) -> bool {
     if !has("recovery.signal") && !has("standby.signal") {
         return false;
     }
+    if has_target(config).await {
+        return pending::after_a_start(config, "recovery_target_action").await.as_deref() == Some("promote");
+    }
+    !has("standby.signal")
+}
+
+async fn has_target(config: &Config) -> bool {
     for kind in ["", "_time", "_lsn", "_name", "_xid"] {
         let target = pending::after_a_start(config, &format!("recovery_target{kind}")).await;
         if target.is_some_and(|target| !target.is_empty()) {
-            return pending::after_a_start(config, "recovery_target_action").await.as_deref() == Some("promote");
+            return true;
         }
     }
-    !has("standby.signal")
+    false
 }
 
 /// Access rules that trust the superuser and the replication user if they connect from this node.
@@ -134,8 +142,32 @@ fn trusting(config: &Config, settings: &Settings) -> Vec<String> {
     lines.collect()
 }
 
-/// Waits until the recovery that the program configured has finished.
-pub async fn recovered(config: &Config, settings: &Settings, pid: i32) -> Result<(), Error> {
+/// Waits for `start`, which gives the PID, and then until the recovery that the program configured has finished. Returns the PID.
+pub async fn recover(
+    config: &Config,
+    settings: &Settings,
+    start: impl Future<Output = Result<i32, Error>>,
+) -> Result<i32, Error> {
+    let recovery = async {
+        let pid = start.await?;
+        recovered(config, settings, pid).await.map(|()| pid)
+    };
+    // PostgreSQL calls the archive before its start is complete.
+    let answers = async {
+        let has_target = has_target(config).await;
+        let mut calls = FailedCalls::default();
+        loop {
+            calls.answer(config, has_target).await?;
+            tokio::time::sleep(LOOK).await;
+        }
+    };
+    tokio::select! {
+        result = recovery => result,
+        result = answers => result,
+    }
+}
+
+async fn recovered(config: &Config, settings: &Settings, pid: i32) -> Result<(), Error> {
     loop {
         if !postmaster::is_alive(pid) {
             return Err(Error::Other("PostgreSQL stopped during recovery; see its log for the reason".into()));
@@ -157,7 +189,9 @@ pub fn close(config: &Config, settings: &Settings) -> Result<(), Error> {
     if std::fs::read_to_string(&rules).is_ok_and(|text| text == temporary) {
         std::fs::copy(dir.join("pg_hba.conf.backup"), &rules).map_err(Error::file("restore", rules))?;
     }
+    auto_conf::end_override(dir)?;
     auto_conf::remove_recovery(dir)?;
+    bootstrap::clean_up(dir);
     datadir::remove_copied(dir, TRUSTING)
 }
 

@@ -1,8 +1,9 @@
 //! PostgreSQL on this node: its data directory, processes and configuration, and SQL access.
 //!
-//! Files, all of them the same as Patroni's except the first two, so that either program can take over from the other:
+//! Files, all of them the same as Patroni's except the first three, so that either program can take over from the other:
 //! * `<parent>/.<data_dir>.labrun` or its substitutes: the agent is creating the data directory, see [`datadir`].
 //! * `<data_dir>.failed`: the remains of a failed bootstrap.
+//! * `<data_dir>/labrun.archive.json`: whether the archive must have files, see [`archive_end::expectation`].
 //! * `<data_dir>/promote`: PostgreSQL's trigger file, which exists only during a promotion.
 //! * `postgresql.conf` (written by the agent), `postgresql.base.conf` (written by initdb), `pg_hba.conf` and
 //!   `pg_ident.conf`, in the data directory or in `config_dir`, see [`conf_files`].
@@ -13,6 +14,8 @@
 mod accept;
 pub mod activity;
 pub mod archive;
+pub mod archive_end;
+mod archive_patience;
 pub mod archive_wait;
 mod auto_conf;
 mod branch;
@@ -48,6 +51,7 @@ pub mod promote;
 pub mod rehearsal;
 mod repair;
 pub mod replay;
+mod replay_progress;
 mod restore;
 mod restore_call;
 pub mod rewind;

@@ -7,22 +7,18 @@ use nix::sys::signal::Signal;
 use tokio::task::JoinSet;
 
 use crate::config::{Config, Settings};
-use crate::decide::StopMode;
-use crate::supervise::Process;
 
+use super::archive_patience::SLOW_ARCHIVE;
+use super::replay_progress::ReplayProgress;
 use super::server_log::LogPosition;
 use super::wal_files::overwritten;
-use super::{
-    Error, activity, archive_wait, control, free_timeline, kept, marks, off_the_loop, postmaster, presence, program,
-    replay, restore, stop,
-};
+use super::{Error, archive_wait, control, free_timeline, kept, marks, postmaster, program, replay, restore};
 
 const LOOK: Duration = Duration::from_millis(10);
 /// The same once the promotion is slow. Each check then reads all of /proc.
 const LOOK_CLOSELY: Duration = Duration::from_millis(50);
 /// PostgreSQL logs every login and every statement that fails.
 const AFTER_AN_ERROR: Duration = Duration::from_millis(250);
-const PROGRESS: Duration = Duration::from_secs(1);
 
 const STATE: &str = "SELECT pg_is_in_recovery()::text, pid, wait_event, pg_last_wal_replay_lsn(), \
     current_setting('restore_command') \
@@ -46,8 +42,8 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     if archive != Archive::Wanted {
         check_replayed_wal(config).await?;
     }
-    let accepted_codes = match archive {
-        Archive::Needed => Some(archive_wait::until_it_works(config, settings).await?),
+    let mut accepted_codes = match archive {
+        Archive::Needed => Some(archive_wait::until_all_is_restored(config, settings, pid).await?),
         Archive::Wanted => Some(archive_wait::until_no_fatal_error(config, settings).await?),
         Archive::ForTimeline(_) | Archive::Unneeded => None,
     };
@@ -57,6 +53,10 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
         let status = ended.as_ref().map_or_else(ToString::to_string, |()| "0".into());
         tracing::info!("pre_promote script `{line}` exited with {status}");
         ended?;
+        // The former leader may have archived more before the script has fenced it.
+        if archive == Archive::Needed {
+            accepted_codes = Some(archive_wait::until_all_is_restored(config, settings, pid).await?);
+        }
     }
     if let Err(error) = marks::disown_left_timelines(&config.data_dir) {
         tracing::warn!("PostgreSQL may archive a WAL file of a former leader: {error}");
@@ -71,8 +71,8 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
     postmaster::signal(pid, Signal::SIGUSR1);
     let begun = Instant::now();
-    let mut wait =
-        Wait { config, settings, archive, question: JoinSet::new(), logged: Vec::new(), work: None, progressed: begun };
+    let mut wait = Wait { config, settings, archive, question: JoinSet::new(), logged: Vec::new() };
+    let mut progress = ReplayProgress::new();
     loop {
         if !postmaster::is_alive(pid) {
             if let Some(bytes) = control::read(config).await.ok().and_then(|read| read.segment_size) {
@@ -103,12 +103,9 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
             (Ok(startup), event) if is_slow => wait.shorten(startup, event, text(4)).await,
             _ => {}
         }
-        let limit = settings.primary_start_timeout.max(settings.ttl);
-        // In a pause, nobody would start PostgreSQL again. And nothing shows how far that command is.
-        if wait.stalled_for(text(3)).await >= limit && !settings.pause && text(2) != "RecoveryEndCommand" {
-            // Only a stop takes the request back.
-            stop::stop(config, settings, pid, StopMode::Immediate, None).await;
-            return Err(Error::Other(format!("no progress for {} s; PostgreSQL was stopped", limit.as_secs())));
+        // Nothing shows how far that command is.
+        if text(2) != "RecoveryEndCommand" {
+            progress.stop_if_stalled(config, settings, pid, text(3)).await?;
         }
         tokio::time::sleep(if is_slow { LOOK_CLOSELY } else { LOOK }).await;
     }
@@ -140,9 +137,6 @@ struct Wait<'a> {
     /// Asks the archive which timelines it has.
     question: JoinSet<()>,
     logged: Vec<&'static str>,
-    /// The replayed position, and the bytes that the recovery has read and written.
-    work: Option<(String, u64)>,
-    progressed: Instant,
 }
 
 impl Wait<'_> {
@@ -168,7 +162,7 @@ impl Wait<'_> {
             }
         }
         match self.archive {
-            Archive::Needed | Archive::Wanted => self.log(archive_wait::SLOW_ARCHIVE),
+            Archive::Needed | Archive::Wanted => self.log(SLOW_ARCHIVE),
             _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
             Archive::ForTimeline(next) => {
                 self.log("`restore_command`, to learn whether the archive already has the next timeline");
@@ -184,20 +178,5 @@ impl Wait<'_> {
                 false => self.log("`restore_command`"),
             },
         }
-    }
-
-    async fn stalled_for(&mut self, replayed: &str) -> Duration {
-        if self.progressed.elapsed() >= PROGRESS {
-            let dir = self.config.data_dir.clone();
-            let is_counted =
-                |it: &Process| ["startup", "checkpointer"].iter().any(|kind| activity::is_a(kind, &it.command));
-            let bytes = off_the_loop(move || Ok(activity::work(&presence::processes(&dir), is_counted)));
-            let restored = self.config.data_dir.join("pg_wal/RECOVERYXLOG").metadata().map_or(0, |file| file.len());
-            let work = bytes.await.ok().flatten().map(|bytes| (replayed.to_owned(), bytes + restored));
-            if work.is_none() || work != self.work {
-                (self.work, self.progressed) = (work, Instant::now());
-            }
-        }
-        self.progressed.elapsed()
     }
 }

@@ -32,6 +32,8 @@ const EARLIER_TRAPS: [&str; 2] = [
     "trap 'test $? -le 125 || exit 1' EXIT; ",
     "trap 'test $? -le 125 || test -e pg_stat_tmp/archive_needed || { true >pg_stat_tmp/archive_failed; exit 1; }' EXIT; ",
 ];
+/// What separates the user's command from the check of the size.
+const AFTER_QUOTED_COMMAND: &str = "' && case %f in *.history) ;; *)";
 /// The exit codes that are not fatal, one on each line. Backups and pg_rewind leave this folder out.
 const ARCHIVE_NEEDED: &str = "pg_stat_tmp/archive_needed";
 /// It exists if a call has ended with a code above 1.
@@ -79,7 +81,7 @@ pub(super) fn wrapped(config: &Config, settings: &Settings, name: &str, value: &
         let quoted = value.replace('\'', "'\\''");
         // This code means "no such file" with any command.
         let check = format!("test $(wc -c < %p) -eq {bytes} || exit {WAL_G_CODE}");
-        format!("sh -c '{quoted}' && case %f in *.history) ;; *) {check};; esac")
+        format!("sh -c '{quoted}{AFTER_QUOTED_COMMAND} {check};; esac")
     });
     // PostgreSQL 13 needs a restart for another command, which Patroni would do when it takes the node back.
     if durable::major_version(&config.data_dir) >= Some(14) { format!("{TRAP}{MAP_CODES}{line}") } else { line }
@@ -89,6 +91,12 @@ pub(super) fn wrapped(config: &Config, settings: &Settings, name: &str, value: &
 pub(super) fn without_traps(line: &str) -> &str {
     let rest = line.trim_start_matches(TRAP).trim_start_matches(MAP_CODES);
     EARLIER_TRAPS.iter().fold(rest, |rest, trap| rest.trim_start_matches(trap))
+}
+
+/// The command without the traps and the check of the size. Its quotation marks may stay escaped.
+pub(super) fn as_configured(line: &str) -> &str {
+    let rest = without_traps(line);
+    rest.rsplit_once(AFTER_QUOTED_COMMAND).map_or(rest, |(command, _)| command.trim_start_matches("sh -c '"))
 }
 
 pub(super) fn is_interruptible(line: &str) -> bool {

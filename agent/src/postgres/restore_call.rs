@@ -1,7 +1,8 @@
 //! A call of `restore_command` that the agent makes itself, in order to learn something about the archive.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -11,10 +12,12 @@ use crate::config::Config;
 /// No archive has this file, because the first timeline has no history.
 pub(super) const NO_SUCH_FILE: &str = "00000001.history";
 /// PostgreSQL takes a higher exit code for fatal.
-pub(super) const HIGHEST_ORDINARY_CODE: i32 = 125;
+const HIGHEST_ORDINARY_CODE: i32 = 125;
 
 /// PostgreSQL removes files with the prefix `pgsql_tmp` from here when it starts, and its programs do not copy them.
 const TEMPORARY: &str = "base/pgsql_tmp";
+/// The name of the restored file in the folder of a call.
+const RESTORED: &str = "restored";
 /// How many bytes are quoted from the end of the command's output.
 const QUOTED: usize = 600;
 
@@ -30,6 +33,8 @@ pub(super) struct Ending {
     pub status: String,
     /// The end of what the command has printed.
     pub output: String,
+    /// Whether it has put anything into the restored file.
+    pub has_written: bool,
 }
 
 impl Ending {
@@ -40,6 +45,33 @@ impl Ending {
     }
 }
 
+/// The folder of one call, where WAL-G also puts the files that it fetches in advance. It is removed even if the caller gives up.
+struct CallFolder(PathBuf);
+
+impl Drop for CallFolder {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+/// How much the running calls have restored so far.
+pub(super) fn restored_bytes(data_dir: &Path) -> u64 {
+    let entries = std::fs::read_dir(data_dir.join(TEMPORARY)).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.path().join(RESTORED).metadata().ok()).map(|file| file.len()).sum()
+}
+
+/// The exit codes that PostgreSQL survives.
+pub(super) fn ordinary_codes() -> BTreeSet<i32> {
+    (0..=HIGHEST_ORDINARY_CODE).collect()
+}
+
+/// At most [`QUOTED`] bytes, without a word that is cut in two.
+fn last_words(output: &[u8]) -> String {
+    let start = output.len().saturating_sub(QUOTED);
+    let rest_of_word = if start > 0 { output[start..].iter().position(u8::is_ascii_whitespace) } else { None };
+    String::from_utf8_lossy(&output[start + rest_of_word.unwrap_or(0)..]).into_owned()
+}
+
 /// Calls the `restore_command` in `line`, and gives the restored file to `read` before it removes it. This takes as long as
 /// the command.
 pub(super) async fn call<T>(
@@ -48,8 +80,14 @@ pub(super) async fn call<T>(
     file: &str,
     read: impl Fn(&Path) -> Option<T>,
 ) -> (Ending, Option<T>) {
-    let path = format!("{TEMPORARY}/pgsql_tmp.restored{}", CALLS.fetch_add(1, Ordering::Relaxed));
-    let _ = std::fs::DirBuilder::new().mode(0o750).create(config.data_dir.join(TEMPORARY));
+    let name = format!("{TEMPORARY}/pgsql_tmp.call{}", CALLS.fetch_add(1, Ordering::Relaxed));
+    let folder = CallFolder(config.data_dir.join(&name));
+    // A killed agent may have left this folder. The data directory itself must not be created here.
+    let _ = std::fs::remove_dir_all(&folder.0);
+    for missing in [&config.data_dir.join(TEMPORARY), &folder.0] {
+        let _ = std::fs::DirBuilder::new().mode(0o750).create(missing);
+    }
+    let path = format!("{name}/{RESTORED}");
 
     // As in PostgreSQL, this value of `%r` lets the command remove nothing.
     let parts = restore::without_traps(line).split("%%").map(|part| part.replace("%r", &"0".repeat(24)));
@@ -59,18 +97,18 @@ pub(super) async fn call<T>(
     command.args(["-c", &format!("exec >{path}.log 2>&1\n{line}")]).current_dir(&config.data_dir);
     let status = program::exit_status(command, &OnceLock::new()).await;
 
-    let restored = config.data_dir.join(&path);
-    let log = config.data_dir.join(format!("{path}.log"));
+    let restored = folder.0.join(RESTORED);
     let content = read(&restored);
-    let output = std::fs::read(&log).unwrap_or_default();
-    let _ = [restored, log].map(std::fs::remove_file);
+    let has_written = restored.metadata().is_ok_and(|file| file.len() > 0);
+    let output = std::fs::read(restored.with_extension("log")).unwrap_or_default();
 
     let code = status.as_ref().ok().and_then(|status| status.code());
     let ending = Ending {
         file: file.to_owned(),
         code: code.filter(|code| *code <= HIGHEST_ORDINARY_CODE),
         status: status.map_or_else(|error| error.to_string(), |status| status.to_string()),
-        output: String::from_utf8_lossy(&output[output.len().saturating_sub(QUOTED)..]).into_owned(),
+        output: last_words(&output),
+        has_written,
     };
     (ending, content)
 }

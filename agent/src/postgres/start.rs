@@ -8,7 +8,7 @@ use crate::decide::StartAs;
 use super::conf::{self, Wanted};
 use super::postmaster::{self, Postmaster, Readiness};
 use super::server_log::LogPosition;
-use super::{Error, control, kept, login, marks, repair};
+use super::{Error, auto_conf, control, kept, login, marks, repair};
 
 /// The interval of checks whether PostgreSQL has started.
 const LOOK: Duration = Duration::from_millis(15);
@@ -38,6 +38,8 @@ pub async fn spawn(config: &Config, settings: &Settings, wanted: &Wanted) -> Res
     conf::write(config, settings, wanted).await?;
     if wanted.standby.is_some() {
         marks::disown_copied(config).await?;
+        // An agent that was killed during a promotion may have left one.
+        auto_conf::end_override(&config.data_dir)?;
     }
     repair::for_clients(config, settings).await;
     login::retry_all();

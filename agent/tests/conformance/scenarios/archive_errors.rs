@@ -15,12 +15,12 @@ use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Stage, obstacles, until};
 
 /// pgBackRest ends like this without its repository.
-const NO_REPOSITORY: &str = "echo unable to find a valid repository >&2; exit 103";
-const WAITS: &str = "the promotion waits for the archive";
+pub(super) const NO_REPOSITORY: &str = "echo unable to find a valid repository >&2; exit 103";
+pub(super) const WAITS: &str = "the promotion waits for the archive";
 const WARNING: &str = "a failover to this node may have to wait for the archive";
 
 /// The archive has the only copy of the rows, and fails for longer than `ttl`.
-async fn waits_after_a_restore(stage: &Stage, defect: &str) {
+pub(super) async fn waits_after_a_restore(stage: &Stage, defect: &str) {
     let cluster = with_a_backup(stage, breakable_archive()).await;
     stop_agents(&cluster).await;
     remove_keys(&cluster).await;
@@ -49,7 +49,7 @@ pub async fn archive_fails_with_code_1_after_a_restore(stage: &Stage) {
 }
 
 /// A new cluster is made from the backup, and PostgreSQL would end that recovery by itself.
-pub async fn archive_fails_in_a_custom_bootstrap(stage: &Stage) {
+pub(super) async fn waits_in_a_custom_bootstrap(stage: &Stage, defect: &str) {
     let source = with_a_backup(stage, json!({})).await;
     stop_agents(&source).await;
     let copy = script(stage, "restore.sh", &format!("cp -a {} data", stage.path().join("backup").display()));
@@ -58,7 +58,7 @@ pub async fn archive_fails_in_a_custom_bootstrap(stage: &Stage) {
     let cluster = stage.cluster(1).named("restored", "new").with(bootstrap).prepared();
     let node = &cluster[0];
     std::os::unix::fs::symlink(obstacles::archive(&source), obstacles::archive(&cluster)).unwrap();
-    std::fs::write(node.dir.join("defect"), NO_REPOSITORY).unwrap();
+    std::fs::write(node.dir.join("defect"), defect).unwrap();
 
     node.start();
     until("the node waits, or leads", async || {
@@ -69,6 +69,10 @@ pub async fn archive_fails_in_a_custom_bootstrap(stage: &Stage) {
     std::fs::remove_file(node.dir.join("defect")).unwrap();
     cluster.leads(0).await;
     assert_eq!(node.value("select count(*) from orders").await.unwrap(), "2");
+}
+
+pub async fn archive_fails_in_a_custom_bootstrap(stage: &Stage) {
+    waits_in_a_custom_bootstrap(stage, NO_REPOSITORY).await;
 }
 
 /// A standby may lead however far it is behind, and gets WAL from the archive only in its promotion.
@@ -85,33 +89,36 @@ async fn commit_without_the_standby(cluster: &Cluster) -> String {
     end_wal_file(&cluster[0]).await
 }
 
-/// Two asynchronous nodes. The leader is lost with a commit that only the archive has, which ends with `defect` on the
-/// standby. That node runs `pre_promote` between the agent's question to the archive and its promotion.
-async fn lose_leader_with_an_archived_commit(stage: &Stage, defect: &str, pre_promote: &str) -> Cluster {
-    let cluster = stage
-        .cluster(2)
-        .dcs(obstacles::settings())
-        .dcs(breakable_archive())
-        .dcs(lagging_standby())
-        .node(1, json!({"postgresql": {"pre_promote": pre_promote}}))
-        .started()
-        .await;
-    std::fs::write(cluster[1].dir.join("defect"), defect).unwrap();
+/// Two asynchronous nodes whose standby may lag, with further settings of the cluster and of that standby.
+pub(super) async fn with_a_lagging_standby(stage: &Stage, dcs: Value, standby: Value) -> Cluster {
+    stage.cluster(2).dcs(obstacles::settings()).dcs(dcs).dcs(lagging_standby()).node(1, standby).started().await
+}
 
-    is_archived(&cluster, &commit_without_the_standby(&cluster).await).await;
+/// The leader is lost with a commit that only the archive has. `before_the_loss` gets the name of that file.
+pub(super) async fn lose_leader_after_an_archived_commit(cluster: &Cluster, before_the_loss: impl FnOnce(&str)) {
+    let file = commit_without_the_standby(cluster).await;
+    is_archived(cluster, &file).await;
+    before_the_loss(&file);
+
     cluster.lose_leader(0).await;
     cluster[1].signal_child("walreceiver", Signal::SIGCONT);
+}
+
+async fn fail_over_with_a_defect(stage: &Stage, defect: &str) -> Cluster {
+    let cluster = with_a_lagging_standby(stage, breakable_archive(), json!({})).await;
+    std::fs::write(cluster[1].dir.join("defect"), defect).unwrap();
+    lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
     cluster
 }
 
-async fn has_the_commit_after_a_repair(cluster: &Cluster) {
+pub(super) async fn has_the_commit_after_a_repair(cluster: &Cluster) {
     std::fs::remove_file(cluster[1].dir.join("defect")).unwrap();
     cluster.leads(1).await;
     assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
 }
 
 pub async fn asynchronous_failover_with_a_failing_archive(stage: &Stage) {
-    let cluster = lose_leader_with_an_archived_commit(stage, NO_REPOSITORY, "true").await;
+    let cluster = fail_over_with_a_defect(stage, NO_REPOSITORY).await;
     let postmaster = cluster[1].postmaster();
     cluster[1].logs(WAITS, 1).await;
     has_the_commit_after_a_repair(&cluster).await;
@@ -149,17 +156,18 @@ pub async fn failover_without_the_repository_of_pgbackrest(stage: &Stage) {
     assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
 }
 
-/// The archive seems to work when the agent asks, but fails for PostgreSQL.
+/// The archive lacks the last file when the agent asks, and fails when it has that file and PostgreSQL asks.
 pub async fn archive_fails_during_a_promotion(stage: &Stage) {
-    let defect = format!("test -e ../promoting || exit 1; {NO_REPOSITORY}");
-    let cluster = lose_leader_with_an_archived_commit(stage, &defect, "touch promoting").await;
+    let without_last_file = "test $1 != $(ls ../../archive | tail -n 1) && cp ../../archive/$1 $2 2>/dev/null";
+    let defect = format!("if test -e pg_stat_tmp/archive_needed; then {NO_REPOSITORY}; fi; {without_last_file}");
+    let cluster = fail_over_with_a_defect(stage, &defect).await;
     cluster[1].logs("during the promotion: FATAL:  could not restore file", 1).await;
     has_the_commit_after_a_repair(&cluster).await;
 }
 
 /// An operator follows the advice in the log.
 pub async fn manual_failover_with_a_failing_archive(stage: &Stage) {
-    let cluster = lose_leader_with_an_archived_commit(stage, NO_REPOSITORY, "true").await;
+    let cluster = fail_over_with_a_defect(stage, NO_REPOSITORY).await;
     cluster[1].logs("or choose a node with `labrun-agent ctl failover`", 1).await;
     cluster.dcs.vanishes("leader").await.unwrap();
 

@@ -10,9 +10,10 @@ use crate::harness::archive::end_wal_file;
 use crate::harness::wait::ensure;
 use crate::harness::{Cluster, Stage, obstacles, until};
 
-/// Like rsync, the command has its own exit code for a missing file.
+/// Like rsync, the command has its own exit code for a missing file. A node's script `defect` replaces it.
 pub(super) fn breakable_archive() -> serde_json::Value {
-    let command = "if test -e ../defect; then sh ../defect; else cp ../../archive/%f %p 2>/dev/null || exit 23; fi";
+    let command =
+        "if test -e ../defect; then sh ../defect %f %p; else cp ../../archive/%f %p 2>/dev/null || exit 23; fi";
     json!({"postgresql": {"recovery_conf": {"restore_command": command}}})
 }
 

@@ -164,28 +164,30 @@ pub async fn slow_archive_command(stage: &Stage) {
     assert!(is_whole(&file) && !node.dir.join("slow").exists());
 }
 
-/// Only the archive has the last commit, and one file takes longer than `primary_start_timeout`.
+/// Only the archive has the last commit, and one file takes longer than `primary_start_timeout`, for the agent and
+/// again for PostgreSQL.
 pub async fn slow_restore_command(stage: &Stage) {
-    let restore = format!("test ! -e ../away && {}", slow_copy("../../archive/%f", "%p"));
+    let slow_again = "if test -e ../again && test ! -e ../slow; then mv ../again ../slow; fi";
+    let restore = format!("{} && {slow_again}", slow_copy("../../archive/%f", "%p"));
     let dcs = json!({
         "maximum_lag_on_failover": 1 << 30,
         "primary_start_timeout": 20,
         "postgresql": {"recovery_conf": {"restore_command": restore}, "parameters": {"wal_retrieve_retry_interval": "1h"}},
     });
-    let hook = json!({"postgresql": {"pre_promote": "mv away slow"}});
-    let cluster = stage.cluster(2).dcs(obstacles::settings()).dcs(dcs).with(hook).started().await;
-    std::fs::write(cluster[1].dir.join("away"), "").unwrap();
+    let cluster = stage.cluster(2).dcs(obstacles::settings()).dcs(dcs).started().await;
     let receiver = cluster[1].receiver().unwrap();
     kill(receiver, Signal::SIGSTOP).unwrap();
     cluster[0].execute("select pg_terminate_backend(pid) from pg_stat_replication").await;
     cluster.shows(0, "select count(*) from pg_stat_replication", "0").await;
     cluster[0].execute("create table only_archived as select 1 as n").await;
     is_archived(&cluster, &crate::harness::archive::end_wal_file(&cluster[0]).await).await;
+    slow_down(&cluster[1]);
+    std::fs::write(cluster[1].dir.join("again"), "").unwrap();
     cluster.lose_leader(0).await;
     kill(receiver, Signal::SIGCONT).unwrap();
     cluster.leads(1).await;
     assert_waited(&cluster[1]);
-    assert!(!cluster[1].dir.join("slow").exists());
+    assert!(["slow", "again"].iter().all(|name| !cluster[1].dir.join(name).exists()));
     assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
 }
 

@@ -1,0 +1,171 @@
+//! Whether the archive must have files. The empty folder of a lost mount looks exactly like a new archive, or like a node's
+//! own archive before it has led. Only the node's past tells them apart.
+//!
+//! The record lies inside the data directory, so that it stays with the data in a snapshot.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::lineage::Lineage;
+use super::reader::{ArchiveReader, Samples};
+use crate::config::Config;
+use crate::decide::Server;
+use crate::postgres::{Error, conf, control, kept};
+
+/// How many files a standby asks for each time.
+const SAMPLES_WHILE_STREAMING: usize = 3;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Record {
+    /// Where the backup began from which this data was made, once the data has streamed or led.
+    joined_backup: Option<String>,
+    /// A file from another node that the archive has delivered since this node last led.
+    delivered: Option<String>,
+}
+
+impl Record {
+    fn path(data_dir: &Path) -> PathBuf {
+        data_dir.join("labrun.archive.json")
+    }
+
+    fn read(data_dir: &Path) -> Record {
+        let bytes = std::fs::read(Record::path(data_dir)).unwrap_or_default();
+        serde_json::from_slice(&bytes).unwrap_or_default()
+    }
+
+    async fn change(data_dir: &Path, change: impl FnOnce(&mut Record) + Send + 'static) -> Result<(), Error> {
+        let data_dir = data_dir.to_owned();
+        conf::in_turn(move || {
+            let mut record = Record::read(&data_dir);
+            change(&mut record);
+            let text = serde_json::to_string(&record).map_err(|error| Error::Other(error.to_string()))?;
+            conf::replace(&Record::path(&data_dir), &text).map(drop)
+        })
+        .await
+    }
+}
+
+/// The beginning of the backup that the data comes from.
+struct BackupStart {
+    position: String,
+    file: String,
+}
+
+impl BackupStart {
+    /// PostgreSQL renames the label when the recovery begins.
+    fn read(data_dir: &Path) -> Option<BackupStart> {
+        let names = ["backup_label", "backup_label.old"];
+        let label = names.iter().find_map(|name| std::fs::read_to_string(data_dir.join(name)).ok())?;
+        let line = label.lines().next()?.strip_prefix("START WAL LOCATION: ")?;
+        let (position, file) = line.strip_suffix(')')?.split_once(" (file ")?;
+        Some(BackupStart { position: position.to_owned(), file: file.to_owned() })
+    }
+}
+
+/// The files that show whether the archive works, for a node whose WAL ends in `segment`.
+pub(super) fn samples(data_dir: &Path, lineage: &Lineage, segment: u64) -> Samples {
+    let record = Record::read(data_dir);
+    // Data on a later timeline has been promoted by hand, or has followed a leader.
+    let restored = BackupStart::read(data_dir).filter(|backup| {
+        is_of_timeline(&backup.file, lineage.timeline) && record.joined_backup.as_ref() != Some(&backup.position)
+    });
+    let why_not_empty = match (&record.delivered, &restored) {
+        (Some(file), _) => Some(format!("it has delivered {file} before")),
+        (None, Some(_)) => Some("the data comes from a backup".to_owned()),
+        (None, None) => None,
+    };
+
+    let mut files = lineage.files_before(segment);
+    let known = record.delivered.into_iter().chain(restored.map(|backup| backup.file));
+    // These names come from files, and become part of a command line.
+    files.extend(known.filter(|file| file.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')));
+    Samples { files, why_not_empty }
+}
+
+pub(super) async fn note_delivery(data_dir: &Path, file: &str) -> Result<(), Error> {
+    let file = file.to_owned();
+    Record::change(data_dir, move |record| record.delivered = Some(file)).await
+}
+
+/// For a primary, or a standby that streams. A former leader may have an archive of its own, which a cleanup empties later.
+pub async fn note_joined(data_dir: &Path, server: &Server) -> Result<(), Error> {
+    let backup = BackupStart::read(data_dir);
+    let is_primary = !server.in_recovery;
+    Record::change(data_dir, move |record| {
+        record.joined_backup = backup.map(|backup| backup.position);
+        if is_primary {
+            record.delivered = None;
+        }
+    })
+    .await
+}
+
+/// For a standby that streams: looks in the archive for a file that its leader has written. Returns true once one was found.
+pub async fn look_for_leaders_file(config: &Config, server: &Server) -> Result<bool, Error> {
+    if Record::read(&config.data_dir).delivered.is_some() {
+        return Ok(true);
+    }
+    let Some(connection) = kept::existing(config) else { return Ok(false) };
+    let line = connection.text("SELECT current_setting('restore_command')").await?.unwrap_or_default();
+    let segment_size = control::segment_size(config).await?;
+
+    let lineage = Lineage::read(&config.data_dir, server.timeline, segment_size);
+    let mut files = lineage.files_before(server.position().0 / segment_size);
+    files.retain(|file| is_of_timeline(file, server.timeline));
+    files.truncate(SAMPLES_WHILE_STREAMING);
+
+    let reader = ArchiveReader { config, line: &line, segment_size };
+    let Some(file) = reader.first_delivered(&files).await else { return Ok(false) };
+    note_delivery(&config.data_dir, file).await.map(|()| true)
+}
+
+fn is_of_timeline(file: &str, timeline: u32) -> bool {
+    file.starts_with(&format!("{timeline:08X}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str = "000000010000000000000004";
+
+    fn restore(data_dir: &Path, position: &str) {
+        let label = format!("START WAL LOCATION: {position} (file {FILE})\nBACKUP METHOD: streamed\n");
+        std::fs::write(data_dir.join("backup_label.old"), label).unwrap();
+    }
+
+    fn expects_files(data_dir: &Path, timeline: u32) -> bool {
+        samples(data_dir, &Lineage::read(data_dir, timeline, 16 << 20), 5).why_not_empty.is_some()
+    }
+
+    fn server(in_recovery: bool) -> Server {
+        Server { in_recovery, ..Server::default() }
+    }
+
+    #[tokio::test]
+    async fn a_backup_expects_files_until_it_has_joined_or_left_its_timeline() {
+        let data = tempfile::tempdir().unwrap();
+        assert!(!expects_files(data.path(), 1));
+
+        restore(data.path(), "0/4000028");
+        assert!(expects_files(data.path(), 1) && !expects_files(data.path(), 2));
+        note_joined(data.path(), &server(true)).await.unwrap();
+        assert!(!expects_files(data.path(), 1));
+
+        // A backup of this node contains its record.
+        restore(data.path(), "0/4000100");
+        assert!(expects_files(data.path(), 1));
+    }
+
+    #[tokio::test]
+    async fn a_delivery_counts_until_the_node_leads() {
+        let data = tempfile::tempdir().unwrap();
+        note_delivery(data.path(), FILE).await.unwrap();
+        note_joined(data.path(), &server(true)).await.unwrap();
+        assert!(expects_files(data.path(), 2));
+
+        note_joined(data.path(), &server(false)).await.unwrap();
+        assert!(!expects_files(data.path(), 2));
+    }
+}
