@@ -381,6 +381,18 @@ scenarios! {
     archive_errors::failover_with_an_archive_on_each_node;
     archive_errors::failover_with_another_code_for_missing_wal_files;
     archive_errors::failover_with_a_command_that_ignores_errors;
+    archive_end::lost_mount_after_a_restore (labrun);
+    archive_end::lost_mount_in_a_custom_bootstrap (labrun);
+    archive_end::lost_mount_in_a_failover (labrun);
+    archive_end::damaged_file_in_a_failover (labrun);
+    archive_end::archive_fails_late_in_a_custom_bootstrap (labrun);
+    archive_end::archive_without_traps_fails_during_a_promotion (labrun);
+    archive_end::failover_with_an_archive_that_a_cleanup_has_emptied;
+    archive_end::failover_to_a_delayed_standby_with_an_archive;
+    archive_end::failover_to_a_paused_standby_with_an_archive;
+    archive_end::damaged_file_of_a_newer_timeline (labrun);
+    archive_end::archive_fails_only_for_postgresql (labrun);
+    archive_end::cold_start_with_a_new_archive;
     slow_waits::subscriber_inside_a_large_transaction (labrun);
     slow_waits::slow_session (labrun);
     slow_waits::slow_checkpoint (labrun);

@@ -1,6 +1,7 @@
 //! The scenarios: one function for each required behaviour.
 
 pub mod archive;
+pub mod archive_end;
 pub mod archive_errors;
 pub mod bad;
 pub mod bootstrap;
