@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Controller, Effect, Rules};
 use crate::clock::Moment;
 use crate::cluster::Cluster;
-use crate::decide::{FailedWrites, takeover};
+use crate::decide::{self, FailedWrites, takeover};
 
 /// The time between a failed read and the next one.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
@@ -74,7 +74,8 @@ impl<R: Rules> Controller<R> {
         self.view.dcs.session_until = session_until.min(self.now + longest);
         self.members = cluster.members.keys().cloned().collect();
         // A primary that was adopted, ran during a pause or is being bootstrapped needs time to acquire a lease.
-        let needed_no_lease = self.view.dcs.cluster.is_none() || self.view.settings.pause || self.view.pg.data.is_new();
+        let is_new_primary = self.view.dcs.cluster.is_none() || self.view.pg.data.is_new();
+        let was_paused = self.view.settings.pause;
         // Even a session of this very node may belong to an agent that still runs.
         if let Some(member) = cluster.members.get(&self.view.me.name).filter(|_| self.view.dcs.cluster.is_none()) {
             self.check_for_duplicate(member.data.api_url.clone());
@@ -95,8 +96,13 @@ impl<R: Rules> Controller<R> {
         let data = std::mem::take(&mut self.view.pg.data);
         self.view.pg.data = self.finish_bootstrap(data);
         self.view.dcs.reachable = self.is_connected();
-        if self.view.leads() || needed_no_lease {
+        if self.view.leads() || is_new_primary {
             self.view.dcs.last_lease_until = self.view.key_until();
+        } else if was_paused {
+            // The others hold an election as soon as the pause ends, so there is time for one write and no more.
+            let settings = &self.view.settings;
+            let one_write_until = self.now + settings.retry_timeout + decide::margin(settings.ttl);
+            self.view.dcs.last_lease_until = self.view.key_until().min(one_write_until);
         }
         if self.view.leads() && !self.view.leads_in_former_session() {
             // The members' promises of the failsafe mode are no longer needed.
@@ -147,6 +153,20 @@ mod tests {
         assert_eq!(crate::decide::permit(&controller.view), with_the_key);
         assert!(crate::decide::guard(&controller.view, after(33_000)).is_none());
         assert!(crate::decide::guard(&controller.view, after(34_000)).is_some());
+    }
+
+    #[test]
+    fn after_a_pause_a_primary_without_the_lease_has_time_for_one_write() {
+        let mut controller = controller(primary());
+        controller.view.settings.pause = true;
+        let mut cluster = controller.cluster();
+        cluster.leader = None;
+        controller.effects_of(keys(cluster), NOW);
+
+        let settings = &controller.view.settings;
+        let expected = NOW + settings.retry_timeout + crate::decide::margin(settings.ttl);
+        assert!(expected < controller.view.dcs.session_until);
+        assert_eq!(controller.view.dcs.last_lease_until, expected);
     }
 
     #[test]

@@ -128,6 +128,7 @@ scenarios! {
     schedule::schedule_refused;
     pause::pause_leaves_postgres_alone;
     pause::switchover_in_a_pause_without_the_leaders_agent (labrun);
+    pause::primary_without_the_lease_hangs_after_a_pause (labrun);
     pause::pause_outlives_agent;
     pause::timeline_of_a_standby_alone;
     pause::pause_switchover;

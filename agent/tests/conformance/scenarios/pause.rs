@@ -1,6 +1,6 @@
 //! Pause mode: the agent does nothing, and PostgreSQL keeps running.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 use serde_json::json;
@@ -164,4 +164,35 @@ pub async fn switchover_in_a_pause_without_the_leaders_agent(stage: &Stage) {
     holds(Duration::from_secs(5), "pg2 waits", is_standby).await;
     super::data_steps::pg_ctl(&cluster[0], &["stop"]).await;
     cluster.leads(1).await;
+}
+
+/// The lease has expired in the pause, and the primary may not take it again. Its agent is suspended during the demotion, so only
+/// the guard can end the postmaster, which hangs. The other node is free to lead meanwhile.
+pub async fn primary_without_the_lease_hangs_after_a_pause(stage: &Stage) {
+    const TTL: u64 = 40;
+    let cluster = stage.cluster(2).dcs(json!({"ttl": TTL, "retry_timeout": 3})).started().await;
+    let primary = &cluster[0];
+    let postmaster = primary.postmaster().unwrap();
+    pause(&cluster, true).await;
+    primary.signal(Signal::SIGSTOP);
+    cluster.dcs.vanishes("leader").await.unwrap();
+
+    primary.signal_postmaster(Signal::SIGSTOP);
+    cluster[1].signal(Signal::SIGSTOP);
+    super::waits::request(&cluster, 0, 1).await;
+    let mut config = cluster.dcs.json("config").await.unwrap();
+    config["pause"] = json!(false);
+    cluster.dcs.put("config", &config.to_string()).await;
+    primary.signal(Signal::SIGCONT);
+    primary.logs("this primary may not acquire the lease", 1).await;
+    primary.signal(Signal::SIGSTOP);
+    cluster[1].signal(Signal::SIGCONT);
+
+    let demoted = Instant::now();
+    let status = format!("/proc/{postmaster}/status");
+    let is_suspended = || std::fs::read_to_string(&status).is_ok_and(|text| text.contains("State:\tT"));
+    until("the postmaster has ended", async || ensure(!is_suspended(), || "it is still there".into())).await;
+    assert!(demoted.elapsed().as_secs() < TTL / 2, "the primary had a whole lease");
+    primary.signal(Signal::SIGCONT);
+    cluster.ready().await;
 }
