@@ -94,6 +94,7 @@ impl World {
         let Some(server) = &mut at.server else { return };
         (at.data.tip, at.recovers_until) = (server.inserted, self.now + recovery);
         server.phase = Phase::Starting { primary: true };
+        server.has_restarted_itself = true;
         server.commits.clear();
         server.senders.clear();
         let target = Target::Server(node, server.epoch);

@@ -107,7 +107,11 @@ impl World {
         (data.tip, data.checkpoint, data.state) = (tip, tip, ControlState::Unclean);
         data.backup_label = false;
         self.with_server(node, |server| (server.phase, server.inserted) = (Phase::Primary, tip));
-        self.check_new_primary(node);
+        // In pause mode, a primary continues without the key (invariant 1). The ledger still checks its commits.
+        let has_restarted_itself = self.server(node).is_some_and(|server| server.has_restarted_itself);
+        if !(has_restarted_itself && self.nodes[node].in_pause_mode) {
+            self.check_new_primary(node);
+        }
     }
 
     pub fn promote(&mut self, node: usize) {

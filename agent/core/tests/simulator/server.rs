@@ -43,6 +43,8 @@ pub struct Server {
     pub commits: VecDeque<WalPoint>,
     /// It was promoted in pause mode, so no guard watches this promotion.
     pub promoted_in_pause: bool,
+    /// This primary has begun to recover by itself, after the crash of a backend.
+    pub has_restarted_itself: bool,
     /// The checkpoint after the promotion has finished.
     pub checkpointed: bool,
     /// The standby that commits wait for although it lags too far behind, and since when.
@@ -91,6 +93,7 @@ impl Server {
             names_obeyed: data.names_in_force(),
             commits: VecDeque::new(),
             promoted_in_pause: false,
+            has_restarted_itself: false,
             checkpointed: true,
             lags: None,
             shutdown: None,
