@@ -108,6 +108,7 @@ impl<R: Rules> Controller<R> {
             // The members' promises of the failsafe mode are no longer needed.
             self.view.dcs.failsafe_until = Moment::default();
             self.view.facts.failsafe_refusals = 0;
+            self.view.facts.lease_confirmed = Some(self.now);
             self.lease_extended();
         }
     }
@@ -140,6 +141,7 @@ mod tests {
     use super::super::testing::{after, controller, keys};
     use super::super::{Effect, Event};
     use crate::decide::Write;
+    use crate::decide::failsafe::Answers;
     use crate::decide::testing::{NOW, primary, replica};
 
     #[test]
@@ -167,6 +169,16 @@ mod tests {
         let expected = NOW + settings.retry_timeout + crate::decide::margin(settings.ttl);
         assert!(expected < controller.view.dcs.session_until);
         assert_eq!(controller.view.dcs.last_lease_until, expected);
+    }
+
+    #[test]
+    fn promises_that_were_asked_for_before_the_store_returned_do_not_count() {
+        let mut controller = controller(primary());
+        controller.effects_of(keys(controller.cluster()), after(1000));
+
+        let agreed = |asked| Answers { asked, result: Ok(Default::default()) };
+        assert!(!controller.view.learn_failsafe(agreed(NOW), after(2000)));
+        assert!(controller.view.learn_failsafe(agreed(after(1500)), after(2000)));
     }
 
     #[test]

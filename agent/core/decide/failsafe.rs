@@ -79,8 +79,12 @@ impl View {
     }
 
     /// Processes the answers of all members. Returns true if all have agreed; the lease is then extended until ttl
-    /// after they were asked.
+    /// after they were asked. Answers to a question from an earlier outage of the store do not count.
     pub fn learn_failsafe(&mut self, answers: Answers, now: Moment) -> bool {
+        if self.facts.lease_confirmed.is_some_and(|confirmed| answers.asked < confirmed) {
+            return false;
+        }
+
         match answers.result {
             Ok(positions) => {
                 // The margin for a stop follows the session's timeout. If that is shorter, it does not cover how far

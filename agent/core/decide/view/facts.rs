@@ -87,6 +87,8 @@ pub struct Facts {
     pub failsafe_sent: Option<(IndexMap<String, String>, Option<i64>)>,
     /// When the members were last asked in failsafe mode.
     pub failsafe_asked: Option<Moment>,
+    /// When the store last showed our lease. The failsafe key may have gained members since a question before that.
+    pub lease_confirmed: Option<Moment>,
     /// How often in a row not all of them agreed.
     pub failsafe_refusals: u32,
     /// Their WAL positions when all agreed the last time.
