@@ -382,6 +382,7 @@ scenarios! {
     archive_errors::failover_with_an_archive_on_each_node;
     archive_errors::failover_with_another_code_for_missing_wal_files;
     archive_errors::failover_with_a_command_that_ignores_errors;
+    replaying_standby::standby_that_is_ahead_is_still_replaying (labrun);
     archive_end::lost_mount_after_a_restore (labrun);
     archive_end::lost_mount_in_a_custom_bootstrap (labrun);
     archive_end::lost_mount_in_a_failover (labrun);

@@ -1,10 +1,15 @@
 //! Evaluates the answers of the other members: which one is ahead, which one is preferred, and in quorum mode which
 //! ones vote for this node.
 
+use std::time::Duration;
+
 use super::super::{Peer, Server, View, failover, failsafe, old_data};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member, MemberData, Sync};
 use crate::config::SyncMode;
+
+/// How long a member that is ahead according to its key, but answers without a position, has to take the lease.
+const HEAD_START: Duration = Duration::from_secs(5);
 
 /// Whether this node acquires the lease, and why.
 #[derive(Debug, PartialEq, Eq)]
@@ -86,6 +91,7 @@ pub(super) fn count(
     let sync = sync_in_force(view, cluster);
     if !named {
         let better = able.iter().find_map(|(name, peer)| better(view, sync.as_ref(), server, candidate, name, peer));
+        let better = better.or_else(|| ahead_by_its_key(view, cluster, server, &able, now).filter(|_| sync.is_none()));
         if let Some(reason) = better {
             return Verdict::Defer(reason);
         }
@@ -95,6 +101,22 @@ pub(super) fn count(
         None => Verdict::Lead("no other member is ahead".into()),
         Some(sync) => elect(view, server, &sync, answers),
     }
+}
+
+/// A member withholds its position while it replays its own WAL, but competes all the same. Its key shows how far it has come.
+fn ahead_by_its_key(
+    view: &View,
+    cluster: &Cluster,
+    server: &Server,
+    answers: &[(&str, &Peer)],
+    now: Moment,
+) -> Option<String> {
+    view.facts.leaderless_since.filter(|since| now.since(*since) < HEAD_START)?;
+
+    let is_ahead = |member: &Member| member.data.is_running() && member.data.xlog_location > Some(server.position());
+    let mut undecided = answers.iter().filter(|(_, peer)| peer.may_lead && peer.position.is_none());
+    let (name, _) = undecided.find(|(name, _)| cluster.members.get(*name).is_some_and(is_ahead))?;
+    Some(format!("{name} has not reported its WAL position, but its key shows more WAL"))
 }
 
 /// Quorum mode: a member votes for this node if it has no WAL that this node lacks. With enough votes, at least one of
@@ -162,4 +184,25 @@ fn better(
             peer.priority
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::super::testing::*;
+    use super::super::tests::{acquire, answer, orphan, peer};
+    use super::*;
+
+    #[test]
+    fn a_member_without_a_position_has_a_head_start_if_its_key_shows_more_wal() {
+        for (published, seconds_without_leader, leads) in
+            [(POSITION + 1, 4, false), (POSITION + 1, 5, true), (POSITION, 0, true)]
+        {
+            let mut view = orphan();
+            set_sync(&mut view, Sync::default());
+            view.dcs.cluster.as_mut().unwrap().members["pg2"].data.xlog_location = Some(Lsn(published));
+            view.facts.leaderless_since = Some(Moment(NOW.0 - seconds_without_leader * 1000));
+            answer(&mut view, "pg2", Some(Peer { position: None, ..peer(0) }));
+            assert_eq!(wanted(&view).contains(&acquire()), leads, "{published} {seconds_without_leader}");
+        }
+    }
 }

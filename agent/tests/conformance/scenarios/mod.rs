@@ -59,6 +59,7 @@ pub mod quorum;
 pub mod random;
 pub mod reload;
 pub mod repairs;
+pub mod replaying_standby;
 pub mod replication;
 pub mod rest;
 pub mod rest_order;
