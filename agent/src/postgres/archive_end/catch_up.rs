@@ -45,8 +45,7 @@ pub(in crate::postgres) async fn restore_all(
 impl CatchUp<'_> {
     async fn run(&self) -> Result<BTreeSet<i32>, Obstacle> {
         let data_dir = &self.config.data_dir;
-        // The timeline, and the first of its segments that may need restoring.
-        let mut unchecked = (0, 0);
+        let mut files_on_disk = BTreeSet::new();
         loop {
             let server = self.server().await?;
             let recovery = self.recovery().await?;
@@ -57,8 +56,8 @@ impl CatchUp<'_> {
 
             let (lineage, no_history) = self.patience.limit(self.newest_lineage(&server, &recovery)).await?;
             let mut segment = server.position().0 / lineage.segment_size;
-            if unchecked.0 == lineage.timeline {
-                segment = segment.max(unchecked.1);
+            while files_on_disk.contains(&lineage.wal_file(segment)) {
+                segment += 1;
             }
             let file = lineage.wal_file(segment);
             let local = data_dir.join("pg_wal").join(&file);
@@ -80,7 +79,7 @@ impl CatchUp<'_> {
                         tracing::warn!("{error}");
                     }
                     if is_on_disk {
-                        unchecked = (lineage.timeline, segment + 1);
+                        files_on_disk.insert(file);
                     } else {
                         self.wait_for_restore(&file, segment, || inode(&local) != inode_before).await?;
                     }
