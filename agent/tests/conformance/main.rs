@@ -391,7 +391,7 @@ scenarios! {
     archive_end::archive_without_traps_fails_during_a_promotion (labrun);
     archive_end::failover_with_an_archive_that_a_cleanup_has_emptied;
     archive_end::failover_to_a_delayed_standby_with_an_archive;
-    archive_end::failover_to_a_paused_standby_with_an_archive;
+    archive_end::failover_to_a_paused_standby_with_an_archive (labrun);
     archive_end::damaged_file_of_a_newer_timeline (labrun);
     archive_end::archive_fails_only_for_postgresql (labrun);
     archive_end::cold_start_with_a_new_archive;

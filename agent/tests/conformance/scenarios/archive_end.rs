@@ -1,5 +1,6 @@
 //! The archive answers like one that works, but its WAL does not end where PostgreSQL thinks. And healthy archives that are empty.
 
+use nix::sys::signal::Signal;
 use serde_json::json;
 
 use super::archive_errors::{
@@ -90,20 +91,20 @@ pub async fn archive_fails_only_for_postgresql(stage: &Stage) {
     assert!(cluster[1].log().contains("to the agent, but PostgreSQL does not replay it"));
 }
 
-/// The standby then restores nothing by itself.
-async fn pause_replay(cluster: &Cluster) {
-    cluster[1].execute("select pg_wal_replay_pause()").await;
-    cluster[0].execute("create table not_replayed ()").await;
-    cluster.shows(1, REPLAY_WAITS_FOR, "RecoveryPause").await;
+/// With `recovery_min_apply_delay`, the standby then restores nothing by itself.
+async fn delay_replay(cluster: &Cluster) {
+    cluster[0].execute("create table delayed ()").await;
+    cluster.shows(1, REPLAY_WAITS_FOR, "RecoveryApplyDelay").await;
 }
 
 /// Because of `exec`, the agent cannot make an error fatal. The archive fails from `pre_promote` on.
 pub async fn archive_without_traps_fails_during_a_promotion(stage: &Stage) {
     let command = "exec sh -c 'if test -e ../defect; then exit 103; fi; cp ../../archive/%f %p'";
-    let archive = json!({"postgresql": {"recovery_conf": {"restore_command": command}}});
+    let recovery = json!({"restore_command": command, "recovery_min_apply_delay": "1h"});
+    let archive = json!({"postgresql": {"recovery_conf": recovery}});
     let hook = json!({"postgresql": {"pre_promote": "touch defect"}});
     let cluster = with_a_lagging_standby(stage, archive, hook).await;
-    pause_replay(&cluster).await;
+    delay_replay(&cluster).await;
     lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
 
     waits_or_leads(&cluster[1]).await;
@@ -130,7 +131,6 @@ pub async fn failover_with_an_archive_that_a_cleanup_has_emptied(stage: &Stage) 
 }
 
 async fn leads_with_the_archived_commit(cluster: &Cluster) {
-    lose_leader_after_an_archived_commit(cluster, |_| {}).await;
     cluster.leads(1).await;
     assert_eq!(cluster[1].value("select n from only_archived").await.unwrap(), "1");
     assert!(!cluster[1].log().contains(WAITS));
@@ -140,8 +140,8 @@ async fn leads_with_the_archived_commit(cluster: &Cluster) {
 pub async fn failover_to_a_delayed_standby_with_an_archive(stage: &Stage) {
     let delay = json!({"postgresql": {"recovery_conf": {"recovery_min_apply_delay": "1h"}}});
     let cluster = with_a_lagging_standby(stage, delay, json!({})).await;
-    cluster[0].execute("create table delayed ()").await;
-    cluster.shows(1, REPLAY_WAITS_FOR, "RecoveryApplyDelay").await;
+    delay_replay(&cluster).await;
+    lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
 
     leads_with_the_archived_commit(&cluster).await;
     let overrides = std::fs::read_to_string(cluster[1].data().join("postgresql.auto.conf")).unwrap();
@@ -150,7 +150,14 @@ pub async fn failover_to_a_delayed_standby_with_an_archive(stage: &Stage) {
 
 pub async fn failover_to_a_paused_standby_with_an_archive(stage: &Stage) {
     let cluster = with_a_lagging_standby(stage, json!({}), json!({})).await;
-    pause_replay(&cluster).await;
+    // While it has a leader, the agent would end the pause itself.
+    cluster[1].signal(Signal::SIGSTOP);
+    cluster[1].execute("select pg_wal_replay_pause()").await;
+    cluster[0].execute("create table not_replayed ()").await;
+    cluster.shows(1, REPLAY_WAITS_FOR, "RecoveryPause").await;
+    lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
+
+    cluster[1].signal(Signal::SIGCONT);
     leads_with_the_archived_commit(&cluster).await;
 }
 
