@@ -24,6 +24,7 @@ mod startup;
 mod succession;
 mod systemd;
 mod tasks;
+mod turns;
 mod upkeep;
 mod vanished;
 

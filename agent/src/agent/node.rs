@@ -47,6 +47,8 @@ pub(super) struct Agent {
     pub(super) dcs: watch::Sender<Dcs>,
     /// The last job.
     pub(super) job: Option<AbortHandle>,
+    /// Older settings must not be written after newer ones.
+    pub(super) settings_turns: super::turns::Turns,
     pub(super) callbacks: Callbacks,
     pub(super) poolers: Poolers,
     pub(super) guard: Guard,

@@ -106,6 +106,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         ttl,
         dcs,
         job: None,
+        settings_turns: Default::default(),
         callbacks: Callbacks::default(),
         poolers,
         guard,

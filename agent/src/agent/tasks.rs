@@ -146,15 +146,18 @@ impl Agent {
     }
 
     /// Applies new settings to PostgreSQL's configuration files, and reloads them.
-    pub(super) fn apply_settings(&self, json: String, postmaster: Option<i32>, force: bool) {
+    pub(super) fn apply_settings(&mut self, json: String, postmaster: Option<i32>, force: bool) {
         let (config, settings) = (self.controller.config().clone(), self.controller.view().settings.clone());
         let events = self.events.clone();
+        let turn = self.settings_turns.next();
         crate::task::spawn(async move {
             let read = async {
+                let turn = turn.await;
                 conf::cache_dynamic(&config.data_dir, json).await?;
                 if let Some(pid) = postmaster
                     && (postgres::chores::rewrite(&config, &settings).await? || force)
                 {
+                    drop(turn);
                     postgres::chores::reload(&config, &settings, pid).await;
                     return Ok(true);
                 }
