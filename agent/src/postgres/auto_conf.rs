@@ -35,7 +35,11 @@ pub(super) fn end_override(data_dir: &Path) -> Result<(), Error> {
 
 fn replace_override(data_dir: &Path, new_line: &str) -> Result<(), Error> {
     let path = data_dir.join("postgresql.auto.conf");
-    let former = std::fs::read(&path).unwrap_or_default();
+    let former = match std::fs::read(&path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
+        Err(error) => return Err(Error::file("read", path)(error)),
+    };
     let lines = former.split_inclusive(|byte| *byte == b'\n');
     let mut text = lines.filter(|line| !line.ends_with(OVERRIDE_END.as_bytes())).collect::<Vec<_>>().concat();
 
@@ -105,6 +109,17 @@ mod tests {
 
         end_override(dir.path()).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "restore_command = 'own'\n");
+    }
+
+    #[test]
+    fn an_override_does_not_replace_a_file_that_cannot_be_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("postgresql.auto.conf");
+        // Even root cannot read through a link that leads to itself.
+        std::os::unix::fs::symlink(&path, &path).unwrap();
+
+        assert!(set_override(dir.path(), "recovery_min_apply_delay", "0").is_err());
+        assert!(path.is_symlink());
     }
 
     #[test]
