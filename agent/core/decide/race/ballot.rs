@@ -91,8 +91,12 @@ pub(super) fn count(
     let sync = sync_in_force(view, cluster);
     if !named {
         let better = able.iter().find_map(|(name, peer)| better(view, sync.as_ref(), server, candidate, name, peer));
-        let better = better.or_else(|| ahead_by_its_key(view, cluster, server, &able, now).filter(|_| sync.is_none()));
         if let Some(reason) = better {
+            return Verdict::Defer(reason);
+        }
+        if sync.is_none()
+            && let Some(reason) = ahead_by_its_key(view, cluster, server, &able, now)
+        {
             return Verdict::Defer(reason);
         }
     }
@@ -111,7 +115,9 @@ fn ahead_by_its_key(
     answers: &[(&str, &Peer)],
     now: Moment,
 ) -> Option<String> {
-    view.facts.leaderless_since.filter(|since| now.since(*since) < HEAD_START)?;
+    if now.since(view.facts.leaderless_since?) >= HEAD_START {
+        return None;
+    }
 
     let is_ahead = |member: &Member| member.data.is_running() && member.data.xlog_location > Some(server.position());
     let mut undecided = answers.iter().filter(|(_, peer)| peer.may_lead && peer.position.is_none());

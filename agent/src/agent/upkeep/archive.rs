@@ -10,12 +10,15 @@ use crate::config::Config;
 use crate::decide::{Process, Server, View};
 use crate::postgres::archive_end::expectation;
 
-/// A node with an archive of its own never finds its leader's files.
+/// If each node has a separate archive, the search never succeeds, so it must become rare.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The server, if it has an archive and is the primary or streams.
 fn joined_server(view: &View) -> Option<&Server> {
-    let server = view.pg.server.as_ref().filter(|_| view.pg.process == Process::Up)?;
+    if view.pg.process != Process::Up {
+        return None;
+    }
+    let server = view.pg.server.as_ref()?;
     let has_archive = server.archive_recovery || view.settings.recovery.contains_key("restore_command");
     let has_joined = if server.in_recovery { server.is_streaming() } else { view.leads() };
     (has_archive && has_joined).then_some(server)

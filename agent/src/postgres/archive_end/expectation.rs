@@ -20,7 +20,7 @@ const SAMPLES_WHILE_STREAMING: usize = 3;
 struct Record {
     /// Where the backup began from which this data was made, once the data has streamed or led.
     joined_backup: Option<String>,
-    /// A file from another node that the archive has delivered since this node last led.
+    /// A file that the archive has delivered since this node last led.
     delivered: Option<String>,
 }
 
@@ -88,7 +88,8 @@ pub(super) async fn note_delivery(data_dir: &Path, file: &str) -> Result<(), Err
     Record::change(data_dir, move |record| record.delivered = Some(file)).await
 }
 
-/// For a primary, or a standby that streams. A former leader may have an archive of its own, which a cleanup empties later.
+/// For a primary, or a standby that streams. A primary forgets the delivered file: if each node has a separate archive, a
+/// cleanup may empty this one once the node is a standby again.
 pub async fn note_joined(data_dir: &Path, server: &Server) -> Result<(), Error> {
     let backup = BackupStart::read(data_dir);
     let is_primary = !server.in_recovery;

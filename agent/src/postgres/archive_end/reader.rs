@@ -43,13 +43,13 @@ impl ArchiveReader<'_> {
     pub async fn confirm(&self, endings: &[Ending], samples: &Samples) -> Result<(), ArchiveFailure> {
         let unclear = endings.iter().find(|ending| !missing_file::says_missing(self.line, ending));
         // A command such as `false` has no archive.
-        let why_not_empty = samples.why_not_empty.as_ref().filter(|_| self.line.contains("%f"));
-        let failure = match (unclear, why_not_empty) {
+        let has_archive = self.line.contains("%f");
+        let failure = match (unclear, &samples.why_not_empty) {
             (Some(ending), _) => ArchiveFailure::of(ending),
-            (None, Some(reason)) => ArchiveFailure::ordinary(format!(
+            (None, Some(reason)) if has_archive => ArchiveFailure::ordinary(format!(
                 "finds none of the earlier WAL files, as after a lost mount, although {reason}"
             )),
-            (None, None) => return Ok(()),
+            (None, _) => return Ok(()),
         };
         if self.first_delivered(&samples.files).await.is_none() {
             return Err(failure);
@@ -80,7 +80,9 @@ impl ArchiveReader<'_> {
         let read_complete = |path: &Path| is_complete(path.metadata().ok()?.len()).then(|| read(path))?;
 
         let (ending, content) = restore_call::call(self.config, self.line, file, read_complete).await;
-        let content = content.filter(|_| ending.code == Some(0));
+        if ending.code != Some(0) {
+            return (ending, None);
+        }
         (ending, content)
     }
 }

@@ -64,7 +64,10 @@ impl Recovery {
 
     /// Ends a pause, as the promotion would. At a target, that would be the promotion itself.
     pub async fn resume(&self, config: &Config) {
-        if let Some(connection) = kept::existing(config).filter(|_| self.is_paused() && !self.has_target) {
+        if !self.is_paused() || self.has_target {
+            return;
+        }
+        if let Some(connection) = kept::existing(config) {
             let _ = connection.run("SELECT pg_wal_replay_resume()").await;
         }
     }
