@@ -10,7 +10,7 @@ use crate::api::poolers::PlannedStop;
 use crate::cluster::Lsn;
 use crate::config::{Config, ReplicaMethod, Settings};
 use crate::controller;
-use crate::decide::rewind::is_source_replaced;
+use crate::decide::is_source_replaced;
 use crate::decide::{Chore, DataDir, HOW_TO_FORCE, Handover, Job, StartAs, StopMode, Upstream, View};
 use crate::guard::SentOrder;
 use crate::postgres::conf::Wanted;

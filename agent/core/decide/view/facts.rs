@@ -2,14 +2,19 @@
 
 use indexmap::{IndexMap, IndexSet};
 
-use super::super::failsafe::FailsafePromise;
-use super::super::rewind::Divergence;
-use super::super::sync::{Clash, SyncOverride};
-use super::super::takeover::{Promise, Succession, Versions};
-use super::super::{DataVerdict, FailedWrites, Identity, KnownConfig, Loss, Preparation, StopMode};
-use super::{Control, JobKind, Upstream};
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
+use crate::decide::view::data::DataVerdict;
+use crate::decide::view::failed_writes::FailedWrites;
+use crate::decide::view::failsafe::FailsafePromise;
+use crate::decide::view::identity::Identity;
+use crate::decide::view::job::{JobKind, StopMode};
+use crate::decide::view::known_config::KnownConfig;
+use crate::decide::view::loss::Loss;
+use crate::decide::view::pg::{Control, Upstream};
+use crate::decide::view::sync::{Clash, SyncOverride, SyncSetting};
+use crate::decide::view::takeover::request::{Promise, Versions};
+use crate::decide::view::takeover::succession::Succession;
 
 /// Facts from earlier events that are still relevant and cannot be queried again.
 #[derive(Debug, Clone, Default)]
@@ -181,13 +186,6 @@ pub struct JobFailure {
     pub reason: String,
 }
 
-/// The setting, and the WAL position from which on all commits follow it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SyncSetting {
-    pub names: String,
-    pub since: Lsn,
-}
-
 /// The leader's timeline, and where the previous ones ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaderTimeline {
@@ -203,4 +201,23 @@ pub struct LeaderTimeline {
     pub shared: bool,
     /// The leader was seen to have other WAL in place of our last record, before it left that timeline.
     pub has_other_record: bool,
+}
+
+/// The state of the current request, or of the last one if that was refused.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Preparation {
+    #[default]
+    NotBegun,
+    RunningSince(Moment),
+    /// With the candidates that must not take over.
+    Done(Vec<String>),
+    Refused(String),
+}
+
+/// A running standby has replayed WAL that a leader does not have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Divergence {
+    /// The transaction that created the leader's key, and its timeline.
+    pub(in crate::decide) leader: (i64, u32),
+    pub(in crate::decide) replayed: Lsn,
 }

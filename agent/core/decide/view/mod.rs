@@ -1,22 +1,42 @@
 //! The known state of the world.
 
+mod data;
 mod facts;
+mod failed_writes;
+pub mod failsafe;
+mod identity;
+mod job;
+mod known_config;
+mod loss;
+mod peers;
 mod pg;
+pub mod requests;
+mod shutdown;
+mod sync;
+pub mod takeover;
 
 use indexmap::IndexMap;
 use serde_json::Value;
 
-use super::UserRequests;
-use super::takeover::Silence;
 use crate::clock::Moment;
-use crate::cluster::{Cluster, LeaderKey, Lsn, Member};
+use crate::cluster::{Cluster, LeaderKey};
 use crate::config::Settings;
+use crate::decide::view::requests::UserRequests;
 
-pub use facts::{Crashes, Facts, FailedPromotions, JobFailure, LeaderTimeline, SyncSetting};
+pub use data::{DataVerdict, FoundData, OldData, WalEnd, WalReading};
+pub use facts::{Crashes, Divergence, Facts, FailedPromotions, JobFailure, LeaderTimeline, Preparation};
+pub use failed_writes::{FailedWrite, FailedWrites, LEASE_PURPOSE};
+pub use identity::{CLAIM_CHECK_INTERVAL, Claim, Identity, Responder};
+pub use job::{JobKind, JobView, StopMode, describe};
+pub use known_config::KnownConfig;
+pub use loss::{Loss, Lost, OldLease, system_identifier, version};
+pub use peers::{Peer, Peers, Silence};
 pub use pg::{
     Control, ControlState, DataDir, ParameterChange, Pg, Phase, Process, Role, Server, Slot, Upstream, WalReceiver,
-    WalSender,
+    WalSender, upstream,
 };
+pub use shutdown::{Awaited, Shutdown, ShutdownReport, USUAL_SHUTDOWN};
+pub use sync::{Clash, SyncOverride, SyncSetting};
 
 /// Everything that a decision depends on.
 #[derive(Debug, Clone)]
@@ -94,62 +114,6 @@ pub struct Dcs {
     pub session_timeout: u64,
 }
 
-/// The current long-running job.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct JobView {
-    pub kind: JobKind,
-    pub since: Moment,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum JobKind {
-    Bootstrap,
-    Clone,
-    StartPrimary,
-    StartStandby,
-    Stop,
-    Promote,
-    CrashRecover,
-    Rewind,
-    SetAside,
-    CopySlots,
-    Restart,
-    Discard,
-}
-
-impl JobKind {
-    /// Whether PostgreSQL may end during such a job. A bootstrap may restart it, or fail and stop what it has started.
-    pub(crate) fn may_stop_postgres(self) -> bool {
-        use JobKind::{Bootstrap, CopySlots, Discard, Restart, Stop};
-        matches!(self, Stop | Restart | Discard | Bootstrap | CopySlots)
-    }
-}
-
-/// Answers of the peers.
-#[derive(Debug, Clone, Default)]
-pub struct Peers {
-    pub asked: Moment,
-    /// `None` for a member that did not answer.
-    pub answers: IndexMap<String, Option<Peer>>,
-}
-
-/// A member's answer to `GET <api_url>`.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Peer {
-    pub is_primary: bool,
-    /// Its newest WAL position; `None` if its PostgreSQL does not answer.
-    pub position: Option<Lsn>,
-    pub timeline: Option<u32>,
-    pub may_lead: bool,
-    pub priority: i64,
-    /// Its agent cannot reach the store, and so cannot acquire the lease. Patroni does not tell.
-    pub lacks_the_store: bool,
-    /// It leads in failsafe mode, or has promised to follow a node that does.
-    pub is_in_failsafe: bool,
-    /// It no longer gets the leader's requests to wait.
-    pub silence: Option<Silence>,
-}
-
 impl View {
     /// Whether this leader key belongs to this process.
     pub fn is_mine(&self, leader: &LeaderKey) -> bool {
@@ -209,14 +173,9 @@ impl View {
     }
 }
 
-/// The address for standbys of a member.
-pub(super) fn upstream(member: &Member) -> Option<Upstream> {
-    member.data.address().map(|(host, port)| Upstream { host, port })
-}
-
 impl View {
     /// How long a job of this kind must wait after failures: 0.5 s, doubling up to loop_wait.
-    pub(super) fn backoff(&self, kind: JobKind, now: Moment) -> Option<std::time::Duration> {
+    pub(in crate::decide) fn backoff(&self, kind: JobKind, now: Moment) -> Option<std::time::Duration> {
         let failure = self.facts.failure.as_ref().filter(|failure| failure.kind == kind)?;
         let pause = std::time::Duration::from_millis(500) * 2u32.pow(failure.count.saturating_sub(1).min(10));
         let left = pause.min(self.settings.loop_wait).saturating_sub(now.since(failure.at));
@@ -225,7 +184,7 @@ impl View {
 
     /// How long a start must wait because PostgreSQL crashes repeatedly (for example because of a full disk or corrupt
     /// data): not at all after the first crash, then 0.5 s, doubling up to loop_wait.
-    pub(super) fn crash_backoff(&self, now: Moment) -> Option<std::time::Duration> {
+    pub(in crate::decide) fn crash_backoff(&self, now: Moment) -> Option<std::time::Duration> {
         let again = self.facts.crashes.count.checked_sub(2)?;
         let pause = std::time::Duration::from_millis(500) * 2u32.pow(again.min(10));
         let left = pause.min(self.settings.loop_wait).saturating_sub(now.since(self.facts.crashes.last));

@@ -2,9 +2,9 @@
 
 use indexmap::IndexMap;
 
-use super::super::Shutdown;
 use crate::clock::Moment;
-use crate::cluster::{History, Lsn};
+use crate::cluster::{History, Lsn, Member};
+use crate::decide::view::shutdown::Shutdown;
 
 /// This node's PostgreSQL.
 #[derive(Debug, Clone, Default)]
@@ -294,4 +294,9 @@ pub enum ControlState {
     Unclean,
     #[default]
     Unknown,
+}
+
+/// The address for standbys of a member.
+pub fn upstream(member: &Member) -> Option<Upstream> {
+    member.data.address().map(|(host, port)| Upstream { host, port })
 }

@@ -1,0 +1,67 @@
+//! The members' answers in a leader race: when this node gives its position, and for how long an answer counts.
+
+use std::time::Duration;
+
+use crate::clock::Moment;
+use crate::cluster::Sync;
+use crate::config::SyncMode;
+use crate::decide::verdicts::{ballot, commits, fitness, old_data, takeover};
+use crate::decide::view::{Peers, View};
+
+/// How long the answers of other members are valid after they were requested. A member that does not answer takes 2 s
+/// of this time.
+const ANSWERS_VALID: Duration = Duration::from_secs(3);
+
+/// The time limit for the answer of this member, if it differs from others. A leader whose keys have disappeared is
+/// most likely down and may not even refuse connections. In failsafe mode, however, it may still be the leader.
+pub fn answers_within(view: &View, name: &str) -> Option<Duration> {
+    let gone = !view.dcs.cluster.as_ref()?.members.contains_key(name) && !view.settings.failsafe_mode;
+    let is_gone_leader = gone && view.facts.last_leader.as_deref() == Some(name);
+    is_gone_leader.then_some(Duration::from_millis(300)).or_else(|| takeover::election::answers_within(view))
+}
+
+/// Another node has acquired the lease while this node was querying the others. Returns why this node would not have
+/// acquired it.
+pub fn why_race_was_lost(view: &View, now: Moment) -> Option<String> {
+    let (cluster, server) = (view.dcs.cluster.as_ref()?, view.pg.server.as_ref()?);
+    // The answers may also be about a leader that is only silent.
+    let taken = cluster.leader.as_ref().is_some_and(|leader| !view.is_mine(leader))
+        && !takeover::promise::is_leader_late(view, now);
+    if !taken || !server.in_recovery || fitness::unfit(view, cluster, server, now).is_some() {
+        return None;
+    }
+    let answers = view.peers.as_ref()?.answers.iter();
+    let known: Vec<_> = answers.filter_map(|(name, peer)| Some((name.as_str(), peer.as_ref()?))).collect();
+    // The new leader is not the one that has left.
+    let mut before = view.clone();
+    before.facts.last_leader = None;
+    ballot::objection(&before, cluster, server, &known, now)
+}
+
+/// Whether other members may get our WAL position in a leader race. In quorum mode it is a vote: we have not
+/// acknowledged anything beyond it and will not do so. Therefore it is withheld until we have read all our WAL, and
+/// while a primary that kept running during a pause still sends us WAL. Nor does a node vote for another with its name,
+/// or with old data.
+pub fn may_report_position(view: &View, now: Moment) -> bool {
+    let Some(server) = &view.pg.server else { return true };
+    // In that mode, nodes that are not in the key also need votes, even if those in the key need none.
+    let by_votes = |sync: Sync| sync.quorum > 0 || matches!(view.settings.sync_mode, SyncMode::Quorum { .. });
+    let votes = view.dcs.cluster.as_ref().is_some_and(|c| c.leader.is_none() && by_votes(c.sync()));
+    let is_unsafe = fitness::streams_after_pause(view, server, now) || commits::lacks_claimed_wal(view, server);
+    let is_old = || view.dcs.cluster.as_ref().is_some_and(|it| old_data::against_election(view, it).is_some());
+    let is_misleading = server.in_recovery && old_data::has_forked(view);
+    server.known_position().is_some() && !is_misleading && !(votes && (is_unsafe || is_old()))
+}
+
+/// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has
+/// returned since the question may have more WAL than its silence suggests.
+///
+/// While the sync key was lost, the members may have answered beside a running primary. The new key no longer names that
+/// primary, so its own answer would not count, but their outdated positions would count as votes.
+pub fn are_valid(view: &View, answers: &Peers, peers: &[(String, String)], now: Moment) -> bool {
+    let has_returned = |name: &String| view.facts.returned_members.get(name).is_some_and(|at| *at > answers.asked);
+    now.since(answers.asked) < ANSWERS_VALID
+        && view.facts.leaderless_since.is_none_or(|since| answers.asked >= since)
+        && view.facts.loss.sync_rewritten.is_none_or(|since| answers.asked >= since)
+        && peers.iter().all(|(name, _)| answers.answers.contains_key(name) && !has_returned(name))
+}

@@ -1,0 +1,8 @@
+//! Which standbys can be synchronous, and how PostgreSQL is told.
+
+pub mod in_force;
+pub mod names;
+pub mod pick;
+pub mod senders;
+pub mod setting;
+pub mod strict;

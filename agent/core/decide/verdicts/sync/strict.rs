@@ -1,0 +1,32 @@
+//! Strict synchronous mode: without a synchronous standby, commits wait until one is back.
+
+use crate::cluster::Cluster;
+use crate::config::{NOBODY, SyncMode};
+use crate::decide::verdicts::sync::names::Names;
+use crate::decide::verdicts::sync::setting::Promise;
+use crate::decide::verdicts::sync::{senders, setting};
+use crate::decide::view::View;
+
+/// The setting while no standby is selected: any one member that may be synchronous, so that commits continue as soon
+/// as it streams. With `*`, a backup program, a logical subscriber or a member with `nosync` would confirm them too.
+/// With [`NOBODY`] the list is never empty. It also differs from every regular setting, so a standby that returns has to
+/// catch up with a new position before it is in the key.
+pub fn names(view: &View) -> String {
+    let members = || view.dcs.cluster.iter().flat_map(|cluster| cluster.members.values());
+    let excluded = members().filter(|member| !member.data.may_be_synchronous()).map(|member| member.name.as_str());
+    let excluded: Names = excluded.chain([view.me.name.as_str()]).collect();
+    // A standby can keep streaming while its agent is down and has no member key.
+    let former = view.pg.server.as_ref().map(|server| setting::promise(&server.sync_names).of).unwrap_or_default();
+    let known = members().map(|member| &member.name).chain(former.iter()).map(String::as_str);
+    let usable = known.filter(|name| !excluded.contains(name) && senders::objection(view, name).is_none());
+    setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
+}
+
+/// An addition to the leader's status that explains why clients hang.
+pub fn status_note(view: &View, cluster: &Cluster) -> &'static str {
+    let strict = matches!(view.settings.sync_mode, SyncMode::On { strict: true } | SyncMode::Quorum { strict: true });
+    match strict && cluster.sync().standbys.is_empty() {
+        true => "; there is no synchronous standby, and commits wait for one (synchronous_mode_strict)",
+        false => "",
+    }
+}

@@ -1,0 +1,27 @@
+//! What a primary remembers about `synchronous_standby_names` and its WAL senders.
+
+use crate::cluster::Lsn;
+use crate::decide::view::pg::WalSender;
+
+/// The agent has written `synchronous_standby_names`, but PostgreSQL keeps another value: one from ALTER SYSTEM, or
+/// from an included file if the agent's value is empty. Writing it again would not help.
+#[derive(Debug, Clone)]
+pub struct SyncOverride {
+    pub(in crate::decide) written: String,
+    pub(in crate::decide) in_force: String,
+}
+
+/// The senders with one name, which may not all belong to the member.
+#[derive(Debug, Clone)]
+pub struct Clash {
+    pub(in crate::decide) senders: Vec<WalSender>,
+    /// The primary's WAL position when it first had exactly these.
+    pub(in crate::decide) since: Lsn,
+}
+
+/// The setting, and the WAL position from which on all commits follow it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SyncSetting {
+    pub names: String,
+    pub since: Lsn,
+}
