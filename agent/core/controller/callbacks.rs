@@ -52,7 +52,7 @@ impl<R: Rules> Controller<R> {
             let may_reclaim =
                 self.now < view.dcs.session_until && cluster.is_none_or(|it| view.held_by_earlier_session(it));
             let is_due = stop.is_none_or(|job| self.now.since(job.since) >= SLOW_STOP);
-            if self.callbacks.role.is_some() && !view.holds_lease(self.now) && !may_reclaim && is_due {
+            if self.callbacks.role.is_some() && !decide::holds_lease(view, self.now) && !may_reclaim && is_due {
                 self.callback_for_demotion();
             }
             return;

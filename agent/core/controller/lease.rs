@@ -52,12 +52,12 @@ impl<R: Rules> Controller<R> {
     fn follow_limit_with_watchdog(&mut self) {
         let (view, now) = (&self.view, self.now);
         let Some((timeout, (_, latest))) = self.early_timeout().zip(takeover::last_keepalive(view)) else {
-            if self.is_watchdog_short && (view.holds_lease(now) || !decide::may_take_writes(view)) {
+            if self.is_watchdog_short && (decide::holds_lease(view, now) || !decide::may_take_writes(view)) {
                 self.lease_extended();
             }
             return;
         };
-        if now <= latest && view.holds_lease(now + timeout) {
+        if now <= latest && decide::holds_lease(view, now + timeout) {
             self.is_watchdog_short = true;
             self.effects.push(Effect::KeepWatchdogAlive(Times { early: Some(timeout), ..self.watchdog_times() }));
         }

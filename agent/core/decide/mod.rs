@@ -25,7 +25,7 @@ pub use actions::handover::HOW_TO_FORCE;
 pub use actions::policy::decide;
 pub use actions::publish::{final_status, member_needs_write};
 pub use verdicts::answers::{answers_within, may_report_position, why_race_was_lost};
-pub use verdicts::lease::{Standing, Term, margin_of as margin};
+pub use verdicts::lease::{Term, holds_lease, margin_of as margin};
 pub use verdicts::members::others_may_bootstrap;
 pub use verdicts::permit::Permit;
 pub use verdicts::postgres::leaves_keys;

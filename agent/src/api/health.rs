@@ -40,7 +40,7 @@ fn decoded(text: &str) -> String {
 impl Health<'_> {
     /// Whether this node holds the lease and it cannot have expired.
     pub fn leads(&self) -> bool {
-        self.view.holds_lease(self.now)
+        decide::holds_lease(self.view, self.now)
     }
 
     pub fn is_running(&self) -> bool {

@@ -379,7 +379,7 @@ mod tests {
             let mut view = view.clone();
             change(&mut view);
             assert_eq!(first(&view), Write::ReclaimLeader { owner: 1, sync: Some(0), status: None }.into());
-            assert!(view.holds_lease(Moment(NOW.0 + 19_999)) && !view.holds_lease(Moment(NOW.0 + 20_000)));
+            assert!(holds_lease(&view, Moment(NOW.0 + 19_999)) && !holds_lease(&view, Moment(NOW.0 + 20_000)));
         }
     }
 }

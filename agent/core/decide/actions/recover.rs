@@ -7,7 +7,7 @@ use crate::cluster::Cluster;
 use crate::decide::actions::decision::{Action, Decision, Job, StartAs, Write};
 use crate::decide::actions::{handover, old_primary, publish};
 use crate::decide::verdicts::rewind::Need;
-use crate::decide::verdicts::{failover, health, old_data, rewind, successors, takeover, upstream};
+use crate::decide::verdicts::{failover, health, lease, old_data, rewind, successors, takeover, upstream};
 use crate::decide::view::{
     Control, ControlState, DataDir, JobKind, JobView, LeaderTimeline, Process, Role, StopMode, Upstream, View, describe,
 };
@@ -38,8 +38,8 @@ pub fn without_dcs(view: &View, now: Moment) -> Option<Decision> {
     let whole = matches!(view.pg.data, DataDir::Present { .. });
     let idle = view.job.is_none() && !view.settings.pause && !view.watchdog.failed;
     // A standby that holds the lease is promoted, which would undo the switchover.
-    let hands_over =
-        view.holds_lease(now) && view.dcs.cluster.as_ref().is_some_and(|cluster| failover::hands_over(view, cluster));
+    let hands_over = lease::holds_lease(view, now)
+        && view.dcs.cluster.as_ref().is_some_and(|cluster| failover::hands_over(view, cluster));
     (demoted && whole && idle && !hands_over).then(|| alone(view, now))
 }
 

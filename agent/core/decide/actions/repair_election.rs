@@ -91,7 +91,7 @@ pub fn name_the_next_leader(view: &View, cluster: &Cluster, server: &Server, now
     // Commits may have waited for a standby that the known key does not name.
     let was_away = view.facts.loss.old_lease.is_some_and(|old| old.was_away);
     let best = best.filter(|best| !was_away || contenders.iter().all(|one| one.progress <= best.progress));
-    Some(match best.filter(|best| lost_keys::has_all_commits(best, &contenders, lost)) {
+    Some(match best.filter(|best| lost_keys::covers_lost_key(best, &contenders, lost)) {
         Some(best) => {
             let status =
                 format!("no leader, and the sync key was lost: writing it again for {}, which is ahead", best.name);

@@ -84,7 +84,9 @@ impl View {
     /// A write has been sent. It may take effect even if there is no answer.
     pub fn learn_write_begins(&mut self, write: &Write) {
         if matches!(write, Write::AcquireLeader { .. } | Write::TakeOver { .. }) {
-            self.facts.has_all_commits = commits::has_all_commits(self);
+            let known = self.dcs.cluster.as_ref().zip(self.pg.server.as_ref());
+            let proof = known.and_then(|(cluster, server)| commits::judge(self, cluster, server).proof);
+            self.facts.has_all_commits = proof.is_some();
             self.facts.is_chosen_by_operator = commits::is_chosen_by_operator(self);
         }
         match write {

@@ -17,7 +17,7 @@ impl View {
             self.facts.identity.claimed_position = None;
             found = identity::claim(self, cluster, now);
         }
-        let has_all_commits = self.leads() || identity::has_caught_up(self, cluster, now);
+        let has_rejoined = self.leads() || identity::has_caught_up(self, cluster, now);
         let identity = &mut self.facts.identity;
         if let Some(claim) = &found {
             identity.claimed_position = claim.position.or(identity.claimed_position);
@@ -28,7 +28,7 @@ impl View {
             let is_answered = matches!(identity.checked.take(), Some((_, Responder::ThisAgent, _)));
             identity.has_unanswered_claim &= cluster.leader.is_none() && !is_answered;
             identity.claimed_position.take_if(|_| self.pg.is_primary() || !cluster.sync().names(&self.me.name));
-            identity.is_renamed &= cluster.sync().names(&self.me.name) && !has_all_commits;
+            identity.is_renamed &= cluster.sync().names(&self.me.name) && !has_rejoined;
             let listed = cluster.failsafe.as_ref().and_then(|key| key.value.get(&self.me.name));
             if cluster.leader.is_some() && listed == Some(&self.me.api_url) && listed != identity.listed_at.as_ref() {
                 identity.listed_at = listed.cloned();

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::clock::Moment;
-use crate::cluster::Sync;
 use crate::config::SyncMode;
+use crate::decide::verdicts::commits::Gap;
 use crate::decide::verdicts::{ballot, commits, fitness, old_data, takeover};
 use crate::decide::view::{Peers, View};
 
@@ -44,13 +44,20 @@ pub fn why_race_was_lost(view: &View, now: Moment) -> Option<String> {
 /// or with old data.
 pub fn may_report_position(view: &View, now: Moment) -> bool {
     let Some(server) = &view.pg.server else { return true };
+    if server.known_position().is_none() || (server.in_recovery && old_data::has_forked(view)) {
+        return false;
+    }
+    let Some(cluster) = view.dcs.cluster.as_ref().filter(|cluster| cluster.leader.is_none()) else { return true };
+
     // In that mode, nodes that are not in the key also need votes, even if those in the key need none.
-    let by_votes = |sync: Sync| sync.quorum > 0 || matches!(view.settings.sync_mode, SyncMode::Quorum { .. });
-    let votes = view.dcs.cluster.as_ref().is_some_and(|c| c.leader.is_none() && by_votes(c.sync()));
-    let is_unsafe = fitness::streams_after_pause(view, server, now) || commits::lacks_claimed_wal(view, server);
-    let is_old = || view.dcs.cluster.as_ref().is_some_and(|it| old_data::against_election(view, it).is_some());
-    let is_misleading = server.in_recovery && old_data::has_forked(view);
-    server.known_position().is_some() && !is_misleading && !(votes && (is_unsafe || is_old()))
+    let is_a_vote = cluster.sync().quorum > 0 || matches!(view.settings.sync_mode, SyncMode::Quorum { .. });
+    if !is_a_vote {
+        return true;
+    }
+
+    let gaps = commits::judge(view, cluster, server).gaps;
+    let is_misleading = gaps.iter().any(|gap| matches!(gap, Gap::OldData(_) | Gap::NameOfAnother));
+    !is_misleading && !fitness::streams_after_pause(view, server, now)
 }
 
 /// Whether the answers are recent, were given after the leader disappeared, and are complete. A member that has

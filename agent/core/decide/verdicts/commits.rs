@@ -1,31 +1,101 @@
-//! Whether the winner of a race needs the WAL archive for its promotion.
+//! Which acknowledged commits this node can lack. Whether it may lead, vote or do without the archive follows from that.
 
 use crate::cluster::{Cluster, PgState};
 use crate::config::SyncMode;
-use crate::decide::verdicts::{failover, timeline};
+use crate::decide::verdicts::{failover, old_data, timeline};
 use crate::decide::view::{Server, View};
 
 /// The most that a checkpoint record takes, with the header of a page.
 const CHECKPOINT_RECORD: u64 = 200;
 
-/// Whether this standby, which is about to acquire the lease, certainly has all acknowledged commits and the newest
-/// timeline. That cannot be told later, because it replaces the sync key and the request before its promotion.
-pub fn has_all_commits(view: &View) -> bool {
-    let (Some(cluster), Some(server)) = (&view.dcs.cluster, &view.pg.server) else { return false };
-    let (sync, name) = (cluster.sync(), &view.me.name);
-    // A key that names this node as the leader may be from a manual failover to it. And a standby that has not streamed
-    // since its agent started may have been restored, with the last commits only in the archive.
-    let is_synchronous = view.settings.sync_mode != SyncMode::Off
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Commits {
+    /// The signs that it lacks some, the most serious first.
+    pub gaps: Vec<Gap>,
+    /// Why it certainly has all. With neither a gap nor a proof, it may lack what the last leader has not published.
+    pub proof: Option<Proof>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Gap {
+    /// Commits have not waited for it.
+    OutsideSyncKey,
+    /// The others rely on it, but its data is older than it once was. With the reason.
+    OldData(String),
+    /// The sync key means another node with its name.
+    NameOfAnother,
+    /// The cluster has gone on without it, up to the timeline `newest`.
+    Timeline { own: u32, newest: u32 },
+    /// It is so many bytes behind the position that the last leader has published.
+    Lag(u64),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Proof {
+    /// Every commit has waited for it, or in quorum mode for one of its voters.
+    Synchronous,
+    /// It has the last record of a leader that has shut down.
+    ShutdownCheckpoint,
+}
+
+/// This is meant for the time before the node acquires the lease. It then replaces the keys that the answer depends on.
+pub fn judge(view: &View, cluster: &Cluster, server: &Server) -> Commits {
+    let gaps = gaps(view, cluster, server);
+    let is_behind = gaps.iter().any(|gap| matches!(gap, Gap::Lag(_) | Gap::Timeline { .. }));
+    let proof = if is_behind { None } else { proof(view, cluster, server) };
+    Commits { gaps, proof }
+}
+
+fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+    if !may_lead_by_sync_key(view, cluster) {
+        gaps.push(Gap::OutsideSyncKey);
+    }
+    if let Some(reason) = old_data::against_election(view, cluster) {
+        gaps.push(Gap::OldData(reason));
+    }
+    if lacks_claimed_wal(view, server) {
+        gaps.push(Gap::NameOfAnother);
+    }
+    if timeline::is_overtaken(cluster, server) {
+        gaps.push(Gap::Timeline { own: server.timeline, newest: timeline::newest_timeline(cluster) });
+    }
+    if server.position() < cluster.optime() {
+        gaps.push(Gap::Lag(cluster.optime().since(server.position())));
+    }
+    gaps
+}
+
+fn proof(view: &View, cluster: &Cluster, server: &Server) -> Option<Proof> {
+    if !server.in_recovery || view.settings.standby_cluster.is_some() {
+        return None;
+    }
+    if is_synchronous(view, cluster) {
+        return Some(Proof::Synchronous);
+    }
+    if has_shutdown_checkpoint(cluster, server) {
+        return Some(Proof::ShutdownCheckpoint);
+    }
+    None
+}
+
+/// A key that names this node as the leader may be from a manual failover to it. And a standby that has not streamed since
+/// its agent started may have been restored, with the last commits only in the archive.
+fn is_synchronous(view: &View, cluster: &Cluster) -> bool {
+    let sync = cluster.sync();
+    let name = &view.me.name;
+    view.settings.sync_mode != SyncMode::Off
         && sync.is_active()
         && view.facts.data.has_rejoined()
         && !sync.is_leader(name)
-        && !failover::is_forced(cluster, name);
-    // A leader that hands over publishes where its last record begins.
+        && !failover::is_forced(cluster, name)
+}
+
+/// A leader that hands over publishes where its last record begins.
+fn has_shutdown_checkpoint(cluster: &Cluster, server: &Server) -> bool {
     let former = cluster.failover().and_then(|request| cluster.members.get(request.leader.as_ref()?));
-    let has_last_record = former.is_some_and(|former| former.data.state != PgState::Crashed.as_str())
-        && (1..=CHECKPOINT_RECORD).contains(&server.position().since(cluster.optime()));
-    let is_behind = server.position() < cluster.optime() || timeline::is_overtaken(cluster, server);
-    (is_synchronous || has_last_record) && !is_behind && server.in_recovery && view.settings.standby_cluster.is_none()
+    former.is_some_and(|former| former.data.state != PgState::Crashed.as_str())
+        && (1..=CHECKPOINT_RECORD).contains(&server.position().since(cluster.optime()))
 }
 
 /// Whether this standby, which is about to acquire the lease, is the candidate of a manual failover.
@@ -34,7 +104,7 @@ pub fn is_chosen_by_operator(view: &View) -> bool {
 }
 
 /// Whether the sync key means another node with this name, whose commits this one may lack.
-pub fn lacks_claimed_wal(view: &View, server: &Server) -> bool {
+fn lacks_claimed_wal(view: &View, server: &Server) -> bool {
     let identity = &view.facts.identity;
     view.settings.sync_mode != SyncMode::Off
         && (identity.is_renamed || Some(server.position()) < identity.claimed_position)
@@ -61,6 +131,10 @@ mod tests {
     use crate::decide::Write;
     use crate::decide::actions::race::tests::orphan;
     use crate::decide::testing::*;
+
+    fn has_all_commits(view: &View) -> bool {
+        judge(view, view.dcs.cluster.as_ref().unwrap(), view.pg.server.as_ref().unwrap()).proof.is_some()
+    }
 
     fn request(view: &mut View, leader: Option<&str>) {
         let value = Failover { leader: leader.map(Into::into), candidate: Some("pg1".into()), scheduled_at: None };

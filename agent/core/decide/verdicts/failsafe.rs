@@ -100,17 +100,6 @@ pub fn binding_promise<'a>(view: &'a View, cluster: &Cluster, now: Moment) -> Op
     promised_leader(view, now).filter(|leader| leader.name != view.me.name && !has_key(&leader.name))
 }
 
-/// Why this node must not compete for the lease.
-pub fn why_excluded(view: &View, cluster: &Cluster, now: Moment) -> Option<String> {
-    if !view.settings.failsafe_mode {
-        return None;
-    }
-    if let Some(leader) = binding_promise(view, cluster, now) {
-        return Some(format!("{} leads in failsafe mode", leader.name));
-    }
-    (!key_allows(view, cluster, &view.me.name)).then(|| "the failsafe key does not name this node".into())
-}
-
 /// In failsafe mode, only members in the failsafe key may become the leader, if the key exists, because no others are
 /// asked. After the store has lost keys, either the stored one or the one that this node remembers may be the newer.
 pub fn key_allows(view: &View, cluster: &Cluster, name: &str) -> bool {

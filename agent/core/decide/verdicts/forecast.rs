@@ -41,6 +41,7 @@ pub fn why_it_would_lose(
     let others: Vec<_> = others.collect();
     let known: Vec<_> = others.iter().map(|(name, peer)| (*name, peer)).collect();
     fitness::unfit(&theirs, &cluster, &standby, now)
+        .map(|reason| reason.to_string())
         .or_else(|| ballot::objection(&theirs, &cluster, &standby, &known, now))
 }
 

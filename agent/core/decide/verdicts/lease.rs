@@ -10,7 +10,48 @@ use crate::clock::Moment;
 use crate::decide::verdicts::postgres;
 use crate::decide::view::{JobKind, Process, View};
 
-/// The state of the lease.
+/// Whether this node has a valid lease, and why.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Validity {
+    /// The leader key is ours and certainly exists.
+    ByKey,
+    /// The leader key has our name, and all members have promised to follow us in failsafe mode.
+    ByPromises,
+    /// The leader key was ours, but may have expired.
+    Expired,
+    /// The leader key does not exist, has not been read, or belongs to the previous agent.
+    Free,
+    /// Another node holds it, perhaps under our name.
+    Others,
+}
+
+pub fn validity(view: &View, now: Moment) -> Validity {
+    if view.facts.identity.is_displaced() {
+        return Validity::Others;
+    }
+    let Some(leader) = view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref()) else {
+        return Validity::Free;
+    };
+
+    let has_our_name = leader.name == view.me.name;
+    if view.is_mine(leader) && now < view.key_until() {
+        Validity::ByKey
+    } else if has_our_name && now < view.dcs.failsafe_until {
+        Validity::ByPromises
+    } else if view.is_mine(leader) {
+        Validity::Expired
+    } else if has_our_name {
+        Validity::Free
+    } else {
+        Validity::Others
+    }
+}
+
+pub fn holds_lease(view: &View, now: Moment) -> bool {
+    matches!(validity(view, now), Validity::ByKey | Validity::ByPromises)
+}
+
+/// What the lease means for a primary, which needs time to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     /// The leader key is ours and certainly exists.
@@ -59,12 +100,12 @@ pub fn until(view: &View) -> Moment {
 }
 
 pub fn standing(view: &View, now: Moment) -> Standing {
-    let granted = now < view.dcs.failsafe_until && !view.dcs.reachable;
-    let in_time = match view.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref()) {
-        _ if view.facts.identity.is_displaced() => return Standing::Others,
-        Some(leader) if view.is_mine(leader) || (granted && leader.name == view.me.name) => Standing::Held,
-        Some(leader) if leader.name != view.me.name => return Standing::Others,
-        _ => Standing::Free,
+    let in_time = match validity(view, now) {
+        Validity::Others => return Standing::Others,
+        // The store is back, so the key of the previous agent can be taken over.
+        Validity::ByPromises if view.dcs.reachable && !view.leads() => Standing::Free,
+        Validity::ByKey | Validity::ByPromises | Validity::Expired => Standing::Held,
+        Validity::Free => Standing::Free,
     };
     let left = now.until(until(view));
     // Writing the key is faster than a clean stop.

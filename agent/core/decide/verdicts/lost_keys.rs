@@ -58,7 +58,8 @@ pub struct Contender<'a> {
     pub priority: i64,
 }
 
-pub fn has_all_commits(best: &Contender<'_>, contenders: &[Contender<'_>], lost: &Lost<Sync>) -> bool {
+/// Whether `best` has everything that the nodes in the lost sync key have.
+pub fn covers_lost_key(best: &Contender<'_>, contenders: &[Contender<'_>], lost: &Lost<Sync>) -> bool {
     let covered = || contenders.iter().filter(|one| one.progress <= best.progress);
     let covers = |key: &Sync| {
         !key.is_active()

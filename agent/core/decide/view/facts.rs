@@ -4,6 +4,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
+use crate::decide::view::control::Control;
 use crate::decide::view::data::DataVerdict;
 use crate::decide::view::failed_writes::FailedWrites;
 use crate::decide::view::failsafe::FailsafePromise;
@@ -11,7 +12,7 @@ use crate::decide::view::identity::Identity;
 use crate::decide::view::job::{JobKind, StopMode};
 use crate::decide::view::known_config::KnownConfig;
 use crate::decide::view::loss::Loss;
-use crate::decide::view::pg::{Control, Upstream};
+use crate::decide::view::pg::Upstream;
 use crate::decide::view::sync::{Clash, SyncOverride, SyncSetting};
 use crate::decide::view::takeover::request::{Promise, Versions};
 use crate::decide::view::takeover::succession::Succession;

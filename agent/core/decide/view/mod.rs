@@ -1,5 +1,6 @@
 //! The known state of the world.
 
+mod control;
 mod data;
 mod facts;
 mod failed_writes;
@@ -23,6 +24,7 @@ use crate::cluster::{Cluster, LeaderKey};
 use crate::config::Settings;
 use crate::decide::view::requests::UserRequests;
 
+pub use control::{Control, ControlState};
 pub use data::{DataVerdict, FoundData, OldData, WalEnd, WalReading};
 pub use facts::{Crashes, Divergence, Facts, FailedPromotions, JobFailure, LeaderTimeline, Preparation};
 pub use failed_writes::{FailedWrite, FailedWrites, LEASE_PURPOSE};
@@ -32,8 +34,7 @@ pub use known_config::KnownConfig;
 pub use loss::{Loss, Lost, OldLease, system_identifier, version};
 pub use peers::{Peer, Peers, Silence};
 pub use pg::{
-    Control, ControlState, DataDir, ParameterChange, Pg, Phase, Process, Role, Server, Slot, Upstream, WalReceiver,
-    WalSender, upstream,
+    DataDir, ParameterChange, Pg, Phase, Process, Role, Server, Slot, Upstream, WalReceiver, WalSender, upstream,
 };
 pub use shutdown::{Awaited, Shutdown, ShutdownReport, USUAL_SHUTDOWN};
 pub use sync::{Clash, SyncOverride, SyncSetting};
@@ -139,14 +140,6 @@ impl View {
     pub fn leads(&self) -> bool {
         let leader = self.dcs.cluster.as_ref().and_then(|cluster| cluster.leader.as_ref());
         leader.is_some_and(|leader| self.is_mine(leader))
-    }
-
-    /// Whether we hold the lease and it cannot have expired, or all members have promised to follow us.
-    pub fn holds_lease(&self, now: Moment) -> bool {
-        let granted = now < self.dcs.failsafe_until
-            && !self.facts.identity.is_displaced()
-            && self.dcs.cluster.as_ref().is_some_and(|cluster| cluster.leader_name() == Some(&self.me.name));
-        granted || (self.leads() && now < self.key_until())
     }
 
     /// Whether decisions can be based on the known state of the DCS. After a pause of this process they cannot, because

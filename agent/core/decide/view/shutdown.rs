@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::clock::Moment;
 use crate::cluster::Lsn;
-use crate::decide::view::pg::Control;
+use crate::decide::view::control::Control;
 
 /// Most shutdowns end within this time, and need no attention.
 pub const USUAL_SHUTDOWN: Duration = Duration::from_secs(1);

@@ -3,7 +3,7 @@ use crate::cluster::Sync;
 use crate::cluster::{Lsn, Versioned};
 use crate::decide::failsafe::*;
 use crate::decide::testing::*;
-use crate::decide::verdicts::failsafe::why_excluded;
+use crate::decide::verdicts::failsafe::binding_promise;
 use crate::decide::*;
 use serde_json::{Value, json};
 
@@ -261,7 +261,7 @@ fn a_former_leader_that_steps_down_does_not_end_the_promise_to_another_one() {
         leader: Call { name: "pg3".into(), api_url: "http://127.0.1.3:8008/patroni".into(), ..Call::default() },
     });
     view.dcs.cluster.as_mut().unwrap().members["pg3"].data.role = "demoted".into();
-    let is_excluded = |at| why_excluded(&view, view.dcs.cluster.as_ref().unwrap(), at).is_some();
+    let is_excluded = |at| binding_promise(&view, view.dcs.cluster.as_ref().unwrap(), at).is_some();
     assert!(is_excluded(later) && !is_excluded(NOW + view.settings.ttl));
 }
 

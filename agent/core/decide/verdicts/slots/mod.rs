@@ -10,6 +10,7 @@ use indexmap::IndexMap;
 
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, slot_name};
+use crate::decide::verdicts::lease;
 use crate::decide::verdicts::slots::wanted::{Wanted, Whose};
 use crate::decide::view::{Me, Server, Slot, View};
 
@@ -39,7 +40,7 @@ pub fn retained(view: &View, cluster: &Cluster, now: Moment) -> Vec<String> {
 }
 
 pub fn all_wanted(view: &View, cluster: &Cluster) -> IndexMap<String, Wanted> {
-    let leads = view.leads() || view.holds_lease(view.created_at);
+    let leads = view.leads() || lease::holds_lease(view, view.created_at);
     // A replica takes the list of recently absent members from the leader.
     let retained = match leads {
         true => retained(view, cluster, view.pg.observed),

@@ -17,7 +17,7 @@ pub fn why_unfit(view: &View, cluster: &Cluster, server: &Server, now: Moment) -
     if failover::in_a_race(view, cluster, now).is_some() {
         return Some("a switchover or failover is requested".into());
     }
-    promise::obstacle(view, now).or_else(|| fitness::unfit(view, cluster, server, now))
+    promise::obstacle(view, now).or_else(|| fitness::unfit(view, cluster, server, now).map(|reason| reason.to_string()))
 }
 
 /// The members whose WAL positions count. In asynchronous mode these are all standbys, because a takeover loses what

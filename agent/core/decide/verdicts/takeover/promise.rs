@@ -33,7 +33,7 @@ pub fn obstacle(view: &View, now: Moment) -> Option<String> {
     let cluster = view.dcs.cluster.as_ref().filter(|_| limit::duration(view).is_some())?;
     let promised = failsafe::binding_promise(view, cluster, now);
     let promised = promised.map(|_| "a promise that this node gave in failsafe mode has not expired yet".to_owned());
-    promised.or_else(|| fitness::after_failed_promotion(view, cluster, now))
+    promised.or_else(|| fitness::after_failed_promotion(view, cluster, now).map(|reason| reason.to_string()))
 }
 
 /// The promise and `takeover_after`, if the leader has not freed itself as far as this node knows.
