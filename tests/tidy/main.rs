@@ -7,6 +7,7 @@ mod checks_page;
 mod code;
 mod files;
 mod generated;
+mod layers;
 mod messages;
 mod pages;
 mod sources;
