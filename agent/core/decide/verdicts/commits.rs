@@ -41,8 +41,7 @@ pub enum Proof {
 /// This is meant for the time before the node acquires the lease. It then replaces the keys that the answer depends on.
 pub fn judge(view: &View, cluster: &Cluster, server: &Server) -> Commits {
     let gaps = gaps(view, cluster, server);
-    let is_behind = gaps.iter().any(|gap| matches!(gap, Gap::Lag(_) | Gap::Timeline { .. }));
-    let proof = if is_behind { None } else { proof(view, cluster, server) };
+    let proof = if gaps.is_empty() { proof(view, cluster, server) } else { None };
     Commits { gaps, proof }
 }
 
@@ -144,7 +143,9 @@ mod tests {
     #[test]
     fn a_synchronous_standby_has_all_commits_unless_something_speaks_against_it() {
         assert!(has_all_commits(&orphan()));
-        let doubts: [fn(&mut View); 5] = [
+        let doubts: [fn(&mut View); 7] = [
+            |view| set_sync(view, Sync::new("pg2", ["pg3".into()])),
+            |view| view.facts.identity.is_renamed = true,
             |view| view.settings.sync_mode = SyncMode::Off,
             |view| request(view, None),
             |view| set_sync(view, Sync::new("pg1", [])),
