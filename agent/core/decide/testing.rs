@@ -131,7 +131,7 @@ fn keep_own_keys_current(view: &mut View) {
     let slots = [("pg2".to_string(), Lsn(POSITION)), ("pg1".to_string(), Lsn(POSITION))].into_iter().collect();
     let retain_slots = Some(vec!["pg1".into(), "pg2".into()]);
     let leads = cluster.leader_name() == Some("pg1");
-    let status = Status { optime: Lsn(POSITION), slots: leads.then_some(slots), retain_slots };
+    let status = Status { optime: Lsn(POSITION), slots: leads.then_some(slots), retain_slots, ..Status::default() };
     cluster.status = Some(Versioned { value: status, version: 0 });
 }
 

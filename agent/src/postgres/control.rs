@@ -4,6 +4,7 @@ use crate::cluster::Lsn;
 use crate::config::Config;
 use crate::decide::{Control, ControlState};
 
+use super::wal_files::padding::{self, CurrentFile};
 use super::{Error, program};
 
 /// The output of pg_controldata.
@@ -41,6 +42,14 @@ pub async fn read(config: &Config) -> Result<Read, Error> {
     let text = program::run(command).await?;
     let mut read = parse(&text).ok_or_else(|| Error::Other("cannot parse the output of pg_controldata".into()))?;
     read.control.backup_label = config.data_dir.join("backup_label").exists();
+
+    let control = &mut read.control;
+    if control.state == ControlState::ShutDown
+        && let Some(size) = read.segment_size
+        && let Some(current) = CurrentFile::at(control.timeline, control.checkpoint, size)
+    {
+        control.padding = padding::before(&config.data_dir, current).await;
+    }
     Ok(read)
 }
 
@@ -75,6 +84,7 @@ fn parse(text: &str) -> Option<Read> {
             min_recovery_timeline: number("Min recovery ending loc's timeline").unwrap_or(0) as u32,
             backup_label: false,
             last_commit: None,
+            padding: Vec::new(),
         },
         is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),

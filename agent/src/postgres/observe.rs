@@ -10,6 +10,7 @@ use crate::config::{Config, Settings};
 use crate::controller::Observation;
 use crate::decide::{Server, Slot, WalReceiver, WalSender};
 
+use super::wal_files::padding::{self, CurrentFile};
 use super::{Error, activity, conninfo, datadir, kept, missed_switch, postmaster, version};
 
 /// The parts of the result that do not belong to [`Server`].
@@ -62,7 +63,8 @@ SELECT r.rec::text,
   (SELECT count(*) > 0 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup' AND wait_event = 'RecoveryPause'
     AND concat(current_setting('recovery_target'), current_setting('recovery_target_lsn'),
       current_setting('recovery_target_name'), current_setting('recovery_target_time'),
-      current_setting('recovery_target_xid')) <> '')::text
+      current_setting('recovery_target_xid')) <> '')::text,
+  pg_size_bytes(current_setting('wal_segment_size'))
 FROM (SELECT pg_is_in_recovery() AS rec) r, pg_control_checkpoint() c";
 
 /// The SQLSTATE of a server that is starting, recovering or shutting down.
@@ -100,6 +102,12 @@ async fn query(config: &Config, settings: &Settings, limit: Duration) -> Result<
     version::warn_if_untested(server.version);
     if !server.in_recovery && server.timeline > 1 {
         server.history = history(config, server.timeline);
+    }
+    let file_size = row.get(22).and_then(|text| text.parse().ok()).unwrap_or(0);
+    if !server.in_recovery
+        && let Some(current) = CurrentFile::at(server.timeline, server.written, file_size)
+    {
+        server.padding = padding::before_cached(&config.data_dir, current, &server.start_time).await;
     }
     let checkpoint_timeline = row.get(13).and_then(|text| text.parse().ok()).unwrap_or(0);
     if let Some(timeline) = missed_switch::find(config, settings, server, checkpoint_timeline).await {
@@ -142,6 +150,7 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
         wal_senders: list::<SenderRow>(row.get(16)).into_iter().map(Into::into).collect(),
         slots: list::<SlotRow>(row.get(17)).into_iter().map(Into::into).collect(),
         history: None,
+        padding: Vec::new(),
     };
     Observed { server, can_rewind: text(14) == "true" }
 }

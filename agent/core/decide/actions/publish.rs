@@ -1,10 +1,10 @@
 //! What this node publishes about itself and, as the leader, about the cluster.
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Initialize, Lsn, MemberData, Status};
+use crate::cluster::{Cluster, Initialize, Lsn, MemberData, Padding, Status};
 use crate::decide::actions::decision::{Action, Decision, Write};
 use crate::decide::verdicts::{identity, self_report, slots};
-use crate::decide::view::{ControlState, JobKind, View};
+use crate::decide::view::{ControlState, JobKind, Server, View};
 
 /// Adds the writes of the member key and the status key that are due.
 pub fn add(view: &View, now: Moment, decision: &mut Decision) {
@@ -71,6 +71,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         optime: server.position(),
         slots: Some(slots::published(view, cluster, server)).filter(|slots| use_slots && !slots.is_empty()),
         retain_slots: Some(slots::retained(view, cluster, now)).filter(|names| use_slots && !names.is_empty()),
+        padding: padding_that_standbys_lack(view, cluster, server),
     };
     let version = cluster.status.as_ref().map(|status| status.version);
     let old = cluster.status.as_ref().map(|status| &status.value);
@@ -84,11 +85,31 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
     needed.then_some(Write::Status { status, version })
 }
 
+/// While all standbys are known to be beyond the padding, the key is exactly like Patroni's.
+fn padding_that_standbys_lack(view: &View, cluster: &Cluster, server: &Server) -> Vec<Padding> {
+    let mut positions: Vec<Lsn> = server.wal_senders.iter().map(|sender| sender.flushed).collect();
+    for slot in server.slots.iter().filter(|slot| !slot.logical && !slot.active) {
+        positions.push(slot.position);
+    }
+    for member in cluster.members.values().filter(|member| member.name != view.me.name) {
+        if !server.wal_senders.iter().any(|sender| sender.is_named(&member.name)) {
+            positions.extend(member.data.xlog_location);
+        }
+    }
+
+    let slowest = positions.into_iter().filter(|position| *position > Lsn(0)).min().unwrap_or_default();
+    server.padding.iter().copied().filter(|padding| padding.end > slowest).collect()
+}
+
 /// The final status of a leader that has stopped cleanly, which includes its shutdown checkpoint.
 pub fn final_status(view: &View, cluster: &Cluster) -> Option<Write> {
     let control = view.pg.control.as_ref().filter(|control| control.state == ControlState::ShutDown)?;
     let old = cluster.status.as_ref();
-    let status = Status { optime: control.checkpoint, ..old.map(|old| old.value.clone()).unwrap_or_default() };
+    let status = Status {
+        optime: control.checkpoint,
+        padding: control.padding.clone(),
+        ..old.map(|old| old.value.clone()).unwrap_or_default()
+    };
     let version = old.map(|old| old.version);
     (old.map(|old| &old.value) != Some(&status)).then_some(Write::Status { status, version })
 }
@@ -120,6 +141,25 @@ mod tests {
     use crate::decide::testing::*;
     use crate::decide::*;
     use std::time::Duration;
+
+    #[test]
+    fn padding_is_published_until_every_standby_is_beyond_it() {
+        let mut view = primary();
+        let server = view.pg.server.as_mut().unwrap();
+        let padding = vec![Padding { start: Lsn(POSITION + 100), end: Lsn(POSITION + 9000) }];
+        server.padding = padding.clone();
+        let published = |view: &View| {
+            padding_that_standbys_lack(view, view.dcs.cluster.as_ref().unwrap(), view.pg.server.as_ref().unwrap())
+        };
+        assert_eq!(published(&view), padding);
+
+        view.pg.server.as_mut().unwrap().wal_senders[0].flushed = Lsn(POSITION + 9000);
+        assert_eq!(published(&view), []);
+
+        let of_absent_member = Slot { name: "pg3".into(), position: Lsn(POSITION), ..Slot::default() };
+        view.pg.server.as_mut().unwrap().slots.push(of_absent_member);
+        assert_eq!(published(&view), padding);
+    }
 
     #[test]
     fn payloads_equal_the_captured_ones() {

@@ -26,7 +26,7 @@ pub enum Gap {
     NameOfAnother,
     /// The cluster has gone on without it, up to the timeline `newest`.
     Timeline { own: u32, newest: u32 },
-    /// It is so many bytes behind the position that the last leader has published.
+    /// It lacks so many bytes of WAL before the position that the last leader has published.
     Lag(u64),
 }
 
@@ -59,8 +59,10 @@ fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
     if timeline::is_overtaken(cluster, server) {
         gaps.push(Gap::Timeline { own: server.timeline, newest: timeline::newest_timeline(cluster) });
     }
-    if server.position() < cluster.optime() {
-        gaps.push(Gap::Lag(cluster.optime().since(server.position())));
+    if let Some(status) = &cluster.status
+        && server.position() < status.value.optime
+    {
+        gaps.push(Gap::Lag(status.value.lag_of(server.position())));
     }
     gaps
 }

@@ -4,6 +4,7 @@ pub mod end;
 pub mod last_commit;
 pub(super) mod last_header;
 pub mod overwritten;
+pub(super) mod padding;
 mod reader;
 #[cfg(test)]
 mod sample;
