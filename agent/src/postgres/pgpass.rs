@@ -1,5 +1,7 @@
 //! The private files from which PostgreSQL's programs and the WAL receiver read passwords. If keys have passwords,
 //! there is a service file (`<pgpass>.service`) beside the password file.
+//!
+//! By default, all agents of a user have the same password file. So each writes only its own lines, and keeps the others.
 
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
@@ -16,7 +18,7 @@ use super::{Error, rewind_user};
 pub(super) const REPLICATION: &str = "replication";
 pub(super) const REWIND: &str = "rewind";
 
-/// The path and the text of the last password file. It is locked while the file is written.
+/// The path of the last password file, and this agent's lines in it. It is locked while the file is written.
 static WRITTEN: Mutex<Option<(PathBuf, String)>> = Mutex::new(None);
 
 /// Writes the passwords for `upstream`: those of the replication user and of pg_rewind's user. Without passwords, as
@@ -24,7 +26,10 @@ static WRITTEN: Mutex<Option<(PathBuf, String)>> = Mutex::new(None);
 pub(super) fn write(config: &Config, upstream: &Upstream) -> Result<(), Error> {
     let text: String = users(config).into_iter().filter_map(|(_, user)| line(upstream, user)).collect();
     let mut written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
-    replace(&config.pgpass, &text)?;
+    let former = written.as_ref().filter(|(path, _)| *path == config.pgpass).map_or("", |(_, lines)| lines);
+    if !text.is_empty() {
+        replace(&config.pgpass, &merged(&read(&config.pgpass), former, &text))?;
+    }
     *written = Some((config.pgpass.clone(), text));
     write_services(config)
 }
@@ -32,11 +37,63 @@ pub(super) fn write(config: &Config, upstream: &Upstream) -> Result<(), Error> {
 /// The WAL receiver reads the password file at each connection. The service file is written before each use.
 pub(super) fn restore() -> Result<(), Error> {
     let written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((path, text)) = written.as_ref().filter(|(path, text)| !is_intact(path, text)) {
-        replace(path, text)?;
+    let Some((path, own)) = written.as_ref().filter(|(_, own)| !own.is_empty()) else { return Ok(()) };
+
+    let wanted = merged(&read(path), "", own);
+    if !is_intact(path, &wanted) {
+        replace(path, &wanted)?;
         tracing::warn!("repaired {}: it was lost, changed or not private, and is written again", path.display());
     }
     Ok(())
+}
+
+fn read(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap_or_default()
+}
+
+/// The file with the lines `own` in place of `former`. It keeps its order if it has them already, so that two agents do not
+/// take turns in rewriting it.
+fn merged(file: &str, former: &str, own: &str) -> String {
+    let own_keys: Vec<&str> = own.lines().filter_map(key).collect();
+    let mut lines = Vec::new();
+    for line in file.lines() {
+        let Some(key) = key(line) else { continue };
+        let is_own = own.lines().any(|own| own == line);
+        let is_outdated = own_keys.contains(&key) || former.lines().any(|former| former == line);
+        if is_own || !is_outdated {
+            lines.push(line);
+        }
+    }
+
+    // libpq takes the first line that matches.
+    let unhidden: Vec<&str> = lines.iter().copied().take_while(|line| !may_hide_others(line)).collect();
+    if !own.lines().all(|line| unhidden.contains(&line)) {
+        lines.retain(|line| own.lines().all(|own| own != *line));
+        lines.splice(0..0, own.lines());
+    }
+    lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// The part `host:port:database:user` of a line; `None` if it has fewer fields.
+fn key(line: &str) -> Option<&str> {
+    let mut fields = 0;
+    let mut characters = line.char_indices();
+    while let Some((at, character)) = characters.next() {
+        match character {
+            '\\' => drop(characters.next()),
+            ':' if fields == 3 => return Some(&line[..at]),
+            ':' => fields += 1,
+            _ => {}
+        }
+    }
+    None
+}
+
+/// An agent's lines have a `*` only for the database. Any other line could hide one of them.
+fn may_hide_others(line: &str) -> bool {
+    let fields: Vec<&str> = key(line).unwrap_or_default().rsplit(':').collect();
+    let has_any_database = fields.get(1) == Some(&"*");
+    !has_any_database || fields.iter().filter(|field| **field == "*").count() > 1
 }
 
 /// libpq ignores a password file to which others have access.
@@ -78,7 +135,7 @@ fn replace(path: &Path, text: &str) -> Result<(), Error> {
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
     }
     // Replaced atomically, so that a WAL receiver reads either the old or the new file.
-    let fresh = with_suffix(path, ".new");
+    let fresh = with_suffix(path, &format!(".{}.new", std::process::id()));
     let _ = std::fs::remove_file(&fresh);
     match write_private(&fresh, text).and_then(|()| std::fs::rename(&fresh, path)) {
         // The file may be the only thing in its folder that belongs to our user.
@@ -136,6 +193,25 @@ mod tests {
         assert!(write(&config, &upstream).unwrap_err().to_string().contains("file/pgpass"));
         config.authentication.replication.password = None;
         write(&config, &upstream).unwrap();
+    }
+
+    #[test]
+    fn two_agents_keep_each_others_lines_and_then_leave_the_file_alone() {
+        let (one, other) = ("a:1:*:u:p\n", "\\:\\:1:2:*:u:q\n");
+        let both = merged(&merged("", "", one), "", other);
+        assert_eq!(both, format!("{other}{one}"));
+        assert_eq!(merged(&both, "", one), both);
+        assert_eq!(merged(&both, other, other), both);
+    }
+
+    #[test]
+    fn an_agent_replaces_its_former_lines_and_whatever_would_hide_its_own() {
+        let own = "a:1:*:u:p\n";
+        assert_eq!(merged("b:1:*:u:p\nc:1:*:u:q\n", "b:1:*:u:p\n", own), "a:1:*:u:p\nc:1:*:u:q\n");
+        assert_eq!(merged("a:1:*:u:old\ngarbage\n", "", own), own);
+        for hiding in ["*:1:*:u:x\n", "a:1:replication:u:x\n"] {
+            assert_eq!(merged(&format!("{hiding}{own}"), "", own), format!("{own}{hiding}"));
+        }
     }
 
     #[test]
