@@ -69,6 +69,8 @@ pub enum Event {
         since: Moment,
         unfit: Result<Vec<String>, String>,
     },
+    /// The promotion has begun to wait for the archive, or has stopped waiting.
+    WaitsForArchive(bool),
     /// The stop for a switchover has found a reason against it.
     CalledOff(String),
     Peers(Peers),
@@ -135,6 +137,8 @@ pub struct Inspection {
     pub wal_end: Option<decide::WalEnd>,
     /// The verdict that an agent has stored in it. It is read together with the end of the WAL.
     pub old_data: Option<decide::OldData>,
+    /// Its files show a restore that has neither streamed nor led since.
+    pub is_unfinished_restore: bool,
 }
 
 /// Why a job or a chore has failed.

@@ -37,6 +37,7 @@ impl<R: Rules> Controller<R> {
                 self.view.facts.preparation = unfit.map_or_else(Preparation::Refused, Preparation::Done);
             }
             Event::Prepared { .. } => {}
+            Event::WaitsForArchive(is_waiting) => self.view.facts.archive.is_waiting = is_waiting,
             Event::CalledOff(why) => self.view.facts.preparation = Preparation::Refused(why),
             Event::Peers(peers) => {
                 (self.busy.asking_peers, self.busy.answers_are_new) = (false, true);

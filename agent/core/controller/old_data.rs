@@ -2,7 +2,7 @@
 
 use super::observations::LATE;
 use super::{Controller, Effect, Inspection, Rules};
-use crate::decide::{DataVerdict, OldData, WalReading};
+use crate::decide::{DataVerdict, OldData, WalReading, WalSource};
 
 impl Inspection {
     /// The verdict about a data directory that the agent has not made, if this inspection has read its WAL.
@@ -11,6 +11,17 @@ impl Inspection {
             return None;
         }
         Some(DataVerdict::at_first_sight(self.wal_end, !self.standby_signal, is_running, self.old_data.clone()))
+    }
+
+    /// What the files alone say about where their WAL comes from.
+    pub(super) fn wal_source(&self) -> WalSource {
+        if self.is_unfinished_restore {
+            WalSource::Archive
+        } else if self.data.system_identifier().is_some() && !self.standby_signal {
+            WalSource::ThisNode
+        } else {
+            WalSource::Unknown
+        }
     }
 }
 

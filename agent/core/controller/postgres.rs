@@ -2,7 +2,7 @@
 
 use super::{CallbackEvent, Controller, Effect, Failure, Inspection, Rules};
 use crate::cluster::MemberRole;
-use crate::decide::{self, Action, DataDir, Job, JobKind, Role, StopMode, Write};
+use crate::decide::{self, Action, ArchiveFacts, DataDir, Job, JobKind, Role, StopMode, WalSource, Write};
 use crate::exit;
 
 impl<R: Rules> Controller<R> {
@@ -18,7 +18,11 @@ impl<R: Rules> Controller<R> {
         {
             self.view.facts.data = verdict;
             self.view.peers = None;
+            self.view.facts.archive = ArchiveFacts { wal_source: inspection.wal_source(), ..ArchiveFacts::default() };
             self.stored_verdict = inspection.old_data;
+        }
+        if inspection.is_unfinished_restore {
+            self.view.facts.archive.wal_source = WalSource::Archive;
         }
 
         let data = self.finish_bootstrap(inspection.data);

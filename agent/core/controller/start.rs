@@ -84,6 +84,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
     let known = KnownConfig::at_start(dynamic, DynamicConfig(config.bootstrap.dcs.clone()));
     let settings = Settings::new(config, &known.value.0);
     let data = inspection.first_verdict(postmaster.is_some()).unwrap_or_default();
+    let archive = decide::ArchiveFacts { wal_source: inspection.wal_source(), ..Default::default() };
     let pg = Pg {
         process: if postmaster.is_some() { Process::Up } else { Process::Down },
         role: role(&inspection, postmaster.is_some()),
@@ -115,6 +116,7 @@ fn view(config: &Config, found: Found, now: Moment) -> View {
         facts: Facts {
             identity: decide::Identity::new(found.sessions, found.listed_at, is_renamed),
             data,
+            archive,
             config: known,
             initialize_created,
             standby_of,

@@ -25,6 +25,7 @@ pub use actions::handover::HOW_TO_FORCE;
 pub use actions::policy::decide;
 pub use actions::publish::{final_status, member_needs_write};
 pub use verdicts::answers::{answers_within, may_report_position, why_race_was_lost};
+pub use verdicts::archive::{Choice, choice_during_promotion, may_start_without_archive, need_for_promotion};
 pub use verdicts::lease::{Term, holds_lease, margin_of as margin};
 pub use verdicts::members::others_may_bootstrap;
 pub use verdicts::permit::Permit;
@@ -37,10 +38,11 @@ pub use verdicts::sync::senders::name_warnings;
 pub use verdicts::upstream::{remote, upstream_slot};
 pub use view::requests::UserRequests;
 pub use view::{
-    Awaited, Control, ControlState, Crashes, DataDir, DataVerdict, Dcs, Facts, FailedPromotions, FailedWrites,
-    FoundData, Identity, JobFailure, JobKind, JobView, KnownConfig, LeaderTimeline, Loss, Me, OldData, ParameterChange,
-    Peer, Peers, Pg, Phase, Preparation, Process, Responder, Role, Server, Shutdown, ShutdownReport, Slot, StopMode,
-    SyncSetting, Upstream, View, WalEnd, WalReading, WalReceiver, WalSender, Watchdog, describe, requests,
+    ArchiveFacts, ArchiveNeed, Awaited, Control, ControlState, Crashes, DataDir, DataVerdict, Dcs, ExpectedLoss, Facts,
+    FailedPromotions, FailedWrites, FoundData, Identity, JobFailure, JobKind, JobView, KnownConfig, LeaderTimeline,
+    Loss, Me, OldData, ParameterChange, Peer, Peers, Pg, Phase, Preparation, Process, Responder, Role, Server,
+    Shutdown, ShutdownReport, Slot, StopMode, SyncSetting, Upstream, View, WalEnd, WalReading, WalReceiver, WalSender,
+    WalSource, Watchdog, describe, requests,
 };
 
 /// Failsafe mode: a leader goes on without the store while all members agree.

@@ -28,6 +28,7 @@ pub fn primary() -> View {
     lead_by(&mut view, "pg1");
     set_sync(&mut view, Sync::new("pg1", ["pg2".into()]));
     view.pg.role = Role::Primary;
+    view.facts.archive.wal_source = WalSource::ThisNode;
     view.pg.server = Some(Server {
         in_recovery: false,
         timeline: 1,
@@ -115,6 +116,7 @@ pub fn replica() -> View {
         wall: 1_795_401_465,
         created_at: NOW,
     };
+    view.facts.archive.wal_source = WalSource::Leader;
     add_member(&mut view, "pg1", "127.0.1.1");
     add_member(&mut view, "pg2", "127.0.1.2");
     view.dcs.cluster.as_mut().unwrap().members["pg1"].session = SESSION;

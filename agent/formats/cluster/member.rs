@@ -51,6 +51,9 @@ pub struct MemberData {
     pub scheduled_restart: Option<Value>,
     #[serde(skip_serializing_if = "is_false")]
     pub pause: bool,
+    /// It could lead, but waits for its archive. This is no `state`, because other agents would take the node for stopped.
+    #[serde(skip_serializing_if = "is_false")]
+    pub waits_for_archive: bool,
 }
 
 fn is_false(value: &bool) -> bool {
@@ -124,6 +127,14 @@ impl MemberData {
     /// The tag `sync_priority`; 1 by default, 0 if `nosync` is set.
     pub fn sync_priority(&self) -> i64 {
         priority(&self.tags, "sync_priority", "nosync")
+    }
+
+    /// The state for a list of members. `follows`: it is meant to receive WAL.
+    pub fn listed_state(&self, follows: bool) -> &str {
+        if self.waits_for_archive {
+            return "waiting for archive";
+        }
+        self.replication_state.as_ref().filter(|_| follows).unwrap_or(&self.state)
     }
 
     pub fn is_running(&self) -> bool {

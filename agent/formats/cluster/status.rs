@@ -20,6 +20,9 @@ pub struct Status {
     /// The padding before `optime` that a standby may not have received. Patroni neither writes nor reads this.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub padding: Vec<Padding>,
+    /// The leader has shut down, and `optime` is where its last record begins. Patroni does not know this either.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub shut_down: bool,
 }
 
 /// The unused rest of a WAL file after a switch to the next one. It counts in positions, but contains nothing.

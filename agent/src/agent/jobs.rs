@@ -13,7 +13,9 @@ use crate::controller;
 use crate::decide::is_source_replaced;
 use crate::decide::{Chore, DataDir, HOW_TO_FORCE, Handover, Job, StartAs, StopMode, Upstream, View};
 use crate::guard::SentOrder;
+use crate::postgres::archive_plan::Archive;
 use crate::postgres::conf::Wanted;
+use crate::postgres::operator::Operator;
 use crate::postgres::postmaster::{self, Postmaster};
 use crate::postgres::server_log::LogPosition;
 use crate::postgres::{
@@ -31,7 +33,7 @@ pub(super) struct Context {
     pub(super) synchronous: bool,
     /// A user has asked for a new copy from the leader, and so not from a backup.
     pub(super) from_leader: bool,
-    pub(super) archive: promote::Archive,
+    pub(super) archive: Archive,
     pub(super) handover: Handover,
     /// The guard's last order, which covers this job.
     pub(super) guarded: SentOrder,
@@ -77,7 +79,7 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
             Ok(())
         }
         Job::Promote => match context.pid {
-            Some(pid) => promote::promote(config, settings, pid, context.archive).await,
+            Some(pid) => promote::promote(config, settings, pid, context.archive, &operator(context)).await,
             None => Err(Error::Other("PostgreSQL is down".into())),
         },
         Job::CrashRecover => rewind::crash_recover(config, settings).await,
@@ -91,6 +93,13 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::Restart(how) => restart(context, how, planned).await,
         Job::Discard => discard(context).await,
     }
+}
+
+fn operator(context: &Context) -> Operator {
+    let events = context.events.clone();
+    Operator::new(context.views.clone(), move |is_waiting| {
+        events.try_send(controller::Event::WaitsForArchive(is_waiting).into()).is_ok()
+    })
 }
 
 /// Waits until the poolers hold their clients, if the stop is a planned one.

@@ -7,7 +7,7 @@ use crate::config::SyncMode;
 use crate::controller::{Effect, Event};
 use crate::decide::{self, Job, Permit};
 use crate::guard::{self, Order};
-use crate::postgres::promote::Archive;
+use crate::postgres::archive_plan::Archive;
 use crate::postgres::{postmaster, presence};
 
 impl Agent {
@@ -98,13 +98,8 @@ impl Agent {
         let is_planned = jobs::is_planned_stop(&job) && self.controller.view().leads() && !timeout.is_zero();
         let planned = is_planned.then(|| self.poolers.plan_stop(timeout));
         let view = self.controller.view();
-        let archive = match &view.pg.server {
-            Some(server) if view.facts.has_all_commits => Archive::ForTimeline(server.timeline + 1),
-            _ if view.facts.is_chosen_by_operator => Archive::Wanted,
-            _ => Archive::Needed,
-        };
         let context = jobs::Context {
-            archive,
+            archive: Archive::of(view),
             handover: decide::Handover::of(view),
             config: self.controller.config().clone(),
             synchronous: settings.sync_mode != SyncMode::Off,

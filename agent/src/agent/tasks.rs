@@ -9,6 +9,7 @@ use crate::clock::Moment;
 use crate::controller::{Event, Inspection};
 use crate::dcs::Written;
 use crate::decide::{Action, Chore, ControlState, DataDir, Upstream, Write};
+use crate::postgres::archive_end::expectation;
 use crate::postgres::presence::{self, Presence};
 use crate::postgres::wal_files::end::wal_end;
 use crate::postgres::wal_files::{last_commit, overwritten};
@@ -212,6 +213,8 @@ pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bo
     let control = control.map(|read| (read.control, read.can_rewind));
     let sync_names = crate::postgres::chores::saved_sync_names(config);
     let presence = presence::of(&config.data_dir);
+    let is_unfinished_restore =
+        control.as_ref().is_some_and(|(it, _)| expectation::is_unfinished_restore(&config.data_dir, it.timeline));
     let wal_end = match (&presence, &data) {
         (Presence::Absent | Presence::Running(_), DataDir::Present { .. }) if finds_wal_end => {
             wal_end(&config.data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok()
@@ -229,6 +232,7 @@ pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bo
         sync_names,
         unknown_server,
         wal_end,
+        is_unfinished_restore,
         old_data: if finds_wal_end { super::old_data::stored(&config.data_dir) } else { None },
     }
 }

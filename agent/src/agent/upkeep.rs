@@ -14,6 +14,7 @@ pub(super) fn start(configs: Receiver<Arc<Config>>, views: Receiver<Arc<View>>) 
     crate::task::spawn(keep_files(configs.clone(), views.clone()));
     crate::task::spawn(archive::note_joins(configs.clone(), views.clone()));
     crate::task::spawn(archive::look_for_shared_archive(configs.clone(), views.clone()));
+    crate::task::spawn(archive::end_hung_calls_of_starts(configs.clone(), views.clone()));
     crate::task::spawn(complete_slots(configs, views));
 }
 

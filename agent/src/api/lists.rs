@@ -38,12 +38,12 @@ fn row(cluster: &Cluster, member: &Member) -> Value {
         (false, true) => "sync_standby",
         (false, false) => "replica",
     };
-    let state = data.replication_state.as_ref().filter(|_| !leads).unwrap_or(&data.state);
+    let state = data.listed_state(!leads);
     let mut row = Map::new();
     let mut put = |key: &str, value: Value| row.insert(key.into(), value);
     put("name", member.name.clone().into());
     put("role", role.into());
-    put("state", state.clone().into());
+    put("state", state.into());
     put("api_url", data.api_url.clone().into());
     if let Some((host, port)) = data.address() {
         put("host", host.into());

@@ -146,7 +146,7 @@ fn row(scope: &str, cluster: &Cluster, placed: (usize, &Member), shows_port: boo
     let branch = if depth == 0 { String::new() } else { format!("{}+ ", "  ".repeat(depth - 1)) };
     let host = data.address().map(|(host, port)| if shows_port { format!("{host}:{port}") } else { host });
     let follows = !leads || cluster.is_standby_cluster();
-    let state = data.replication_state.as_ref().filter(|_| follows).unwrap_or(&data.state);
+    let state = data.listed_state(follows);
     let position = |position: Option<Lsn>| match position.filter(|position| position.0 > 0) {
         _ if leads => [None, None],
         None => [text("unknown"), None],

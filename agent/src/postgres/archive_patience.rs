@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::missing_file::ArchiveFailure;
+use super::operator::Operator;
 use super::{Error, replay, restore_call};
 use crate::config::{Config, Settings};
 
@@ -32,15 +33,17 @@ impl From<Error> for Obstacle {
 }
 
 /// A call may take as long as its file grows. One that hangs gets as long as it would in the promotion itself.
-pub(super) struct ArchivePatience {
+pub(super) struct ArchivePatience<'a> {
+    operator: &'a Operator,
     data_dir: PathBuf,
     limit: Duration,
     has_logged_delay: AtomicBool,
 }
 
-impl ArchivePatience {
-    pub fn new(config: &Config, settings: &Settings) -> ArchivePatience {
+impl<'a> ArchivePatience<'a> {
+    pub fn new(config: &Config, settings: &Settings, operator: &'a Operator) -> ArchivePatience<'a> {
         ArchivePatience {
+            operator,
             data_dir: config.data_dir.clone(),
             limit: settings.primary_start_timeout.max(settings.ttl),
             has_logged_delay: AtomicBool::new(false),
@@ -56,6 +59,7 @@ impl ArchivePatience {
                 return Ok(answer?);
             }
 
+            self.operator.show_waiting(true);
             if !self.has_logged_delay.swap(true, Ordering::Relaxed) {
                 tracing::info!("the promotion waits for {SLOW_ARCHIVE}");
             }

@@ -1,18 +1,22 @@
-//! The wait for an archive that fails, before a node that may lack commits is promoted.
+//! The waits for an archive that fails, before a promotion. And the warnings of a node that does not wait.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use super::archive_end::{catch_up, probe};
+use super::archive_end::{catch_up, expectation, probe};
 use super::archive_patience::{ArchivePatience, Obstacle};
 use super::missing_file::{self, ArchiveFailure};
+use super::operator::Operator;
 use super::{Error, free_timeline, kept, pending, restore, restore_call};
 use crate::config::{Config, Settings};
+use crate::decide::ExpectedLoss;
 
 const ASK_AGAIN: Duration = Duration::from_secs(1);
+const REMEDY: &str =
+    "Repair the archive, or choose a node with `labrun-agent ctl failover` to go on without the WAL in it";
 
 /// For a standby that has just started. It streams although its `restore_command` fails, so a mistake in that command would
-/// otherwise show only when it holds up a failover.
+/// otherwise show only in a failover.
 pub fn warn_in_advance(config: &Config, settings: &Settings) {
     if !restore::has_met_unusual_code(&config.data_dir) {
         return;
@@ -21,15 +25,34 @@ pub fn warn_in_advance(config: &Config, settings: &Settings) {
     let config = config.clone();
     let settings = settings.clone();
     crate::task::spawn(async move {
-        let line = restore_command(&config, &settings).await;
-        let answer = tokio::time::timeout(free_timeline::PATIENCE, probe::check(&config, &line)).await;
-        if let Ok(Err(ArchiveFailure { why, .. })) = answer {
+        let Some(ArchiveFailure { why, is_fatal }) = present_failure(&config, &settings).await else { return };
+        if is_fatal {
             tracing::warn!(
                 "a failover to this node may have to wait for the archive: `restore_command` {why}. Repair the archive, or \
                  end the command with `|| exit 1` to take its errors for missing files"
             );
+        } else {
+            tracing::warn!("a failover to this node would get no WAL from the archive: `restore_command` {why}");
         }
     });
+}
+
+/// For a node that was promoted with whatever the archive has delivered. Asking before would delay the clients.
+pub(super) fn warn_afterwards(config: &Config, settings: &Settings) {
+    let config = config.clone();
+    let settings = settings.clone();
+    crate::task::spawn(async move {
+        let Some(ArchiveFailure { why, .. }) = present_failure(&config, &settings).await else { return };
+        tracing::warn!(
+            "this node was promoted without the WAL that only the archive may have: `restore_command` {why}. Check in \
+             pg_stat_archiver that the new history file gets archived, and that the other nodes stream"
+        );
+    });
+}
+
+async fn present_failure(config: &Config, settings: &Settings) -> Option<ArchiveFailure> {
+    let line = restore_command(config, settings).await;
+    tokio::time::timeout(free_timeline::PATIENCE, probe::check(config, &line)).await.ok()?.err()
 }
 
 /// Waits until the standby has all WAL of the archive. Returns the exit codes that the promotion may take for its end.
@@ -37,71 +60,73 @@ pub(super) async fn until_all_is_restored(
     config: &Config,
     settings: &Settings,
     postmaster: i32,
+    loss: ExpectedLoss,
+    operator: &Operator,
 ) -> Result<BTreeSet<i32>, Error> {
-    let patience = ArchivePatience::new(config, settings);
+    let patience = ArchivePatience::new(config, settings, operator);
     let ask = || async {
         let line = restore_command(config, settings).await;
         if line.trim().is_empty() || missing_file::ignores_errors(&line) {
             return Ok(restore_call::ordinary_codes());
         }
+        // A full disk must not prevent the promotion.
+        if let Err(error) = expectation::note_need(&config.data_dir).await {
+            tracing::warn!("{error}");
+        }
         catch_up::restore_all(config, settings, postmaster, &line, &patience).await
     };
-    wait_while(settings, ask, |_| true).await?.map_err(with_remedy)
+    wait_while_failing(settings, operator, &loss.to_string(), ask).await
 }
 
 /// Waits only for the end of an error that would end PostgreSQL. Returns all exit codes that do not.
-pub(super) async fn until_no_fatal_error(config: &Config, settings: &Settings) -> Result<BTreeSet<i32>, Error> {
-    let patience = ArchivePatience::new(config, settings);
+pub(super) async fn until_no_fatal_error(
+    config: &Config,
+    settings: &Settings,
+    operator: &Operator,
+) -> Result<BTreeSet<i32>, Error> {
+    // Each call delays the promotion, and PostgreSQL has been calling the archive since it lost its leader.
+    if !restore::has_met_fatal_code(&config.data_dir) {
+        return Ok(restore_call::ordinary_codes());
+    }
+
+    let patience = ArchivePatience::new(config, settings, operator);
     let ask = || async {
         let line = restore_command(config, settings).await;
-        patience.limit(probe::check(config, &line)).await
+        match patience.limit(probe::check(config, &line)).await {
+            Err(Obstacle::Archive(failure)) if !failure.is_fatal => Ok(()),
+            answer => answer,
+        }
     };
-    match wait_while(settings, ask, |failure| failure.is_fatal).await? {
-        Ok(()) => {}
-        Err(failure) if failure.is_fatal => return Err(with_remedy(failure)),
-        Err(failure) => tracing::warn!(
-            "the requested promotion goes on without the WAL that only the archive may have: `restore_command` {}",
-            failure.why
-        ),
-    }
+    wait_while_failing(settings, operator, "a signal or an exit code above 125 asks for that", ask).await?;
+    restore::forget_fatal_code(&config.data_dir);
     Ok(restore_call::ordinary_codes())
 }
 
-fn with_remedy(failure: ArchiveFailure) -> Error {
-    let choice = if failure.is_fatal { "" } else { ", or choose a node with `labrun-agent ctl failover`" };
-    Error::Other(format!(
-        "`restore_command` {}. Repair the archive. To go on without the WAL in it, remove that setting{choice}",
-        failure.why
-    ))
-}
-
-/// Asks the archive again while its failure `is_obstacle`, and returns its last answer. That ends after `ttl`, so that the
-/// lease is released: another node may reach the archive.
-async fn wait_while<T, Answer>(
+/// Asks the archive until it answers. That ends after `ttl`, so that the lease is released: another node may reach the archive.
+async fn wait_while_failing<T, Answer>(
     settings: &Settings,
+    operator: &Operator,
+    reason: &str,
     ask: impl Fn() -> Answer,
-    is_obstacle: impl Fn(&ArchiveFailure) -> bool,
-) -> Result<Result<T, ArchiveFailure>, Error>
+) -> Result<T, Error>
 where
     Answer: Future<Output = Result<T, Obstacle>>,
 {
     let begun = Instant::now();
     let mut is_first = true;
     loop {
-        let failure = match ask().await {
-            Ok(answer) => return Ok(Ok(answer)),
+        let why = match ask().await {
+            Ok(answer) => return Ok(answer),
             Err(Obstacle::Final(error)) => return Err(error),
-            Err(Obstacle::Archive(failure)) => failure,
+            Err(Obstacle::Archive(failure)) => failure.why,
         };
-        if !is_obstacle(&failure) || begun.elapsed() >= settings.ttl {
-            return Ok(Err(failure));
+        operator.show_waiting(true);
+        if begun.elapsed() >= settings.ttl {
+            return Err(Error::Other(format!("`restore_command` {why}. {REMEDY}")));
         }
 
         if is_first {
-            let why = &failure.why;
-            tracing::warn!(
-                "the promotion waits for the archive, which may have commits that this node lacks: `restore_command` {why}"
-            );
+            tracing::warn!("the promotion waits for the archive, because {reason}: `restore_command` {why}. {REMEDY}");
         }
         is_first = false;
         tokio::time::sleep(ASK_AGAIN).await;

@@ -3,7 +3,7 @@
 //! Files, all of them the same as Patroni's except the first three, so that either program can take over from the other:
 //! * `<parent>/.<data_dir>.labrun` or its substitutes: the agent is creating the data directory, see [`datadir`].
 //! * `<data_dir>.failed`: the remains of a failed bootstrap.
-//! * `<data_dir>/labrun.archive.json`: whether the archive must have files, see [`archive_end::expectation`].
+//! * `<data_dir>/labrun.archive.json`: whether the data needs the archive, and whether that must have files, see [`archive_end::expectation`].
 //! * `<data_dir>/promote`: PostgreSQL's trigger file, which exists only during a promotion.
 //! * `postgresql.conf` (written by the agent), `postgresql.base.conf` (written by initdb), `pg_hba.conf` and
 //!   `pg_ident.conf`, in the data directory or in `config_dir`, see [`conf_files`].
@@ -16,6 +16,7 @@ pub mod activity;
 pub mod archive;
 pub mod archive_end;
 mod archive_patience;
+pub mod archive_plan;
 pub mod archive_wait;
 mod auto_conf;
 mod branch;
@@ -31,6 +32,7 @@ pub mod datadir;
 pub mod durable;
 mod fork;
 pub mod free_timeline;
+pub mod hung_call;
 pub mod initdb;
 pub mod inquiry;
 mod kept;
@@ -39,6 +41,7 @@ mod marks;
 mod missed_switch;
 mod missing_file;
 pub mod observe;
+pub mod operator;
 pub mod own_files;
 pub mod pending;
 mod pgpass;

@@ -7,12 +7,16 @@ use nix::sys::signal::Signal;
 use tokio::task::JoinSet;
 
 use crate::config::{Config, Settings};
+use crate::decide::{Choice, StopMode};
 
 use super::archive_patience::SLOW_ARCHIVE;
+use super::archive_plan::{self, Archive};
+use super::hung_call::HangWatch;
+use super::operator::{self, Operator};
 use super::replay_progress::ReplayProgress;
 use super::server_log::LogPosition;
 use super::wal_files::overwritten;
-use super::{Error, archive_wait, control, free_timeline, kept, marks, postmaster, program, replay, restore};
+use super::{Error, archive_wait, control, free_timeline, kept, marks, postmaster, program, replay, restore, stop};
 
 const LOOK: Duration = Duration::from_millis(10);
 /// The same once the promotion is slow. Each check then reads all of /proc.
@@ -24,29 +28,20 @@ const STATE: &str = "SELECT pg_is_in_recovery()::text, pid, wait_event, pg_last_
     current_setting('restore_command') \
     FROM (SELECT) AS server LEFT JOIN pg_stat_get_activity(NULL) ON backend_type = 'startup'";
 
-/// What the promotion needs from the WAL archive.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Archive {
-    /// It may have commits that this node lacks.
-    Needed,
-    /// It may have such commits, but an operator has asked for this promotion, and accepts a loss. Only a fatal error prevents it.
-    Wanted,
-    /// Only whether this timeline exists already.
-    ForTimeline(u32),
-    Unneeded,
-}
-
 /// Requests the promotion like `pg_ctl promote`, and waits until the server accepts writes.
-pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Archive) -> Result<(), Error> {
+pub async fn promote(
+    config: &Config,
+    settings: &Settings,
+    pid: i32,
+    archive: Archive,
+    operator: &Operator,
+) -> Result<(), Error> {
     replay::stop_hurrying();
-    if archive != Archive::Wanted {
-        check_replayed_wal(config).await?;
+    if archive != Archive::Tried {
+        check_replayed_wal(config).await.inspect_err(|_| operator.show_waiting(false))?;
     }
-    let mut accepted_codes = match archive {
-        Archive::Needed => Some(archive_wait::until_all_is_restored(config, settings, pid).await?),
-        Archive::Wanted => Some(archive_wait::until_no_fatal_error(config, settings).await?),
-        Archive::ForTimeline(_) | Archive::Unneeded => None,
-    };
+    let (mut archive, mut accepted_codes) =
+        archive_plan::wait_before_promotion(config, settings, pid, archive, operator).await?;
     if let Some(line) = &settings.hooks.pre_promote {
         tracing::info!("the promotion waits for the script pre_promote");
         let ended = program::call(line, &[], &[]).await;
@@ -54,24 +49,33 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
         tracing::info!("pre_promote script `{line}` exited with {status}");
         ended?;
         // The former leader may have archived more before the script has fenced it.
-        if archive == Archive::Needed {
-            accepted_codes = Some(archive_wait::until_all_is_restored(config, settings, pid).await?);
-        }
+        (archive, accepted_codes) =
+            archive_plan::wait_before_promotion(config, settings, pid, archive, operator).await?;
     }
     if let Err(error) = marks::disown_left_timelines(&config.data_dir) {
         tracing::warn!("PostgreSQL may archive a WAL file of a former leader: {error}");
     }
     let is_known = matches!(archive, Archive::ForTimeline(next) if free_timeline::use_answer(config, next));
     let archive = if is_known { Archive::Unneeded } else { archive };
-    if let Some(codes) = &accepted_codes {
-        restore::show_errors(&config.data_dir, codes).map_err(Error::file("write to", &config.data_dir))?;
+    match &accepted_codes {
+        Some(codes) => {
+            restore::show_errors(&config.data_dir, codes).map_err(Error::file("write to", &config.data_dir))?
+        }
+        None => restore::hide_errors(&config.data_dir),
     }
     let log = LogPosition::now(&config.data_dir);
     let trigger = config.data_dir.join("promote");
     std::fs::write(&trigger, "").map_err(Error::file("write", &trigger))?;
     postmaster::signal(pid, Signal::SIGUSR1);
     let begun = Instant::now();
-    let mut wait = Wait { config, settings, archive, question: JoinSet::new(), logged: Vec::new() };
+    let mut wait = Wait {
+        config,
+        settings,
+        archive,
+        hang_watch: HangWatch::new(&config.data_dir, settings),
+        question: JoinSet::new(),
+        logged: Vec::new(),
+    };
     let mut progress = ReplayProgress::new();
     loop {
         if !postmaster::is_alive(pid) {
@@ -88,19 +92,29 @@ pub async fn promote(config: &Config, settings: &Settings, pid: i32, archive: Ar
         };
         let text = |column: usize| row.get(column).unwrap_or_default();
         if text(0) == "false" {
-            if let (Archive::ForTimeline(next), false) = (wait.archive, text(4).is_empty()) {
-                crate::task::spawn(free_timeline::ask_afterwards(config.clone(), text(4).to_owned(), next));
-            }
+            wait.check_archive_afterwards(text(4));
             return Ok(());
         }
         let is_slow = begun.elapsed() >= replay::GRACE;
+        let waits_for_archive = is_slow && Wait::has_call_running(text(1), text(2), text(4)).await;
+        operator.show_waiting(waits_for_archive);
+        match operator.choice().filter(|_| waits_for_archive) {
+            Some(Choice::ThisNode) => wait.abandon_archive(),
+            Some(Choice::Another(candidate)) => {
+                // Only a stop takes the request for a promotion back.
+                stop::stop(config, settings, pid, StopMode::Immediate, None).await;
+                return Err(operator::yields_to(&candidate));
+            }
+            None => {}
+        }
         match (text(1).parse(), text(2)) {
             // The process notices the promotion, but still sleeps until wal_retrieve_retry_interval (5 s) has passed since
             // it last requested WAL. This happens when the former primary has just stopped.
             (Ok(startup), "RecoveryRetrieveRetryInterval" | "RecoveryWalStream") => {
                 postmaster::signal(startup, Signal::SIGHUP);
             }
-            (Ok(startup), event) if is_slow => wait.shorten(startup, event, text(4)).await,
+            (Ok(startup), _) if waits_for_archive => wait.shorten_call(startup, text(4)).await,
+            (Ok(_), event) if is_slow => wait.shorten(event).await,
             _ => {}
         }
         // Nothing shows how far that command is.
@@ -134,6 +148,7 @@ struct Wait<'a> {
     config: &'a Config,
     settings: &'a Settings,
     archive: Archive,
+    hang_watch: HangWatch,
     /// Asks the archive which timelines it has.
     question: JoinSet<()>,
     logged: Vec<&'static str>,
@@ -147,23 +162,37 @@ impl Wait<'_> {
         }
     }
 
-    /// Names what the startup process waits for, and ends it if that is safe. `line` is the `restore_command`.
-    async fn shorten(&mut self, startup: i32, event: &str, line: &str) {
-        match event {
-            "RecoveryEndCommand" => return self.log("`recovery_end_command`"),
-            "CheckpointStart" | "CheckpointDone" => return self.log("a checkpoint"),
-            "RestoreCommand" => {}
+    /// `startup` and `event` are the pid and the wait event of the startup process, and `line` is the `restore_command`.
+    async fn has_call_running(startup: &str, event: &str, line: &str) -> bool {
+        match (startup.parse(), event) {
+            (Ok(_), "RestoreCommand") => true,
             // Before PostgreSQL 15, commands have no wait event.
-            "" if !line.is_empty() && restore::is_running(startup).await => {}
+            (Ok(startup), "") => !line.is_empty() && restore::is_running(startup).await,
+            _ => false,
+        }
+    }
+
+    /// Names what else the startup process waits for, and ends it if that is safe.
+    async fn shorten(&mut self, event: &str) {
+        match event {
+            "RecoveryEndCommand" => self.log("`recovery_end_command`"),
+            "CheckpointStart" | "CheckpointDone" => self.log("a checkpoint"),
             _ => {
                 self.log("the replay of WAL");
                 let _ = replay::end_blocking_sessions(self.config, self.settings, "the promotion").await;
-                return;
             }
         }
+    }
+
+    /// The same for a call of the `restore_command` in `line`.
+    async fn shorten_call(&mut self, startup: i32, line: &str) {
         match self.archive {
-            Archive::Needed | Archive::Wanted => self.log(SLOW_ARCHIVE),
+            Archive::Needed(_) => self.log(SLOW_ARCHIVE),
             _ if !restore::is_interruptible(line) => self.log("`restore_command`, which the agent cannot interrupt"),
+            Archive::Wanted | Archive::Tried => {
+                self.log(SLOW_ARCHIVE);
+                self.hang_watch.end_hung_call(startup, "the promotion").await;
+            }
             Archive::ForTimeline(next) => {
                 self.log("`restore_command`, to learn whether the archive already has the next timeline");
                 if self.question.try_join_next().is_some() {
@@ -177,6 +206,31 @@ impl Wait<'_> {
                 true => self.log("`restore_command`: interrupting it, because this node has all acknowledged commits"),
                 false => self.log("`restore_command`"),
             },
+            Archive::Abandoned => {
+                restore::interrupt(startup).await;
+            }
+        }
+    }
+
+    fn abandon_archive(&mut self) {
+        if !matches!(self.archive, Archive::Abandoned | Archive::Unneeded) {
+            self.archive = archive_plan::abandon(self.config);
+        }
+    }
+
+    /// PostgreSQL takes most failures for a missing file, so a promotion that has ended does not show that the archive works.
+    fn check_archive_afterwards(&self, line: &str) {
+        if line.is_empty() {
+            return;
+        }
+        match self.archive {
+            Archive::ForTimeline(next) => {
+                crate::task::spawn(free_timeline::ask_afterwards(self.config.clone(), line.to_owned(), next));
+            }
+            Archive::Wanted | Archive::Tried if !self.hang_watch.has_hung() => {
+                archive_wait::warn_afterwards(self.config, self.settings);
+            }
+            Archive::Needed(_) | Archive::Wanted | Archive::Tried | Archive::Unneeded | Archive::Abandoned => {}
         }
     }
 }

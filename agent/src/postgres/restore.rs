@@ -25,10 +25,14 @@ use crate::supervise::descendants;
 /// A process without this trap ignores the signal. (The commands of PostgreSQL cannot catch SIGURG.)
 const TRAP: &str = "trap 'exit 1' WINCH; ";
 const MAP_CODES: &str = "trap 'c=$?; f=pg_stat_tmp/archive; test $c -le 1 || true >${f}_failed; \
+    test $c -le 125 || true >${f}_fatal; \
     if test -e ${f}_needed; then test $c -gt 125 || grep -qx $c ${f}_needed || exit 255; \
     else test $c -le 125 || exit 1; fi' EXIT; ";
 /// A server that an earlier agent has started has one of these in place of [`MAP_CODES`] until its next reload.
-const EARLIER_TRAPS: [&str; 2] = [
+const EARLIER_TRAPS: [&str; 3] = [
+    "trap 'c=$?; f=pg_stat_tmp/archive; test $c -le 1 || true >${f}_failed; \
+     if test -e ${f}_needed; then test $c -gt 125 || grep -qx $c ${f}_needed || exit 255; \
+     else test $c -le 125 || exit 1; fi' EXIT; ",
     "trap 'test $? -le 125 || exit 1' EXIT; ",
     "trap 'test $? -le 125 || test -e pg_stat_tmp/archive_needed || { true >pg_stat_tmp/archive_failed; exit 1; }' EXIT; ",
 ];
@@ -38,6 +42,8 @@ const AFTER_QUOTED_COMMAND: &str = "' && case %f in *.history) ;; *)";
 const ARCHIVE_NEEDED: &str = "pg_stat_tmp/archive_needed";
 /// It exists if a call has ended with a code above 1.
 const ARCHIVE_FAILED: &str = "pg_stat_tmp/archive_failed";
+/// It exists if a call has ended with a code above 125.
+const ARCHIVE_FATAL: &str = "pg_stat_tmp/archive_fatal";
 
 /// A process that cannot be stopped is killed after this many attempts.
 const STOP_ROUNDS: usize = 100;
@@ -55,6 +61,16 @@ pub(super) fn has_met_unusual_code(data_dir: &Path) -> bool {
     data_dir.join(ARCHIVE_FAILED).exists()
 }
 
+/// Whether one of PostgreSQL's calls has ended with a code that would be fatal without the traps.
+pub(super) fn has_met_fatal_code(data_dir: &Path) -> bool {
+    data_dir.join(ARCHIVE_FATAL).exists()
+}
+
+/// For when the archive has been seen to work again.
+pub(super) fn forget_fatal_code(data_dir: &Path) {
+    let _ = std::fs::remove_file(data_dir.join(ARCHIVE_FATAL));
+}
+
 /// From now on, any other exit code than these ends PostgreSQL.
 pub(super) fn show_errors(data_dir: &Path, accepted_codes: &BTreeSet<i32>) -> std::io::Result<()> {
     let lines: String = accepted_codes.iter().map(|code| format!("{code}\n")).collect();
@@ -66,7 +82,7 @@ pub(super) fn show_errors(data_dir: &Path, accepted_codes: &BTreeSet<i32>) -> st
     std::fs::rename(new, data_dir.join(ARCHIVE_NEEDED))
 }
 
-/// Undoes [`show_errors`] for the next run of PostgreSQL.
+/// Undoes [`show_errors`].
 pub(super) fn hide_errors(data_dir: &Path) {
     let _ = std::fs::remove_file(data_dir.join(ARCHIVE_NEEDED));
 }
@@ -108,10 +124,19 @@ pub(super) async fn is_running(startup: i32) -> bool {
     off_the_loop(move || Ok(!descendants(vec![startup]).is_empty())).await.unwrap_or_default()
 }
 
+/// The shell of the call below this process, if [`interrupt`] could end it.
+pub(super) async fn interruptible_call(ancestor: i32) -> Option<i32> {
+    off_the_loop(move || Ok(waiting_shell(ancestor))).await.ok().flatten()
+}
+
+fn waiting_shell(ancestor: i32) -> Option<i32> {
+    descendants(vec![ancestor]).into_iter().find(|pid| waits_with_trap(*pid))
+}
+
 /// Makes the call that runs below this process fail. Returns false if there is none.
 pub(super) async fn interrupt(ancestor: i32) -> bool {
     let work = off_the_loop(move || {
-        let Some(shell) = descendants(vec![ancestor]).into_iter().find(|pid| waits_with_trap(*pid)) else {
+        let Some(shell) = waiting_shell(ancestor) else {
             return Ok(false);
         };
         postmaster::signal(shell, Signal::SIGWINCH);
@@ -174,10 +199,17 @@ mod tests {
             show_errors(data.path(), &[0, 1, 23].into()).unwrap();
             assert!(!has_met_unusual_code(data.path()));
             assert_eq!(codes(), [0, 23, 255, 200, 127], "{shell}");
-            assert!(has_met_unusual_code(data.path()));
+            assert!(has_met_unusual_code(data.path()) && has_met_fatal_code(data.path()));
 
             hide_errors(data.path());
             assert_eq!(codes(), [0, 23, 103, 1, 1], "{shell}");
+        }
+    }
+
+    #[test]
+    fn the_traps_of_earlier_versions_are_recognised() {
+        for trap in EARLIER_TRAPS {
+            assert_eq!(without_traps(&format!("{TRAP}{trap}cp a b")), "cp a b");
         }
     }
 

@@ -72,6 +72,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         slots: Some(slots::published(view, cluster, server)).filter(|slots| use_slots && !slots.is_empty()),
         retain_slots: Some(slots::retained(view, cluster, now)).filter(|names| use_slots && !names.is_empty()),
         padding: padding_that_standbys_lack(view, cluster, server),
+        shut_down: false,
     };
     let version = cluster.status.as_ref().map(|status| status.version);
     let old = cluster.status.as_ref().map(|status| &status.value);
@@ -80,7 +81,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         names.sort();
         (names, status.retain_slots.clone())
     };
-    let needed = old.is_none_or(|old| names(old) != names(&status))
+    let needed = old.is_none_or(|old| old.shut_down || names(old) != names(&status))
         || (old != Some(&status) && is_due(view, view.facts.status_written, now));
     needed.then_some(Write::Status { status, version })
 }
@@ -108,6 +109,7 @@ pub fn final_status(view: &View, cluster: &Cluster) -> Option<Write> {
     let status = Status {
         optime: control.checkpoint,
         padding: control.padding.clone(),
+        shut_down: true,
         ..old.map(|old| old.value.clone()).unwrap_or_default()
     };
     let version = old.map(|old| old.version);
@@ -119,7 +121,7 @@ pub fn final_status(view: &View, cluster: &Cluster) -> Option<Write> {
 /// could prevent it and possibly all nodes from becoming the leader again. This precedes the sync key that excludes the others.
 pub fn status_before_promotion(cluster: &Cluster, position: Lsn) -> Option<Write> {
     let old = cluster.status.as_ref().filter(|status| status.value.optime > position)?;
-    let status = Status { optime: position, ..old.value.clone() };
+    let status = Status { optime: position, shut_down: false, ..old.value.clone() };
     Some(Write::Status { status, version: Some(old.version) })
 }
 

@@ -9,9 +9,6 @@ impl View {
     /// Brings the verdict up to date. Returns the positions for which the WAL has to be read first, if there are any.
     pub fn judge_data(&mut self) -> Option<Vec<Lsn>> {
         let cluster = self.dcs.cluster.as_ref()?;
-        if let DataVerdict::Open(found) = &mut self.facts.data {
-            found.has_streamed |= cluster.leader.is_some() && self.pg.server.as_ref().is_some_and(Server::is_streaming);
-        }
 
         // It has run as a primary, and has crashed before an agent could judge it.
         let is_contradicted = self.facts.leader_timeline.as_ref().is_some_and(|leader| leader.has_other_record);

@@ -3,8 +3,8 @@
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, MemberRole, slot_name};
 use crate::decide::actions::decision::{Chore, Job, StartAs, Write};
-use crate::decide::learn::senders;
-use crate::decide::verdicts::{commits, members, rewind, self_report};
+use crate::decide::learn::{archive, senders};
+use crate::decide::verdicts::{members, rewind, self_report};
 use crate::decide::view::takeover::Versions;
 use crate::decide::view::{
     ControlState, FailedPromotions, JobFailure, JobKind, JobView, Preparation, Process, Role, Server, StopMode,
@@ -57,8 +57,6 @@ impl View {
         if self.settings.pause {
             facts.paused = Some(now);
         }
-        // The leader of a standby cluster keeps its lease until an operator has it promoted.
-        facts.is_chosen_by_operator |= self.settings.standby_cluster.is_some();
         let newly_leaderless = cluster.leader.is_none() && facts.leaderless_since.is_none();
         if let Some(leader) = &cluster.leader {
             let url = cluster.leader_member().map(|member| member.data.api_url.clone());
@@ -78,16 +76,14 @@ impl View {
         facts.leaderless_since = cluster.leader.is_none().then(|| facts.leaderless_since.unwrap_or(now));
         let changed = before.is_some_and(|b| member_states(b) != member_states(&cluster) || b.leader != cluster.leader);
         self.dcs.cluster = Some(cluster);
+        archive::update(self);
         newly_leaderless || changed
     }
 
     /// A write has been sent. It may take effect even if there is no answer.
     pub fn learn_write_begins(&mut self, write: &Write) {
         if matches!(write, Write::AcquireLeader { .. } | Write::TakeOver { .. }) {
-            let known = self.dcs.cluster.as_ref().zip(self.pg.server.as_ref());
-            let proof = known.and_then(|(cluster, server)| commits::judge(self, cluster, server).proof);
-            self.facts.has_all_commits = proof.is_some();
-            self.facts.is_chosen_by_operator = commits::is_chosen_by_operator(self);
+            archive::lease_requested(self);
         }
         match write {
             Write::Failsafe { members, version } => self.facts.failsafe_sent = Some((members.clone(), *version)),
@@ -164,6 +160,7 @@ impl View {
         pg.observed = asked;
         senders::learn_senders(self, &server, asked);
         self.pg.server = Some(server);
+        archive::update(self);
     }
 
     /// PostgreSQL has not answered the query that was sent at `asked` in time.
@@ -243,6 +240,7 @@ impl View {
     pub fn learn_job_succeeded(&mut self, job: &Job, now: Moment) {
         self.job = None;
         self.facts.data.learn_job_succeeded(job.kind());
+        archive::job_succeeded(self, job.kind());
         // The stop that has aborted a start does not make up for it.
         self.facts.failure.take_if(|failure| (failure.kind, job.kind()) != (JobKind::StartPrimary, JobKind::Stop));
         let facts = &mut self.facts;
@@ -283,8 +281,6 @@ impl View {
             }
             // The answer to an earlier query may still arrive and report a standby.
             Job::Promote => {
-                facts.has_all_commits = false;
-                facts.is_chosen_by_operator = false;
                 (self.pg.role, facts.may_be_promoting, facts.failsafe_promise) = (Role::Primary, true, None)
             }
             Job::CopySlots { .. } => facts.slots_copied = Some(now),

@@ -1,5 +1,6 @@
 //! How events change the view. These are pure functions, so that the simulator can use them too.
 
+mod archive;
 mod config;
 mod data;
 mod events;

@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, PgState};
 use crate::config::SyncMode;
 use crate::decide::verdicts::{failover, old_data, timeline};
-use crate::decide::view::{Server, View};
+use crate::decide::view::{Server, View, WalSource};
 
 /// The most that a checkpoint record takes, with the header of a page.
 const CHECKPOINT_RECORD: u64 = 200;
@@ -28,6 +28,10 @@ pub enum Gap {
     Timeline { own: u32, newest: u32 },
     /// It lacks so many bytes of WAL before the position that the last leader has published.
     Lag(u64),
+    /// The store has no such position, and the standby was not seen to stream. It could be of any age.
+    UnknownLag,
+    /// Its data is from a backup, a snapshot or a clone, and has not caught up.
+    Restored,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +40,8 @@ pub enum Proof {
     Synchronous,
     /// It has the last record of a leader that has shut down.
     ShutdownCheckpoint,
+    /// It has written the newest WAL itself.
+    LastLeader,
 }
 
 /// This is meant for the time before the node acquires the lease. It then replaces the keys that the answer depends on.
@@ -64,6 +70,16 @@ fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
     {
         gaps.push(Gap::Lag(status.value.lag_of(server.position())));
     }
+
+    let wal_source = view.facts.archive.wal_source;
+    if cluster.status.is_none() && wal_source == WalSource::Unknown {
+        gaps.push(Gap::UnknownLag);
+    }
+    // The position in the key is up to `loop_wait` old, so only the leader's last record shows that a backup has caught up.
+    let is_restoring = wal_source == WalSource::Archive && !has_shutdown_checkpoint(cluster, server);
+    if is_restoring || view.facts.data.old().is_some() {
+        gaps.push(Gap::Restored);
+    }
     gaps
 }
 
@@ -77,6 +93,10 @@ fn proof(view: &View, cluster: &Cluster, server: &Server) -> Option<Proof> {
     if has_shutdown_checkpoint(cluster, server) {
         return Some(Proof::ShutdownCheckpoint);
     }
+    // Without the status key, nothing shows that the cluster has not gone on after this data was copied.
+    if view.facts.archive.wal_source == WalSource::ThisNode && cluster.status.is_some() {
+        return Some(Proof::LastLeader);
+    }
     None
 }
 
@@ -87,21 +107,20 @@ fn is_synchronous(view: &View, cluster: &Cluster) -> bool {
     let name = &view.me.name;
     view.settings.sync_mode != SyncMode::Off
         && sync.is_active()
-        && view.facts.data.has_rejoined()
+        && view.facts.archive.wal_source == WalSource::Leader
         && !sync.is_leader(name)
         && !failover::is_forced(cluster, name)
 }
 
-/// A leader that hands over publishes where its last record begins.
+/// A leader that has shut down publishes where its last record begins. Patroni and version 0.4 do not mark that position, so
+/// with them only the request for a switchover shows what it means.
 fn has_shutdown_checkpoint(cluster: &Cluster, server: &Server) -> bool {
+    let is_marked = cluster.status.as_ref().is_some_and(|status| status.value.shut_down);
     let former = cluster.failover().and_then(|request| cluster.members.get(request.leader.as_ref()?));
-    former.is_some_and(|former| former.data.state != PgState::Crashed.as_str())
-        && (1..=CHECKPOINT_RECORD).contains(&server.position().since(cluster.optime()))
-}
+    let has_handed_over = former.is_some_and(|former| former.data.state != PgState::Crashed.as_str());
 
-/// Whether this standby, which is about to acquire the lease, is the candidate of a manual failover.
-pub fn is_chosen_by_operator(view: &View) -> bool {
-    view.dcs.cluster.as_ref().is_some_and(|cluster| failover::is_forced(cluster, &view.me.name))
+    let beyond = server.position().since(cluster.optime());
+    (is_marked || has_handed_over) && (1..=CHECKPOINT_RECORD).contains(&beyond)
 }
 
 /// Whether the sync key means another node with this name, whose commits this one may lack.
@@ -129,7 +148,6 @@ pub fn may_lead_by_sync_key(view: &View, cluster: &Cluster) -> bool {
 mod tests {
     use super::*;
     use crate::cluster::{Failover, History, Sync, Versioned};
-    use crate::decide::Write;
     use crate::decide::actions::race::tests::orphan;
     use crate::decide::testing::*;
 
@@ -162,19 +180,6 @@ mod tests {
             doubt(&mut view);
             assert!(!has_all_commits(&view), "{index}");
         }
-    }
-
-    #[test]
-    fn a_manual_failover_is_an_operators_choice_but_a_switchover_must_lose_nothing() {
-        let mut view = orphan();
-        let is_chosen = |view: &mut View| {
-            view.learn_write_begins(&Write::acquire(view.dcs.cluster.as_ref().unwrap()));
-            view.facts.is_chosen_by_operator
-        };
-        request(&mut view, None);
-        assert!(is_chosen(&mut view));
-        request(&mut view, Some("pg2"));
-        assert!(!is_chosen(&mut view));
     }
 
     #[test]

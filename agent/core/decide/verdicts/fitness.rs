@@ -15,6 +15,8 @@ pub enum Unfit {
     ForbiddenByTags,
     PromotionFailed,
     PromotionKeepsFailing,
+    /// Its promotion has given up on the archive, which another node may reach.
+    WaitsForArchive,
     HandsOver,
     WatchdogUnusable,
     /// It has promised to follow this leader in failsafe mode.
@@ -39,6 +41,10 @@ impl fmt::Display for Unfit {
                 "its promotion keeps failing; correct the reason in the log above, or choose another node with \
                  `labrun-agent ctl failover`",
             ),
+            Unfit::WaitsForArchive => f.write_str(
+                "its promotion waits for the archive, so the other nodes may try first. Repair the archive, or choose a \
+                 node with `labrun-agent ctl failover`",
+            ),
             Unfit::HandsOver => f.write_str("a switchover from this node to another one is in progress"),
             Unfit::WatchdogUnusable => f.write_str("Watchdog device is not usable"),
             Unfit::BoundTo(leader) => write!(f, "{leader} leads in failsafe mode"),
@@ -56,6 +62,7 @@ impl fmt::Display for Unfit {
             Unfit::LacksCommits(Gap::Timeline { own, newest }) => {
                 write!(f, "My timeline {own} is behind last known cluster timeline {newest}")
             }
+            Unfit::LacksCommits(Gap::UnknownLag | Gap::Restored) => f.write_str("its data may be from a backup"),
             Unfit::LacksCommits(Gap::Lag(bytes)) => {
                 write!(f, "My wal position exceeds maximum replication lag (by {bytes} bytes behind the last leader)")
             }
@@ -105,6 +112,8 @@ fn is_accepted(view: &View, cluster: &Cluster, server: &Server, gap: &Gap, is_na
     let is_forced = failover::is_forced(cluster, &view.me.name);
     match gap {
         Gap::OutsideSyncKey => false,
+        // Its promotion gets the rest from the archive.
+        Gap::UnknownLag | Gap::Restored => true,
         Gap::OldData(_) | Gap::NameOfAnother => is_forced,
         Gap::Timeline { .. } => {
             // The leader that wrote the sync key may be the only node that the key allows to take over.
@@ -122,13 +131,18 @@ pub fn after_failed_promotion(view: &View, cluster: &Cluster, now: Moment) -> Op
     // The leader does not know about the failure, and has stopped for a request that came after it.
     let is_requested = |at| failover::in_a_race(view, cluster, now).is_some() && view.facts.failover_changed > at;
     let applies = |at: Moment| now.since(at) < view.settings.ttl && !is_requested(at);
-    if view.facts.failure.as_ref().is_some_and(|failure| failure.kind == JobKind::Promote && applies(failure.at)) {
-        return Some(Unfit::PromotionFailed);
+    let has_failed = view.facts.failure.as_ref().is_some_and(|it| it.kind == JobKind::Promote && applies(it.at));
+    let keeps_failing = view.facts.failed_promotions.repeated_at().is_some_and(applies);
+    if !has_failed && !keeps_failing {
+        return None;
     }
-    if view.facts.failed_promotions.repeated_at().is_some_and(applies) {
-        return Some(Unfit::PromotionKeepsFailing);
+
+    if view.facts.archive.is_waiting {
+        // The operator's request may have come a moment before the promotion gave up.
+        let is_forced = failover::is_forced(cluster, &view.me.name);
+        return if is_forced { None } else { Some(Unfit::WaitsForArchive) };
     }
-    None
+    Some(if has_failed { Unfit::PromotionFailed } else { Unfit::PromotionKeepsFailing })
 }
 
 /// In pause mode, a primary can run without the lease and without a guard. It acquires the lease when its agent learns

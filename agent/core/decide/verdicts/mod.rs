@@ -1,6 +1,7 @@
 //! Answers to questions about the view. A verdict changes nothing, and knows no action.
 
 pub mod answers;
+pub mod archive;
 pub mod ballot;
 pub mod commits;
 pub mod evidence;

@@ -2,7 +2,7 @@
 
 use crate::cluster::{MemberData, MemberRole, PATRONI_VERSION, PgState};
 use crate::config::SyncMode;
-use crate::decide::verdicts::postgres;
+use crate::decide::verdicts::{archive, postgres};
 use crate::decide::view::{DataDir, JobKind, Process, Role, Server, View};
 
 /// The contents of the member key.
@@ -33,6 +33,7 @@ pub fn member(view: &View) -> MemberData {
         pending_restart_reason: pending_restart_reason(view),
         scheduled_restart: view.requests.scheduled_restart.as_ref().map(|plan| plan.published.clone().into()),
         pause: view.settings.pause,
+        waits_for_archive: archive::is_waiting(view),
         ..MemberData::default()
     };
     if let Some(server) = server.filter(|_| !busy) {

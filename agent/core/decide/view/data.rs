@@ -44,8 +44,6 @@ pub struct FoundData {
     pub was_primary: bool,
     /// PostgreSQL has run as a primary on it, or in crash recovery, since it was put there.
     pub has_own_wal: bool,
-    /// It was seen to stream from a leader, though still behind it.
-    pub has_streamed: bool,
     /// The last reading of its WAL.
     pub reading: WalReading,
 }
@@ -89,15 +87,6 @@ impl DataVerdict {
                 DataVerdict::Old(OldData { has_own_wal: has_own_wal || old.has_own_wal, ..old })
             }
             _ => DataVerdict::Open(FoundData { end, was_primary, has_own_wal, ..FoundData::default() }),
-        }
-    }
-
-    /// Whether this agent has seen the data take part in the cluster, and nothing shows it to be old.
-    pub fn has_rejoined(&self) -> bool {
-        match self {
-            DataVerdict::Trusted => true,
-            DataVerdict::Open(found) => found.has_streamed,
-            DataVerdict::Old(_) => false,
         }
     }
 

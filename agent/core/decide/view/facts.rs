@@ -4,6 +4,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use crate::clock::Moment;
 use crate::cluster::{History, Lsn};
+use crate::decide::view::archive::ArchiveFacts;
 use crate::decide::view::control::Control;
 use crate::decide::view::data::DataVerdict;
 use crate::decide::view::failed_writes::FailedWrites;
@@ -112,10 +113,7 @@ pub struct Facts {
     pub unconfirmed_sync: Option<i64>,
     /// This node became the leader by an early takeover.
     pub took_over: bool,
-    /// It had all acknowledged commits when it requested the lease, so its promotion needs no WAL from an archive.
-    pub has_all_commits: bool,
-    /// An operator has asked for its promotion, by a manual failover or by ending a standby cluster. Either can lose commits.
-    pub is_chosen_by_operator: bool,
+    pub archive: ArchiveFacts,
     /// Since when there has been no leader, as far as we know.
     pub leaderless_since: Option<Moment>,
     /// When members first began to run in that time. Later starts do not count, so that a member which keeps

@@ -1,5 +1,6 @@
 //! The known state of the world.
 
+mod archive;
 mod control;
 mod data;
 mod facts;
@@ -24,6 +25,7 @@ use crate::cluster::{Cluster, LeaderKey};
 use crate::config::Settings;
 use crate::decide::view::requests::UserRequests;
 
+pub use archive::{ArchiveFacts, ArchiveNeed, ExpectedLoss, WalSource};
 pub use control::{Control, ControlState};
 pub use data::{DataVerdict, FoundData, OldData, WalEnd, WalReading};
 pub use facts::{Crashes, Divergence, Facts, FailedPromotions, JobFailure, LeaderTimeline, Preparation};

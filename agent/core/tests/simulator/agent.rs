@@ -151,6 +151,8 @@ impl World {
             wal_end: (finds_wal_end && is_readable && !ignores_wal).then_some(wal_end),
             old_data: if finds_wal_end { data.verdict.clone() } else { None },
             unknown_server: None,
+            // The models copy only from a running leader.
+            is_unfinished_restore: false,
             data: data.as_data_dir(),
             control,
             standby_signal: data.standby_signal,

@@ -10,7 +10,6 @@ use crate::data::Content;
 use crate::event::{Event, Target};
 use crate::faults::{Fault, Repair};
 use crate::obstacles::Obstacle;
-use crate::upheavals::Upheaval;
 use crate::world::World;
 
 /// Commits count only after this time. Until then, they may be those of a leader that is about to stop.
@@ -33,8 +32,6 @@ enum Exception {
 /// The time in which faults are not repaired.
 pub struct Trial {
     since: u64,
-    /// The last fault is the only one, and has hit a synchronous cluster.
-    is_plain_failover: bool,
     /// The sync key before a hung leader changed it. Such a change excuses nothing.
     key_before_hang: Option<Sync>,
 }
@@ -48,8 +45,7 @@ impl World {
         self.repair(Repair::ZooKeeper);
         self.repair(Repair::Writes);
         let last = self.draw_upheaval();
-        let is_plain_failover = last == Upheaval::LoseArchive && self.plan.synchronous && self.is_level();
-        self.trial = Some(Trial { since: self.now, is_plain_failover, key_before_hang: None });
+        self.trial = Some(Trial { since: self.now, key_before_hang: None });
         if self.allows(Fault::Upheaval(last)) {
             self.inject(Fault::Upheaval(last));
         }
@@ -137,7 +133,8 @@ impl World {
         let lacks_standby = leader.is_some_and(|leader| self.neighbours(leader).next().is_none());
         let has_no_record = self.nodes[node].moves > 0 && self.nodes[node].has_rebooted;
         let has_no_witness = !self.neighbours(node).any(|it| self.is_in_failsafe_key(it));
-        let needs_archive = leader.is_some_and(|it| self.nodes[it].data.standby_signal) && !trial.is_plain_failover;
+        let needs_archive =
+            leader.is_some_and(|it| self.nodes[it].data.standby_signal && self.nodes[it].data.is_restored);
         let exceptions = [
             (Exception::Pause, is_on("pause")),
             (Exception::KeysExcludeIt, !self.keys_allow(node, trial)),

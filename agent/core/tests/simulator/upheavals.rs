@@ -1,6 +1,7 @@
 //! Upheavals: faults that change what a node is or has, or that hit all nodes. Every random focus has them in some seeds.
 
 use labrun_agent_core::cluster::Lsn;
+use labrun_agent_core::decide::{self, ArchiveNeed};
 
 use crate::event::{Event, Target};
 use crate::faults::{Fault, Repair};
@@ -149,10 +150,13 @@ impl World {
 
     /// Whether its promotion waits for a lost archive (agent: `postgres::promote`).
     pub fn waits_for_archive(&self, node: usize) -> bool {
-        let has_all_commits = self.nodes[node].agent.as_ref().is_some_and(|it| it.view().facts.has_all_commits);
-        if self.plan.mutation == Some(Mutation::HidesArchiveErrors) {
-            return false;
-        }
-        self.is_archive_lost && (!has_all_commits || self.plan.mutation == Some(Mutation::WaitsForTheArchive))
+        let Some(view) = self.nodes[node].agent.as_ref().map(|agent| agent.view()) else { return false };
+        let need = decide::need_for_promotion(view);
+        let waits = match self.plan.mutation {
+            Some(Mutation::HidesArchiveErrors) => false,
+            Some(Mutation::WaitsForTheArchive) => need != ArchiveNeed::Unneeded,
+            _ => matches!(need, ArchiveNeed::Required(_)) && !view.facts.archive.is_chosen_by_operator,
+        };
+        self.is_archive_lost && waits
     }
 }

@@ -1,4 +1,4 @@
-//! Records what a later promotion may expect of the archive.
+//! Records what a later promotion may expect of the archive, and keeps an archive that hangs from holding up a start.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,11 +7,15 @@ use tokio::sync::watch::Receiver;
 
 use super::report;
 use crate::config::Config;
-use crate::decide::{Process, Server, View};
+use crate::decide::{self, Process, Server, View, WalSource};
 use crate::postgres::archive_end::expectation;
+use crate::postgres::hung_call::HangWatch;
+use crate::postgres::postmaster;
 
-/// If each node has a separate archive, the search never succeeds, so it must become rare.
+/// Each search fetches a WAL file, so it must become rare.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(600);
+/// Each check for a call that hangs reads all of /proc.
+const HANG_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The server, if it has an archive and is the primary or streams.
 fn joined_server(view: &View) -> Option<&Server> {
@@ -20,19 +24,26 @@ fn joined_server(view: &View) -> Option<&Server> {
     }
     let server = view.pg.server.as_ref()?;
     let has_archive = server.archive_recovery || view.settings.recovery.contains_key("restore_command");
-    let has_joined = if server.in_recovery { server.is_streaming() } else { view.leads() };
+    let follows_a_leader = server.is_streaming() && view.facts.archive.wal_source == WalSource::Leader;
+    let has_joined = if server.in_recovery { follows_a_leader } else { view.leads() };
     (has_archive && has_joined).then_some(server)
 }
 
-/// Once for each start and each promotion.
+/// Once for each start and each promotion, and after a promotion that has given up.
 pub(super) async fn note_joins(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<View>>) {
     let role = |server: &Server| (server.start_time.clone(), server.in_recovery);
     let mut reported = None;
     let mut noted = None;
     loop {
-        let is_due = |view: &Arc<View>| joined_server(view).is_some_and(|server| Some(role(server)) != noted);
+        let is_due = |view: &Arc<View>| match joined_server(view) {
+            Some(server) => Some(role(server)) != noted,
+            None => noted.is_some() && view.facts.archive.wal_source == WalSource::Archive,
+        };
         let Ok(view) = views.wait_for(is_due).await.map(|view| view.clone()) else { return };
-        let Some(server) = joined_server(&view) else { continue };
+        let Some(server) = joined_server(&view) else {
+            noted = None;
+            continue;
+        };
 
         let data_dir = configs.borrow().data_dir.clone();
         report(&mut reported, expectation::note_joined(&data_dir, server).await);
@@ -43,7 +54,7 @@ pub(super) async fn note_joins(configs: Receiver<Arc<Config>>, mut views: Receiv
     }
 }
 
-/// The pauses double while the archive delivers nothing.
+/// The pauses double.
 pub(super) async fn look_for_shared_archive(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<View>>) {
     let is_due = |view: &Arc<View>| view.job.is_none() && joined_server(view).is_some_and(Server::is_streaming);
     let mut interval = Duration::ZERO;
@@ -52,9 +63,26 @@ pub(super) async fn look_for_shared_archive(configs: Receiver<Arc<Config>>, mut 
         let config = configs.borrow().clone();
 
         let search = Box::pin(expectation::look_for_leaders_file(&config, server));
-        let is_found = matches!(tokio::time::timeout(view.settings.ttl, search).await, Ok(Ok(true)));
-        let doubled = if is_found { Duration::ZERO } else { interval * 2 };
-        interval = doubled.min(LONGEST_INTERVAL).max(view.settings.loop_wait);
+        // The next search makes up for one that fails.
+        let _ = tokio::time::timeout(view.settings.ttl, search).await;
+        interval = (interval * 2).min(LONGEST_INTERVAL).max(view.settings.loop_wait);
         tokio::time::sleep(interval).await;
+    }
+}
+
+/// A standby asks the archive before it accepts connections, even for WAL that it has written itself.
+pub(super) async fn end_hung_calls_of_starts(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<View>>) {
+    while let Ok(view) = views.wait_for(|view| decide::may_start_without_archive(view)).await.map(|view| view.clone()) {
+        let data_dir = configs.borrow().data_dir.clone();
+        let mut watch = HangWatch::new(&data_dir, &view.settings);
+        loop {
+            tokio::time::sleep(HANG_CHECK_INTERVAL).await;
+            if !decide::may_start_without_archive(&views.borrow()) {
+                break;
+            }
+            if let Some(pid) = postmaster::running(&data_dir) {
+                watch.end_hung_call(pid, "the start").await;
+            }
+        }
     }
 }

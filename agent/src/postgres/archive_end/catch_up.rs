@@ -27,7 +27,7 @@ struct CatchUp<'a> {
     settings: &'a Settings,
     postmaster: i32,
     archive: ArchiveReader<'a>,
-    patience: &'a ArchivePatience,
+    patience: &'a ArchivePatience<'a>,
 }
 
 /// Returns the exit codes with which the command in `line` has reported the end of the WAL.
@@ -36,7 +36,7 @@ pub(in crate::postgres) async fn restore_all(
     settings: &Settings,
     postmaster: i32,
     line: &str,
-    patience: &ArchivePatience,
+    patience: &ArchivePatience<'_>,
 ) -> Result<BTreeSet<i32>, Obstacle> {
     let archive = ArchiveReader { config, line, segment_size: control::segment_size(config).await? };
     CatchUp { config, settings, postmaster, archive, patience }.run().await

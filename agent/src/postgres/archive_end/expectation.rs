@@ -1,4 +1,4 @@
-//! Whether the archive must have files. The empty folder of a lost mount looks exactly like a new archive, or like a node's
+//! Whether the data needs the archive, and whether the archive must have files. The empty folder of a lost mount looks exactly like a new archive, or like a node's
 //! own archive before it has led. Only the node's past tells them apart.
 //!
 //! The record lies inside the data directory, so that it stays with the data in a snapshot.
@@ -22,6 +22,9 @@ struct Record {
     joined_backup: Option<String>,
     /// A file that the archive has delivered since this node last led.
     delivered: Option<String>,
+    /// A promotion has needed the archive since the data last streamed or led. The keys that showed why are replaced by now.
+    #[serde(default)]
+    has_needed_archive: bool,
 }
 
 impl Record {
@@ -63,13 +66,31 @@ impl BackupStart {
     }
 }
 
+/// The backup that the data comes from, unless it has joined a cluster. Data on a later timeline has been promoted by hand,
+/// or has followed a leader.
+fn unjoined_backup(data_dir: &Path, record: &Record, timeline: u32) -> Option<BackupStart> {
+    let backup = BackupStart::read(data_dir)?;
+    let has_joined = record.joined_backup.as_ref() == Some(&backup.position);
+    if has_joined || !is_of_timeline(&backup.file, timeline) {
+        return None;
+    }
+    Some(backup)
+}
+
+/// Whether the data, whose last checkpoint is on `timeline`, was restored and has neither streamed nor led since.
+pub fn is_unfinished_restore(data_dir: &Path, timeline: u32) -> bool {
+    let record = Record::read(data_dir);
+    record.has_needed_archive || unjoined_backup(data_dir, &record, timeline).is_some()
+}
+
+pub(in crate::postgres) async fn note_need(data_dir: &Path) -> Result<(), Error> {
+    Record::change(data_dir, |record| record.has_needed_archive = true).await
+}
+
 /// The files that show whether the archive works, for a node whose WAL ends in `segment`.
 pub(super) fn samples(data_dir: &Path, lineage: &Lineage, segment: u64) -> Samples {
     let record = Record::read(data_dir);
-    // Data on a later timeline has been promoted by hand, or has followed a leader.
-    let restored = BackupStart::read(data_dir).filter(|backup| {
-        is_of_timeline(&backup.file, lineage.timeline) && record.joined_backup.as_ref() != Some(&backup.position)
-    });
+    let restored = unjoined_backup(data_dir, &record, lineage.timeline);
     let why_not_empty = match (&record.delivered, &restored) {
         (Some(file), _) => Some(format!("it has delivered {file} before")),
         (None, Some(_)) => Some("the data comes from a backup".to_owned()),
@@ -78,8 +99,7 @@ pub(super) fn samples(data_dir: &Path, lineage: &Lineage, segment: u64) -> Sampl
 
     let mut files = lineage.files_before(segment);
     let known = record.delivered.into_iter().chain(restored.map(|backup| backup.file));
-    // These names come from files, and become part of a command line.
-    files.extend(known.filter(|file| file.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')));
+    files.extend(known.filter(|file| is_plain_name(file)));
     Samples { files, why_not_empty }
 }
 
@@ -95,6 +115,7 @@ pub async fn note_joined(data_dir: &Path, server: &Server) -> Result<(), Error> 
     let is_primary = !server.in_recovery;
     Record::change(data_dir, move |record| {
         record.joined_backup = backup.map(|backup| backup.position);
+        record.has_needed_archive = false;
         if is_primary {
             record.delivered = None;
         }
@@ -102,23 +123,40 @@ pub async fn note_joined(data_dir: &Path, server: &Server) -> Result<(), Error> 
     .await
 }
 
-/// For a standby that streams: looks in the archive for a file that its leader has written. Returns true once one was found.
-pub async fn look_for_leaders_file(config: &Config, server: &Server) -> Result<bool, Error> {
-    if Record::read(&config.data_dir).delivered.is_some() {
-        return Ok(true);
-    }
-    let Some(connection) = kept::existing(config) else { return Ok(false) };
+/// For a standby that streams: looks in the archive for a file that its leader has written, and records it. A file that the
+/// archive no longer has is forgotten, because the archive may have been replaced or given up.
+pub async fn look_for_leaders_file(config: &Config, server: &Server) -> Result<(), Error> {
+    let Some(connection) = kept::existing(config) else { return Ok(()) };
     let line = connection.text("SELECT current_setting('restore_command')").await?.unwrap_or_default();
     let segment_size = control::segment_size(config).await?;
+    let reader = ArchiveReader { config, line: &line, segment_size };
+
+    let recorded = Record::read(&config.data_dir).delivered.filter(|file| is_plain_name(file));
+    if let Some(file) = &recorded
+        && !reader.reports_missing(file).await
+    {
+        return Ok(());
+    }
 
     let lineage = Lineage::read(&config.data_dir, server.timeline, segment_size);
     let mut files = lineage.files_before(server.position().0 / segment_size);
     files.retain(|file| is_of_timeline(file, server.timeline));
     files.truncate(SAMPLES_WHILE_STREAMING);
+    if let Some(file) = reader.first_delivered(&files).await {
+        return note_delivery(&config.data_dir, file).await;
+    }
 
-    let reader = ArchiveReader { config, line: &line, segment_size };
-    let Some(file) = reader.first_delivered(&files).await else { return Ok(false) };
-    note_delivery(&config.data_dir, file).await.map(|()| true)
+    let Some(file) = recorded else { return Ok(()) };
+    tracing::warn!(
+        "`restore_command` no longer finds {file}, and finds no recent WAL file either. If the archive was not emptied on \
+         purpose, check its mount"
+    );
+    Record::change(&config.data_dir, |record| record.delivered = None).await
+}
+
+/// The names in the record and the label become part of a command line.
+fn is_plain_name(file: &str) -> bool {
+    file.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')
 }
 
 fn is_of_timeline(file: &str, timeline: u32) -> bool {
@@ -157,6 +195,27 @@ mod tests {
         // A backup of this node contains its record.
         restore(data.path(), "0/4000100");
         assert!(expects_files(data.path(), 1));
+    }
+
+    #[tokio::test]
+    async fn a_restore_is_unfinished_until_the_data_joins() {
+        let data = tempfile::tempdir().unwrap();
+        assert!(!is_unfinished_restore(data.path(), 1));
+        restore(data.path(), "0/4000028");
+        assert!(is_unfinished_restore(data.path(), 1) && !is_unfinished_restore(data.path(), 2));
+
+        note_need(data.path()).await.unwrap();
+        assert!(is_unfinished_restore(data.path(), 2));
+        note_joined(data.path(), &server(true)).await.unwrap();
+        assert!(!is_unfinished_restore(data.path(), 1));
+    }
+
+    #[test]
+    fn a_record_of_version_0_4_is_read() {
+        let data = tempfile::tempdir().unwrap();
+        restore(data.path(), "0/4000028");
+        std::fs::write(Record::path(data.path()), r#"{"joined_backup":"0/4000028","delivered":null}"#).unwrap();
+        assert!(!is_unfinished_restore(data.path(), 1));
     }
 
     #[tokio::test]

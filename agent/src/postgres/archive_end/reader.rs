@@ -65,6 +65,12 @@ impl ArchiveReader<'_> {
         Ok(())
     }
 
+    /// False if the archive delivers the file, fails, or gives an unclear answer.
+    pub async fn reports_missing(&self, file: &str) -> bool {
+        let answer = self.fetch(file, |_| Some(())).await;
+        matches!(answer, Ok(Answer::Missing(ending)) if missing_file::says_missing(self.line, &ending))
+    }
+
     pub async fn first_delivered<'f>(&self, files: &'f [String]) -> Option<&'f String> {
         for file in files {
             if self.call(file, |_| Some(())).await.1.is_some() {

@@ -2,6 +2,9 @@
 
 use labrun_agent::cluster::Failover;
 use labrun_agent::config::{self, Settings};
+use labrun_agent::decide::{ExpectedLoss, testing};
+use labrun_agent::postgres::archive_plan::Archive;
+use labrun_agent::postgres::operator::Operator;
 use labrun_agent::postgres::promote;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -50,8 +53,10 @@ pub async fn promotion_without_retry_interval(stage: &Stage) {
     .await;
     let (config, _) = config::load(&standby.yaml(), []).unwrap();
     let settings = Settings::new(&config, &serde_json::Map::new());
-    let promoted =
-        tokio::time::timeout(LIMIT, promote::promote(&config, &settings, postmaster, promote::Archive::Needed));
+    let (_publisher, views) = tokio::sync::watch::channel(testing::replica().into());
+    let operator = Operator::new(views, |_| true);
+    let archive = Archive::Needed(ExpectedLoss::UnknownLag);
+    let promoted = tokio::time::timeout(LIMIT, promote::promote(&config, &settings, postmaster, archive, &operator));
     let goes_on = async {
         let file = standby.data().join("promote");
         until("the promotion is requested", async || ensure(file.exists(), || "there is no file".to_owned())).await;

@@ -262,5 +262,5 @@ fn the_promotion_of_a_standby_leader_is_an_operators_choice() {
     view.learn_cluster(cluster.clone(), NOW);
     view.settings.standby_cluster = None;
     view.learn_cluster(cluster, NOW);
-    assert!(view.facts.is_chosen_by_operator);
+    assert_eq!(view.facts.archive.need, Some(ArchiveNeed::Optional));
 }

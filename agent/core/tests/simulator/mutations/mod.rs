@@ -323,7 +323,7 @@ pub enum Mutation {
     DoubtsItsNameAfterARestart,
     /// A leader whose PostgreSQL hangs removes the standbys that no longer stream from the sync key.
     DropsStandbysInAHang,
-    /// A synchronous standby waits for a lost archive.
+    /// Every node without a proof that it has all commits waits for a lost archive.
     WaitsForTheArchive,
     /// An error of the archive counts as the end of the WAL on every standby.
     HidesArchiveErrors,
