@@ -87,6 +87,12 @@ impl Cluster {
         self.members.get(self.leader_name()?)
     }
 
+    /// The member that holds the lease, while it is not a primary yet. A manual failover to it ends its wait for the archive.
+    pub fn unpromoted_leader(&self) -> Option<&Member> {
+        let leader = self.leader_member().filter(|_| !self.is_standby_cluster())?;
+        (leader.data.role == MemberRole::Replica.as_str()).then_some(leader)
+    }
+
     /// The contents of the sync key; empty if the key does not exist.
     pub fn sync(&self) -> Sync {
         self.sync.as_ref().map(|sync| sync.value.clone()).unwrap_or_default()
@@ -107,6 +113,22 @@ impl Cluster {
     /// The last WAL position that the leader published.
     pub fn optime(&self) -> Lsn {
         self.status.as_ref().map_or(Lsn(0), |status| status.value.optime)
+    }
+}
+
+impl Failover {
+    /// Whether this request is a manual failover to the node that holds the lease in `cluster`, but is not promoted yet.
+    pub fn ends_a_wait(&self, cluster: &Cluster) -> bool {
+        let waiting = cluster.unpromoted_leader();
+        self.leader.is_none() && waiting.is_some_and(|leader| self.candidate.as_ref() == Some(&leader.name))
+    }
+
+    /// The leader in `now`, if it has become the leader since this request was made in `before`.
+    pub fn new_leader<'c>(&self, before: &Cluster, now: &'c Cluster) -> Option<&'c str> {
+        let leader = now.leader_name()?;
+        let is_promoted = now.leader_member().is_some_and(|member| member.data.role == MemberRole::Primary.as_str());
+        let is_new = before.leader_name() != Some(leader) || (self.ends_a_wait(before) && is_promoted);
+        is_new.then_some(leader)
     }
 }
 

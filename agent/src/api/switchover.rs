@@ -88,7 +88,8 @@ async fn possible(handover: &Handover, view: &View, cluster: &Cluster, shared: &
     let answers = peers::ask(&access, list).await.answers;
 
     // A standby with old data withholds its position, but an operator can choose it if nobody leads.
-    let is_forced = !handover.switchover && handover.candidate.is_some() && cluster.leader.is_none();
+    let has_no_primary = cluster.leader.is_none() || cluster.unpromoted_leader().is_some();
+    let is_forced = !handover.switchover && handover.candidate.is_some() && has_no_primary;
     let runs = |peer: &crate::decide::Peer| {
         peer.position.is_some() || peer.is_primary || (is_forced && peer.timeline.is_some())
     };
@@ -145,18 +146,18 @@ async fn perform(handover: Handover, cluster: &Cluster, shared: &Shared) -> Answ
     match current::change(shared, &plan).await {
         None => Answer::text(503, "failed to write failover key into DCS"),
         Some(scheduled) if handover.schedule.is_some() => scheduled,
-        Some(_) => watch(&handover, cluster.leader_name(), shared).await,
+        Some(_) => watch(&handover, &failover, cluster, shared).await,
     }
 }
 
 /// Waits for the result and reports it with Patroni's messages. The view already contains the request.
-async fn watch(handover: &Handover, from: Option<&str>, shared: &Shared) -> Answer {
+async fn watch(handover: &Handover, request: &Failover, before: &Cluster, shared: &Shared) -> Answer {
     let mut views = shared.view.clone();
     let patience = views.borrow().settings.loop_wait.max(OUTCOME_TIMEOUT) * 2;
-    let led_by_another = |cluster: &Cluster| cluster.leader_name().is_some_and(|leader| from != Some(leader));
     let outcome = views.wait_for(|view| {
         let Some(cluster) = view.dcs.cluster.as_ref().filter(|_| view.dcs.reachable) else { return false };
-        led_by_another(cluster) || (cluster.failover().is_none() && cluster.leader.is_some())
+        let is_dropped = cluster.failover().is_none() && cluster.leader.is_some() && !request.ends_a_wait(before);
+        is_dropped || request.new_leader(before, cluster).is_some()
     });
     let (done, passive) = if handover.switchover { ("switched", "Switchover") } else { ("failed", "Failover") };
     let expires = async {
@@ -173,9 +174,9 @@ async fn watch(handover: &Handover, from: Option<&str>, shared: &Shared) -> Answ
         Ok(view) = async { outcome.await.map(|view| view.clone()) } => view,
         () = expires => return Answer::text(503, &format!("{passive} status unknown")),
     };
-    let leader = view.dcs.cluster.as_ref().and_then(Cluster::leader_name);
+    let leader = view.dcs.cluster.as_ref().and_then(|cluster| request.new_leader(before, cluster));
     let candidate = handover.candidate.as_deref();
-    match leader.filter(|leader| from != Some(leader)) {
+    match leader {
         Some(leader) if candidate.is_none_or(|candidate| candidate == leader) => {
             Answer::text(200, &format!("Successfully {done} over to \"{leader}\""))
         }

@@ -42,7 +42,11 @@ pub async fn failover(remote: &Remote, options: &options::Failover) -> Result<()
         let question = format!("Are you sure you want to failover to the asynchronous node {name}?");
         require(options.force, &question, "Aborting failover")?;
     }
-    let demoted = cluster.leader_name().map(|leader| format!(", demoting current leader {leader}")).unwrap_or_default();
+    let demoted = match cluster.leader_name() {
+        Some(leader) if leader == name => format!(", promoting {name} without the WAL that only its archive has"),
+        Some(leader) => format!(", demoting current leader {leader}"),
+        None => String::new(),
+    };
     require(
         options.force,
         &format!("Are you sure you want to failover cluster {scope}{demoted}?"),
@@ -65,7 +69,9 @@ fn candidate(
     action: &str,
     options: &options::Failover,
 ) -> Result<Option<String>, Error> {
-    let replicas = members::with_role(cluster, Role::Replica);
+    let unpromoted = cluster.unpromoted_leader().filter(|_| action == "failover");
+    let mut replicas = members::with_role(cluster, Role::Replica);
+    replicas.extend(unpromoted);
     let mut able = Vec::from_iter(replicas.iter().filter(|it| it.data.may_lead()).map(|it| format!("'{}'", it.name)));
     able.sort();
     if able.is_empty() {
@@ -79,7 +85,7 @@ fn candidate(
     };
     if name.is_empty() {
         Ok(None)
-    } else if cluster.leader_name() == Some(&name) {
+    } else if cluster.leader_name() == Some(&name) && unpromoted.is_none() {
         Err(Error::Refused(format!("Member {name} is already the leader of cluster {scope}")))
     } else if !members::named(cluster, scope, &name)?.data.may_lead() {
         Err(Error::Refused(format!("Member {name} of cluster {scope} is tagged as nofailover")))
@@ -128,13 +134,13 @@ async fn through_store(remote: &Remote, before: &Cluster, request: Failover) -> 
     remote.write(&Write::Failover { failover: request.clone(), version }).await?;
     for _ in 0..members::loop_wait(before).max(10) * 3 {
         let now = remote.keys().await?;
-        let new = now.leader_name().filter(|leader| before.leader_name() != Some(leader));
+        let new = request.new_leader(before, &now);
         if request.scheduled_at.is_some() || new.is_some() {
             list::show(remote, &now)?;
             let is_other = new.zip(request.candidate.as_deref()).is_some_and(|(new, wanted)| new != wanted);
             return super::error::unless_failed(is_other);
         }
-        if now.failover().is_none() && now.leader.is_some() {
+        if now.failover().is_none() && now.leader.is_some() && !request.ends_a_wait(before) {
             return Err(Error::refused("the agents have rejected the request; the leader's log has the reason"));
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
