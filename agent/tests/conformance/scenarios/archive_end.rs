@@ -4,7 +4,8 @@ use nix::sys::signal::Signal;
 use serde_json::json;
 
 use super::archive_errors::{
-    NO_REPOSITORY, WAITS, has_the_commit_after_a_repair, lose_leader_after_an_archived_commit, waits_after_a_restore,
+    NO_REPOSITORY, WAITS, archive_a_commit_without_the_standby, has_the_commit_after_a_repair,
+    lose_leader_after_an_archived_commit, lose_leader_of_a_streaming_standby, waits_after_a_restore,
     waits_in_a_custom_bootstrap, with_a_lagging_standby,
 };
 use super::data_steps::{names, restore};
@@ -34,7 +35,7 @@ pub async fn archive_fails_late_in_a_custom_bootstrap(stage: &Stage) {
 }
 
 /// Patroni and older agents never look at the archive of a standby that streams, and are not waited for.
-async fn standby_has_seen_the_archive(cluster: &Cluster) {
+pub(super) async fn standby_has_seen_the_archive(cluster: &Cluster) {
     is_archived(cluster, &end_wal_file(&cluster[0]).await).await;
     let record = cluster[1].data().join("labrun.archive.json");
     until("the standby has found a file of its leader", async || {
@@ -56,8 +57,8 @@ async fn waits_or_leads(standby: &Node) {
 pub async fn lost_mount_in_a_failover(stage: &Stage) {
     let cluster = with_a_lagging_standby(stage, breakable_archive(), json!({})).await;
     standby_has_seen_the_archive(&cluster).await;
-    std::fs::write(cluster[1].dir.join("defect"), LOST_MOUNT).unwrap();
-    lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
+    let lose_mount = |_: &str| std::fs::write(cluster[1].dir.join("defect"), LOST_MOUNT).unwrap();
+    lose_leader_after_an_archived_commit(&cluster, lose_mount).await;
 
     waits_or_leads(&cluster[1]).await;
     has_the_commit_after_a_repair(&cluster).await;
@@ -111,7 +112,7 @@ pub async fn archive_without_traps_fails_during_a_promotion(stage: &Stage) {
     has_the_commit_after_a_repair(&cluster).await;
 }
 
-fn empty_the_archive(cluster: &Cluster) {
+pub(super) fn empty_the_archive(cluster: &Cluster) {
     let archive = obstacles::archive(cluster);
     for name in names(&archive) {
         std::fs::remove_file(archive.join(name)).unwrap();
@@ -136,12 +137,13 @@ async fn leads_with_the_archived_commit(cluster: &Cluster) {
     assert!(!cluster[1].log().contains(WAITS));
 }
 
-/// Without the agent's help, it would restore the file with the commit only in its promotion.
+/// It restores the file with the commit only in its promotion.
 pub async fn failover_to_a_delayed_standby_with_an_archive(stage: &Stage) {
     let delay = json!({"postgresql": {"recovery_conf": {"recovery_min_apply_delay": "1h"}}});
     let cluster = with_a_lagging_standby(stage, delay, json!({})).await;
     delay_replay(&cluster).await;
-    lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
+    archive_a_commit_without_the_standby(&cluster).await;
+    lose_leader_of_a_streaming_standby(&cluster).await;
 
     leads_with_the_archived_commit(&cluster).await;
     let overrides = std::fs::read_to_string(cluster[1].data().join("postgresql.auto.conf")).unwrap();
@@ -157,7 +159,6 @@ pub async fn failover_to_a_paused_standby_with_an_archive(stage: &Stage) {
     cluster.shows(1, REPLAY_WAITS_FOR, "RecoveryPause").await;
     lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
 
-    cluster[1].signal(Signal::SIGCONT);
     leads_with_the_archived_commit(&cluster).await;
 }
 

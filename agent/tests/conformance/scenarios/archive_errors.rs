@@ -1,5 +1,6 @@
 //! A node that may lack commits is promoted, and has to tell an error of the archive from the end of the WAL.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -12,12 +13,13 @@ use super::procedures::{both_have, remove_keys, stop_agents, with_a_backup};
 use super::waits::{is_archived, started};
 use crate::harness::archive::end_wal_file;
 use crate::harness::wait::{ensure, holds};
-use crate::harness::{Cluster, Stage, obstacles, until};
+use crate::harness::{Cluster, Node, Stage, obstacles, until};
 
 /// pgBackRest ends like this without its repository.
 pub(super) const NO_REPOSITORY: &str = "echo unable to find a valid repository >&2; exit 103";
 pub(super) const WAITS: &str = "the promotion waits for the archive";
-const WARNING: &str = "a failover to this node may have to wait for the archive";
+pub(super) const WITHOUT_THE_ARCHIVE: &str = "without the WAL that only the archive may have";
+const WARNING: &str = "a failover to this node";
 
 /// The archive has the only copy of the rows, and fails for longer than `ttl`.
 pub(super) async fn waits_after_a_restore(stage: &Stage, defect: &str) {
@@ -94,17 +96,36 @@ pub(super) async fn with_a_lagging_standby(stage: &Stage, dcs: Value, standby: V
     stage.cluster(2).dcs(obstacles::settings()).dcs(dcs).dcs(lagging_standby()).node(1, standby).started().await
 }
 
-/// The leader is lost with a commit that only the archive has. `before_the_loss` gets the name of that file.
-pub(super) async fn lose_leader_after_an_archived_commit(cluster: &Cluster, before_the_loss: impl FnOnce(&str)) {
+/// Makes a commit that only the leader and the archive have, and returns its WAL file.
+pub(super) async fn archive_a_commit_without_the_standby(cluster: &Cluster) -> String {
     let file = commit_without_the_standby(cluster).await;
     is_archived(cluster, &file).await;
-    before_the_loss(&file);
+    file
+}
 
+/// The standby has streamed before, and is within `maximum_lag_on_failover`.
+pub(super) async fn lose_leader_of_a_streaming_standby(cluster: &Cluster) {
     cluster.lose_leader(0).await;
     cluster[1].signal_child("walreceiver", Signal::SIGCONT);
 }
 
-async fn fail_over_with_a_defect(stage: &Stage, defect: &str) -> Cluster {
+/// The standby gets a new agent, and the store has no position. Nothing shows how much it lacks, so it needs the archive.
+async fn lose_leader_and_its_position(cluster: &Cluster, before_the_loss: impl FnOnce()) {
+    cluster[1].kill_agent();
+    before_the_loss();
+    lose_leader_of_a_streaming_standby(cluster).await;
+    cluster.dcs.delete("status").await;
+    cluster[1].start();
+}
+
+/// The leader is lost with a commit that only the archive has, and with its position. `before_the_loss` gets the name of that
+/// file.
+pub(super) async fn lose_leader_after_an_archived_commit(cluster: &Cluster, before_the_loss: impl FnOnce(&str)) {
+    let file = archive_a_commit_without_the_standby(cluster).await;
+    lose_leader_and_its_position(cluster, || before_the_loss(&file)).await;
+}
+
+pub(super) async fn fail_over_with_a_defect(stage: &Stage, defect: &str) -> Cluster {
     let cluster = with_a_lagging_standby(stage, breakable_archive(), json!({})).await;
     std::fs::write(cluster[1].dir.join("defect"), defect).unwrap();
     lose_leader_after_an_archived_commit(&cluster, |_| {}).await;
@@ -125,8 +146,8 @@ pub async fn asynchronous_failover_with_a_failing_archive(stage: &Stage) {
     assert_eq!(cluster[1].postmaster(), postmaster);
 }
 
-/// The real pgBackRest, whose repository is away for a while.
-pub async fn failover_without_the_repository_of_pgbackrest(stage: &Stage) {
+/// A cluster with the real pgBackRest. Returns it with the folder that has the `repository`.
+pub(super) async fn with_pgbackrest(stage: &Stage, nodes: usize, dcs: Value) -> (Cluster, PathBuf) {
     let folder = stage.folder("pgbackrest");
     let options = "--stanza=test --repo1-path=$folder/repository --lock-path=$folder/locks --log-level-file=off";
     // On the command line, pgBackRest rejects an option that a command does not use.
@@ -137,18 +158,22 @@ pub async fn failover_without_the_repository_of_pgbackrest(stage: &Stage) {
         "parameters": {"archive_mode": "on", "archive_command": format!("{pgbackrest} archive-push %p")},
         "recovery_conf": {"restore_command": format!("{pgbackrest} archive-get %f %p")},
     }});
-    let cluster = stage.cluster(2).dcs(archive).dcs(lagging_standby()).prepared();
+    let cluster = stage.cluster(nodes).dcs(archive).dcs(dcs).prepared();
     cluster[0].start();
     cluster.leads(0).await;
     cluster[0].execute(&format!("copy (select 1 where false) to program '{pgbackrest} stanza-create'")).await;
-    cluster[1].start();
+    cluster.nodes[1..].iter().for_each(Node::start);
     cluster.ready().await;
+    (cluster, folder)
+}
 
+/// The repository is away for a while.
+pub async fn failover_without_the_repository_of_pgbackrest(stage: &Stage) {
+    let (cluster, folder) = with_pgbackrest(stage, 2, lagging_standby()).await;
     let file = commit_without_the_standby(&cluster).await;
     cluster.shows(0, &format!("select last_archived_wal >= '{file}' from pg_stat_archiver"), "t").await;
-    std::fs::rename(folder.join("repository"), folder.join("away")).unwrap();
-    cluster.lose_leader(0).await;
-    cluster[1].signal_child("walreceiver", Signal::SIGCONT);
+    let take_away = || std::fs::rename(folder.join("repository"), folder.join("away")).unwrap();
+    lose_leader_and_its_position(&cluster, take_away).await;
     cluster[1].logs(WAITS, 1).await;
 
     std::fs::rename(folder.join("away"), folder.join("repository")).unwrap();
@@ -165,7 +190,7 @@ pub async fn archive_fails_during_a_promotion(stage: &Stage) {
     has_the_commit_after_a_repair(&cluster).await;
 }
 
-/// An operator follows the advice in the log.
+/// An operator follows the advice in the log after the node has released the lease.
 pub async fn manual_failover_with_a_failing_archive(stage: &Stage) {
     let cluster = fail_over_with_a_defect(stage, NO_REPOSITORY).await;
     cluster[1].logs("or choose a node with `labrun-agent ctl failover`", 1).await;
@@ -174,7 +199,7 @@ pub async fn manual_failover_with_a_failing_archive(stage: &Stage) {
     let answer = cluster[1].call("POST", "/failover", &json!({"candidate": "pg2"})).await;
     assert_eq!(answer.status, 200, "{}", answer.body);
     cluster.leads(1).await;
-    assert!(cluster[1].log().contains("goes on without the WAL that only the archive may have"));
+    cluster[1].logs(WITHOUT_THE_ARCHIVE, 1).await;
 }
 
 pub async fn standby_warns_of_a_failing_archive(stage: &Stage) {

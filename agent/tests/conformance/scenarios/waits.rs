@@ -180,8 +180,8 @@ pub async fn takeover_with_a_hung_archive(stage: &Stage) {
     cluster.nothing_lost(writer, leader).await;
 }
 
-/// In asynchronous mode, a switchover needs no WAL from the archive. A failover waits for it, and gets a commit from there,
-/// although the promotion stalls and is begun again.
+/// In asynchronous mode, a switchover needs no WAL from the archive. A standby of unknown lag waits for it, and gets a
+/// commit from there, although the promotion stalls and is begun again.
 pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     let dcs = json!({"maximum_lag_on_failover": 1 << 30, "primary_start_timeout": 20});
     let cluster = started(stage, 2, Mode::Asynchronous, dcs).await;
@@ -214,7 +214,10 @@ pub async fn hung_archive_in_asynchronous_mode(stage: &Stage) {
     cluster.shows(1, "select count(*) from pg_stat_replication", "0").await;
     cluster[1].execute("create table only_archived as select 1 as n").await;
     is_archived(&cluster, &cluster[1].value("select pg_walfile_name(pg_switch_wal())").await.unwrap()).await;
+    cluster[0].kill_agent();
     cluster.lose_leader(1).await;
+    cluster.dcs.delete("status").await;
+    cluster[0].start();
     cluster[0].logs("the archive may have WAL", 1).await;
     cluster[0].logs("promote: no progress for 20 s", 1).await;
     drop(hung);
