@@ -15,13 +15,16 @@ use crate::harness::store::Kind;
 use crate::harness::{self, Cast, machine};
 
 /// A row of the table of scenarios.
+#[derive(Clone)]
 pub struct Scenario {
     pub name: &'static str,
     pub traits: Traits,
-    pub perform: fn(Cast, Kind, Ctl),
+    /// Its first argument is the name.
+    pub perform: fn(&'static str, Cast, Kind, Ctl),
 }
 
 /// The properties of a scenario in the table.
+#[derive(Clone)]
 pub struct Traits {
     /// It tests a feature or a message of labrun-agent, so it never runs with another cast.
     pub labrun: bool,
@@ -151,7 +154,7 @@ fn run(scenario: &Scenario, cast: Cast, store: Kind, ctl: Ctl) {
         harness::network::isolate();
     }
     let begun = Instant::now();
-    let result = catch_unwind(AssertUnwindSafe(|| (scenario.perform)(cast, store, ctl)));
+    let result = catch_unwind(AssertUnwindSafe(|| (scenario.perform)(scenario.name, cast, store, ctl)));
     if let Some(path) = std::env::var_os("LABRUN_CONFORMANCE_ACCOUNT") {
         let outcome = if result.is_ok() { "passed" } else { "failed" };
         let line = format!("{outcome}\t{store}::{cast}::{}\t{:.0} s\n", scenario.name, begun.elapsed().as_secs_f64());

@@ -1,8 +1,11 @@
 //! The scenarios: one function for each required behaviour.
 
 pub mod archive;
+pub mod archive_away;
 pub mod archive_end;
 pub mod archive_errors;
+pub mod archive_wait;
+pub mod availability;
 pub mod bad;
 pub mod bootstrap;
 pub mod broken_wal;
@@ -48,6 +51,7 @@ pub mod old_data_running;
 pub mod outage;
 pub mod overload;
 pub mod own_ctl;
+pub mod padding;
 pub mod pause;
 pub mod pooler;
 pub mod preparation;

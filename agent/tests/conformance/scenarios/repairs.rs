@@ -149,3 +149,26 @@ pub async fn misread_password(stage: &Stage) {
     cluster.leads(0).await;
     assert!(!node.log().contains("qwe"));
 }
+
+/// Neither cluster sets `pgpass`, so both have the same file.
+pub async fn two_clusters_share_a_password_file(stage: &Stage) {
+    let pgpass = stage.folder("home").join("pgpass");
+    let shared = json!({"postgresql": {"pgpass": pgpass}});
+    let first = stage.cluster(2).with(shared.clone()).started().await;
+    let second = stage.cluster(2).named("second", "ot").with(shared).started().await;
+
+    let has_both = async || {
+        let text = fs::read_to_string(&pgpass).unwrap();
+        let is_complete = [&first, &second].iter().all(|cluster| text.contains(&format!("{}:", cluster[0].address)));
+        crate::harness::wait::ensure(is_complete, || "a leader is missing".into())
+    };
+    // Each agent checks the file every `loop_wait`.
+    crate::harness::wait::holds(std::time::Duration::from_secs(5), "the file has both leaders", has_both).await;
+
+    for cluster in [&first, &second] {
+        let former = cluster[0].value("select pid from pg_stat_replication").await.unwrap();
+        cluster[0].execute(&format!("select pg_terminate_backend({former})")).await;
+        cluster.shows(0, &format!("select state from pg_stat_replication where pid <> {former}"), "streaming").await;
+        assert!(!cluster[1].log().contains("no password supplied"));
+    }
+}
