@@ -25,7 +25,8 @@ pub fn warn_in_advance(config: &Config, settings: &Settings) {
     let config = config.clone();
     let settings = settings.clone();
     crate::task::spawn(async move {
-        let Some(ArchiveFailure { why, is_fatal }) = present_failure(&config, &settings).await else { return };
+        let line = restore_command(&config, &settings).await;
+        let Some(ArchiveFailure { why, is_fatal }) = present_failure(&config, &line).await else { return };
         if is_fatal {
             tracing::warn!(
                 "a failover to this node may have to wait for the archive: `restore_command` {why}. Repair the archive, or \
@@ -38,21 +39,17 @@ pub fn warn_in_advance(config: &Config, settings: &Settings) {
 }
 
 /// For a node that was promoted with whatever the archive has delivered. Asking before would delay the clients.
-pub(super) fn warn_afterwards(config: &Config, settings: &Settings) {
-    let config = config.clone();
-    let settings = settings.clone();
-    crate::task::spawn(async move {
-        let Some(ArchiveFailure { why, .. }) = present_failure(&config, &settings).await else { return };
+pub(super) async fn warn_afterwards(config: Config, line: String) {
+    if let Some(ArchiveFailure { why, .. }) = present_failure(&config, &line).await {
         tracing::warn!(
             "this node was promoted without the WAL that only the archive may have: `restore_command` {why}. Check in \
              pg_stat_archiver that the new history file gets archived, and that the other nodes stream"
         );
-    });
+    }
 }
 
-async fn present_failure(config: &Config, settings: &Settings) -> Option<ArchiveFailure> {
-    let line = restore_command(config, settings).await;
-    tokio::time::timeout(free_timeline::PATIENCE, probe::check(config, &line)).await.ok()?.err()
+async fn present_failure(config: &Config, line: &str) -> Option<ArchiveFailure> {
+    tokio::time::timeout(free_timeline::PATIENCE, probe::check(config, line)).await.ok()?.err()
 }
 
 /// Waits until the standby has all WAL of the archive. Returns the exit codes that the promotion may take for its end.

@@ -228,7 +228,7 @@ impl Wait<'_> {
                 crate::task::spawn(free_timeline::ask_afterwards(self.config.clone(), line.to_owned(), next));
             }
             Archive::Wanted | Archive::Tried if !self.hang_watch.has_hung() => {
-                archive_wait::warn_afterwards(self.config, self.settings);
+                crate::task::spawn(archive_wait::warn_afterwards(self.config.clone(), line.to_owned()));
             }
             Archive::Needed(_) | Archive::Wanted | Archive::Tried | Archive::Unneeded | Archive::Abandoned => {}
         }

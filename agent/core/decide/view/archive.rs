@@ -48,9 +48,7 @@ pub enum ExpectedLoss {
 impl fmt::Display for ExpectedLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            ExpectedLoss::UnfinishedRestore => {
-                "its data is from a backup, or is older than it was, and has not caught up"
-            }
+            ExpectedLoss::UnfinishedRestore => "its data may be from a backup, and has not caught up",
             ExpectedLoss::BeyondMaximumLag => "it lags by more than maximum_lag_on_failover",
             ExpectedLoss::UnknownLag => "the store has no position of the last leader, and it was not seen to stream",
         })
