@@ -376,6 +376,7 @@ scenarios! {
     archive_away::leader_stops_with_a_fatal_restore_command (labrun);
     archive_away::asynchronous_failover_with_a_hung_archive (labrun);
     archive_away::standby_starts_alone_without_its_repository (labrun);
+    archive_away::restarted_standby_lets_the_former_leader_start (labrun);
     archive_away::slow_archive_is_asked_only_by_postgresql (labrun);
     archive_away::fatal_restore_command_holds_up_an_asynchronous_failover (labrun);
     archive_away::failover_after_the_archive_was_emptied (labrun);

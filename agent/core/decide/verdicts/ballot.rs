@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Lsn, Member, MemberData, Sync};
+use crate::cluster::{Cluster, Lsn, Member, MemberData, MemberRole, Sync};
 use crate::decide::verdicts::{failover, failsafe, members, old_data};
-use crate::decide::view::{Peer, Server, View};
+use crate::decide::view::{Peer, Server, View, WalSource};
 
 /// How long a member that is ahead according to its key, but answers without a position, has to take the lease.
 const HEAD_START: Duration = Duration::from_secs(5);
@@ -72,6 +72,7 @@ pub fn count(
         }
         if sync.is_none()
             && let Some(reason) = ahead_by_its_key(view, cluster, server, &able, now)
+                .or_else(|| still_starting(view, cluster, server, &able, now))
         {
             return Verdict::Defer(reason);
         }
@@ -99,6 +100,27 @@ fn ahead_by_its_key(
     let mut undecided = answers.iter().filter(|(_, peer)| peer.may_lead && peer.position.is_none());
     let (name, _) = undecided.find(|(name, _)| cluster.members.get(*name).is_some_and(is_ahead))?;
     Some(format!("{name} has not reported its WAL position, but its key shows more WAL"))
+}
+
+/// After a restart of all nodes, a standby can be up before the former leader, which has commits that it lacks. The wait
+/// outlasts a start that is held up by an archive that hangs.
+fn still_starting(
+    view: &View,
+    cluster: &Cluster,
+    server: &Server,
+    answers: &[(&str, &Peer)],
+    now: Moment,
+) -> Option<String> {
+    let is_restarted_standby = view.facts.archive.wal_source == WalSource::Unknown;
+    let has_waited = now.since(view.facts.leaderless_since?) >= view.settings.ttl + HEAD_START;
+    if !is_restarted_standby || has_waited || server.position() >= cluster.optime() {
+        return None;
+    }
+
+    let has_data = |member: &Member| member.data.role != MemberRole::Uninitialized.as_str();
+    let mut undecided = answers.iter().filter(|(_, peer)| peer.may_lead && peer.position.is_none());
+    let (name, _) = undecided.find(|(name, _)| cluster.members.get(*name).is_some_and(has_data))?;
+    Some(format!("this node lacks WAL of the last leader, and {name} has not reported its WAL position yet"))
 }
 
 /// Quorum mode: a member votes for this node if it has no WAL that this node lacks. With enough votes, at least one of
@@ -187,6 +209,25 @@ mod tests {
     use super::*;
     use crate::decide::actions::race::tests::{acquire, answer, orphan, peer};
     use crate::decide::testing::*;
+
+    #[test]
+    fn a_restarted_standby_that_lacks_published_wal_waits_for_a_member_that_is_starting() {
+        for (source, lag, has_waited, leads) in [
+            (WalSource::Unknown, 1, false, false),
+            (WalSource::Unknown, 1, true, true),
+            (WalSource::Unknown, 0, false, true),
+            (WalSource::Leader, 1, false, true),
+        ] {
+            let mut view = orphan();
+            set_sync(&mut view, Sync::default());
+            set_optime(&mut view, POSITION + lag);
+            view.facts.archive.wal_source = source;
+            let waited = if has_waited { view.settings.ttl + HEAD_START } else { HEAD_START };
+            view.facts.leaderless_since = Some(Moment(NOW.0 - waited.as_millis() as u64));
+            answer(&mut view, "pg2", Some(Peer { position: None, ..peer(0) }));
+            assert_eq!(wanted(&view).contains(&acquire()), leads, "{source:?} {lag} {has_waited}");
+        }
+    }
 
     #[test]
     fn a_member_without_a_position_has_a_head_start_if_its_key_shows_more_wal() {

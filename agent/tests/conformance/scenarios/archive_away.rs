@@ -124,6 +124,22 @@ pub async fn standby_starts_alone_without_its_repository(stage: &Stage) {
     leads_without_a_wait(&cluster, 1).await;
 }
 
+/// The standby has stopped before the last commit, and is up again before the former leader, whose archive is slow.
+pub async fn restarted_standby_lets_the_former_leader_start(stage: &Stage) {
+    let cluster = stage.cluster(2).dcs(breakable_archive()).started().await;
+    cluster[1].stop().await;
+    cluster[0].execute("create table kept as select 7 as n").await;
+    cluster[0].stop().await;
+
+    set_defect(&cluster[0], "sleep 2; exit 1");
+    set_defect(&cluster[1], "exit 1");
+    cluster[0].start();
+    until("the former leader is a member", async || cluster.member(0).await).await;
+    cluster[1].start();
+    let leader = cluster.ready().await;
+    assert_eq!(cluster[leader].value("select n from kept").await.unwrap(), "7");
+}
+
 /// The standby takes what a slow archive has, and the agent adds no calls of its own to PostgreSQL's.
 pub async fn slow_archive_is_asked_only_by_postgresql(stage: &Stage) {
     let cluster = with_a_lagging_standby(stage, breakable_archive(), json!({})).await;
