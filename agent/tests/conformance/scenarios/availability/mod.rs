@@ -37,9 +37,8 @@ async fn compare(stage: &Stage) {
 
     let standbys: Vec<_> = [&ours, &patronis].into_iter().filter_map(Side::troubled_standby).collect();
     let trouble = Trouble::begin(stage, case, &standbys);
-    // Commits may wait until a synchronous standby has been replaced.
-    let (our_writes, patronis_writes) = tokio::join!(ours.next_writes(), patronis.next_writes());
-    assert!(our_writes.is_some() || patronis_writes.is_none(), "the trouble alone stops only labrun-agent's writes");
+    let (is_ours_writable, is_patronis_writable) = tokio::join!(ours.adapts(), patronis.adapts());
+    assert!(is_ours_writable || !is_patronis_writable, "the trouble alone stops only labrun-agent's writes");
 
     if case.event == Event::StoreReturns {
         let servers = reachable_servers(case, &store);

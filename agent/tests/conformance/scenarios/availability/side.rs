@@ -93,8 +93,18 @@ impl Side {
         self.cluster.nodes.get(TROUBLED)
     }
 
+    /// Waits until the cluster has adapted to the trouble, and says whether it accepts writes.
+    pub async fn adapts(&self) -> bool {
+        let is_writable = self.next_writes().await.is_some();
+        // Writes resume a moment before the `sync` key names the new standby. Until then, no node could take over.
+        if is_writable && self.case.setup == Setup::Synchronous && self.is_standby_out() {
+            self.cluster.synchronous(0, &[HEALTHY]).await;
+        }
+        is_writable
+    }
+
     /// When the next writes were seen, if that was in time.
-    pub async fn next_writes(&self) -> Option<Instant> {
+    async fn next_writes(&self) -> Option<Instant> {
         let before = self.writer.count();
         let has_progressed = async || ensure(self.writer.count() >= before + 10, String::new);
         attempt(PATIENCE, has_progressed).await.ok().map(|()| Instant::now())
@@ -110,10 +120,13 @@ impl Side {
         Err("there is no primary".into())
     }
 
+    fn is_standby_out(&self) -> bool {
+        self.case.thing == Thing::Standby && self.case.state != State::Slow
+    }
+
     fn reachable_nodes(&self) -> Vec<&Node> {
-        let is_out = self.case.thing == Thing::Standby && self.case.state != State::Slow;
         let nodes = self.cluster.nodes.iter().enumerate();
-        nodes.filter(|(index, _)| !is_out || *index != TROUBLED).map(|(_, node)| node).collect()
+        nodes.filter(|(index, _)| !self.is_standby_out() || *index != TROUBLED).map(|(_, node)| node).collect()
     }
 
     pub async fn has_no_primary(&self) -> Result<(), String> {
