@@ -15,7 +15,7 @@ use super::procedures::{REPLAY_WAITS_FOR, both_have, remove_keys, with_a_backup}
 use super::waits::{is_archived, started};
 use crate::harness::archive::end_wal_file;
 use crate::harness::wait::ensure;
-use crate::harness::{Cluster, Node, Stage, obstacles, until};
+use crate::harness::{Cluster, Node, Program, Stage, obstacles, until};
 
 const LOST_MOUNT: &str = "mkdir -p ../mount_point; cp ../mount_point/$1 $2";
 
@@ -37,6 +37,10 @@ pub async fn archive_fails_late_in_a_custom_bootstrap(stage: &Stage) {
 /// Patroni and older agents never look at the archive of a standby that streams, and are not waited for.
 pub(super) async fn standby_has_seen_the_archive(cluster: &Cluster) {
     is_archived(cluster, &end_wal_file(&cluster[0]).await).await;
+    // Patroni's standby only has a copy of its leader's record.
+    if cluster[1].program() == Program::Patroni {
+        return;
+    }
     let record = cluster[1].data().join("labrun.archive.json");
     until("the standby has found a file of its leader", async || {
         let has_none = std::fs::read_to_string(&record).is_ok_and(|text| text.contains(r#""delivered":null"#));
