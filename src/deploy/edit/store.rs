@@ -27,8 +27,11 @@ pub fn obstacle(deployed: &Plan, state: &EditState, wanted: &Plan, steps: &BTree
     let [old, new] = [deployed, wanted].map(|plan| Vec::from_iter(all_servers(plan).iter().map(|it| it.name.as_str())));
     let is_growing = steps.iter().any(|step| matches!(step, Step::Join { .. }));
     // ZooKeeper numbers its servers in this order, and only a growing store restarts them all together.
-    if old == new || (is_growing && only_grows(deployed, wanted)) {
+    if old == new {
         return None;
+    }
+    if is_growing && only_grows(deployed, wanted) {
+        return renumbered_server(deployed, wanted);
     }
     let [old, new] = [old, new].map(|names| names.join(", "));
     let text = text!(
@@ -43,6 +46,26 @@ pub fn obstacle(deployed: &Plan, state: &EditState, wanted: &Plan, steps: &BTree
         )
     });
     Some(Obstacle { text, remedy })
+}
+
+/// The image `zookeeper` keeps the number that a server had at its first start, so two servers would have the same one.
+fn renumbered_server(deployed: &Plan, wanted: &Plan) -> Option<Obstacle> {
+    let number = |node: &NodePlan| {
+        let mut variables = node.container.iter().flat_map(|container| &container.environment);
+        variables.find_map(|variable| variable.strip_prefix("ZOO_MY_ID=")).map(str::to_owned)
+    };
+    // A single server has no variable, and the number 1.
+    let is_renumbered = |old: &&NodePlan| {
+        wanted.node(&old.name).and_then(number).is_some_and(|new| new != number(old).as_deref().unwrap_or("1"))
+    };
+    let name = &all_servers(deployed).into_iter().find(is_renumbered)?.name;
+    Some(Obstacle::with_remedy(
+        text!(
+            "{name} получил бы другой номер в ZooKeeper, а его образ сохраняет прежний",
+            "{name} would get another number in ZooKeeper, but its image keeps the old one"
+        ),
+        text!("перечислите новые серверы после прежних", "list the new servers after the old ones"),
+    ))
 }
 
 fn only_grows(deployed: &Plan, wanted: &Plan) -> bool {

@@ -169,6 +169,22 @@ fn a_growing_store_announces_the_pause_and_cannot_be_reverted_halfway() {
 }
 
 #[test]
+fn a_server_in_the_official_image_of_zookeeper_keeps_its_number() {
+    let server = json!({"kind": "zookeeper", "image": "zookeeper:3.9"});
+    let old = plan(&json!({"nodes": {"zoo": server}}), &PlanPlace::Docker, None);
+    let mut grown =
+        plan(&json!({"nodes": {"zoo": server, "zoo2": server, "zoo3": server}}), &PlanPlace::Docker, Some(&old));
+    assert_eq!(compare(&old, &EditState::default(), &grown, false).obstacles, []);
+
+    // As if a new server were listed before it.
+    let zoo = grown.nodes.iter_mut().find(|node| node.name == "zoo").unwrap();
+    let mut variables = zoo.container.iter_mut().flat_map(|container| &mut container.environment);
+    *variables.find(|variable| *variable == "ZOO_MY_ID=1").unwrap() = "ZOO_MY_ID=2".to_owned();
+    let obstacles = compare(&old, &EditState::default(), &grown, false).obstacles;
+    assert!(obstacles[0].remedy.as_ref().is_some_and(|remedy| remedy.en().contains("after the old ones")));
+}
+
+#[test]
 fn a_joining_etcd_server_cannot_found_a_store() {
     let patch = json!({"nodes": {"zoo": {"kind": "etcd"}, "e2": {"kind": "etcd"}, "e3": {"kind": "etcd"}}});
     for place in [local(), PlanPlace::Docker] {
