@@ -192,7 +192,8 @@ pub async fn attach_endpoints(
 /// Creates and locks the folder of an attached deployment.
 fn take_folder(output: &Path, name: &str, command: &str) -> Result<(PathBuf, Lock), AttachError> {
     let dir = state::dir_of(output, name)?;
-    std::fs::create_dir_all(&dir).map_err(labrun_deploy::DeployError::io(FileAct::Create, &dir))?;
+    let created = labrun_operation::output_folder::create(output).and_then(|()| std::fs::create_dir_all(&dir));
+    created.map_err(labrun_deploy::DeployError::io(FileAct::Create, &dir))?;
     let lock = Lock::take(&dir, command)?;
     if state::read(&dir)?.is_some_and(|there| there.kind() != BackendKind::Attached) {
         return Err(AttachError::NotAttached { name: name.to_owned() });

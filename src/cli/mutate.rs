@@ -183,7 +183,8 @@ fn code(fates: &[(&Mutant, Fate)]) -> u8 {
 /// A folder below the output folder that only this process uses, because two can run at the same time.
 fn workshop_dir(globals: &Globals, lab: &str) -> Result<PathBuf, CliError> {
     let dir = globals.output.join(format!(".mutants-{lab}-{}", std::process::id()));
-    std::fs::create_dir_all(&dir).map_err(|source| MutantError::Io { dir: dir.clone(), source })?;
+    let created = labrun_operation::output_folder::create(&globals.output).and_then(|()| std::fs::create_dir_all(&dir));
+    created.map_err(|source| MutantError::Io { dir: dir.clone(), source })?;
     let real = dir.canonicalize().map_err(|source| MutantError::Io { dir, source })?;
     Ok(real)
 }

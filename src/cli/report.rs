@@ -175,7 +175,8 @@ pub fn folder(globals: &Globals, wanted: Option<&str>) -> Result<PathBuf, CliErr
 }
 
 fn find(globals: &Globals, wanted: Option<&str>) -> Result<PathBuf, CliError> {
-    if wanted.is_some_and(|wanted| wanted.contains('/') || Path::new(wanted).join("run.json").is_file()) {
+    let has_run = |wanted: &str| labrun_operation::folder_link::follow(Path::new(wanted)).join("run.json").is_file();
+    if wanted.is_some_and(|wanted| wanted.contains('/') || has_run(wanted)) {
         return find_run(globals, Path::new(""), wanted);
     }
     let names = with_runs(&globals.output);

@@ -70,7 +70,7 @@ impl Folder {
         let _ = fs::remove_file(&link);
         if let Some(run) = &outcome.run {
             // A file system without links has the run in `runs/`.
-            let _ = std::os::unix::fs::symlink(Path::new(RUNS).join(run), link);
+            let _ = labrun_operation::folder_link::create(&Path::new(RUNS).join(run), &link);
         }
         let of_attempts = || outcome.attempts.iter().flat_map(|attempt| attempt.run.iter().chain(&attempt.logs));
         let known = |name: &str| of_attempts().chain(&outcome.run).any(|known| known == name);

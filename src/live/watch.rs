@@ -186,7 +186,7 @@ fn fault(entry: Entry) -> Option<Fault> {
 impl Newest {
     /// Reads the new lines of the newest run, and starts again if there is a newer one.
     fn read(&mut self, dir: &Path, story: &mut Story) {
-        let folder = dir.join("runs/latest").canonicalize().ok();
+        let folder = labrun_operation::folder_link::follow(&dir.join("runs/latest")).canonicalize().ok();
         if folder != self.folder {
             *self = Newest { folder, ..Newest::default() };
             story.run = None;

@@ -1,9 +1,11 @@
 //! What every long operation needs: waits for conditions, progress, requests to stop, bounded output, the
-//! error of file operations, and what the launcher says about the user's computer.
+//! error of file operations, the output folder and its links, and what the launcher says about the user's computer.
 
 pub mod file_error;
+pub mod folder_link;
 pub mod launched;
 pub mod output;
+pub mod output_folder;
 pub mod progress;
 pub mod stop;
 pub mod wait;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::ReportError;
 use labrun_lab::localized;
+use labrun_operation::folder_link;
 use labrun_record::Run;
 use labrun_record::run::RUN_FORMAT;
 use labrun_record::series::{SERIES_FORMAT, Series};
@@ -23,14 +24,14 @@ const LISTED: usize = 5;
 /// request, the newest run.
 pub fn find_run(runs: &Path, wanted: Option<&str>) -> Result<PathBuf, ReportError> {
     let name = wanted.unwrap_or(LATEST);
-    let path = Path::new(name);
+    let path = &folder_link::follow(Path::new(name));
     if path.file_name().is_some_and(|file| file == RUN_FILE) && path.is_file() {
         return Ok(path.parent().unwrap_or(Path::new("")).to_owned());
     }
     if path.join(RUN_FILE).is_file() {
         return Ok(path.to_owned());
     }
-    let below = runs.join(name);
+    let below = folder_link::follow(&runs.join(name));
     if !name.contains('/') && name != ".." && below.join(RUN_FILE).is_file() {
         // The link changes with the next run, but the folder does not.
         return Ok(fs::canonicalize(&below).unwrap_or(below));
@@ -143,6 +144,14 @@ mod tests {
         let two = runs.path().join("two").canonicalize().expect("there");
         assert_eq!(find_run(runs.path(), Some("two")).expect("found"), two);
         assert_eq!(find_run(runs.path(), None).expect("found"), two);
+        // As on Windows.
+        fs::remove_file(runs.path().join(LATEST)).expect("removed");
+        fs::write(runs.path().join(LATEST), "two\n").expect("written");
+        assert_eq!(find_run(runs.path(), None).expect("found"), two);
+        assert_eq!(
+            find_run(runs.path(), runs.path().join("latest/run.json").to_str()).expect("found"),
+            runs.path().join("two")
+        );
         let path = runs.path().join("one");
         assert_eq!(find_run(Path::new("/nowhere"), path.to_str()).expect("found"), path);
         assert_eq!(find_run(Path::new("/nowhere"), path.join(RUN_FILE).to_str()).expect("found"), path);

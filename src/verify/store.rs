@@ -24,6 +24,7 @@ use super::reserve::{Backed, Reserve};
 use super::workload::journal::HistoryLog;
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
+use labrun_operation::folder_link;
 use labrun_record::{Run, Stamped};
 
 /// The permissions of a new file, before the umask.
@@ -136,7 +137,7 @@ impl RunStore {
 
     fn link_latest(&self, runs: &Path) -> Result<(), StoreError> {
         let (link, new) = (runs.join("latest"), runs.join(format!(".latest-{}", self.id)));
-        let linked = std::os::unix::fs::symlink(&self.id, &new).and_then(|()| fs::rename(&new, &link));
+        let linked = folder_link::create(Path::new(&self.id), &new).and_then(|()| fs::rename(&new, &link));
         linked.map_err(|source| StoreError::Io { what: FileAct::Link, path: link, source })
     }
 }

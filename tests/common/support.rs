@@ -102,7 +102,8 @@ impl Sandbox {
     #[track_caller]
     pub fn assert_nothing_left(&self) {
         assert_eq!(self.processes(), Vec::<String>::new());
-        for folder in std::fs::read_dir(&self.output).into_iter().flatten().flatten() {
+        let entries = std::fs::read_dir(&self.output).into_iter().flatten().flatten();
+        for folder in entries.filter(|entry| entry.file_name() != ".gitignore") {
             let inside: Vec<_> = std::fs::read_dir(folder.path()).unwrap().flatten().map(|e| e.file_name()).collect();
             assert!(inside.iter().all(|name| name == "runs"), "{}: {inside:?}", folder.path().display());
         }

@@ -101,7 +101,7 @@ impl Args {
         for copied in outcome.attempts.iter().flat_map(|attempt| &attempt.logs) {
             let _ = std::fs::remove_dir_all(runs.join(copied));
         }
-        runs.ancestors().take(3).for_each(|folder| drop(std::fs::remove_dir(folder)));
+        runs.ancestors().take(3).for_each(labrun_operation::output_folder::remove_if_unused);
         if !globals.json {
             output::print(&result::where_to_look(&outcome, logs.as_deref(), &kept))?;
         }

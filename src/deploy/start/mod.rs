@@ -70,7 +70,8 @@ pub async fn deploy(
 ) -> Result<Deployed, DeployError> {
     let begun = Instant::now();
     labrun_topology::check_runnable(request.loaded)?;
-    std::fs::create_dir_all(request.output).map_err(DeployError::io(FileAct::Create, request.output))?;
+    labrun_operation::output_folder::create(request.output)
+        .map_err(DeployError::io(FileAct::Create, request.output))?;
     let name = request.name.unwrap_or(&request.loaded.lab.file.name);
     let dir = state::dir_of(request.output, name)?;
     let mut lock = take_lock(&dir, request.command)?;

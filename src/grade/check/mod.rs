@@ -95,7 +95,9 @@ impl OwnProject {
         if matches!(of_project.try_lock(), Err(TryLockError::WouldBlock)) {
             return Err(CheckError::Locked(dir).into());
         }
-        fs::create_dir_all(output.join(NAME)).map_err(FileError::of::<GradeError>(FileAct::Create, output))?;
+        let created =
+            labrun_operation::output_folder::create(output).and_then(|()| fs::create_dir_all(output.join(NAME)));
+        created.map_err(FileError::of::<GradeError>(FileAct::Create, output))?;
         let output = output.canonicalize().map_err(FileError::of::<GradeError>(FileAct::Find, output))?;
         let folder = Folder::of(&output, NAME);
         let locks = Some((of_project, Lock::take(folder.path(), "labrun check")?));
@@ -192,7 +194,7 @@ impl Drop for OwnProject {
         }
         // Only empty folders are removed.
         for folder in self.runs().ancestors().take(3) {
-            let _ = fs::remove_dir(folder);
+            labrun_operation::output_folder::remove_if_unused(folder);
         }
     }
 }

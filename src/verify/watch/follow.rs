@@ -74,7 +74,7 @@ impl Follow {
 
     /// Reads the new lines.
     pub fn look(&mut self) -> &Progress {
-        let folder = self.latest.canonicalize().ok();
+        let folder = labrun_operation::folder_link::follow(&self.latest).canonicalize().ok();
         if folder != self.folder {
             let run = folder.as_ref().and_then(|folder| Some(folder.file_name()?.to_string_lossy().into_owned()));
             *self =
