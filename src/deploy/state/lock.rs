@@ -3,9 +3,13 @@
 //!
 //! The file is `output/<deployment>/lock`. It is locked with flock(2), so the kernel releases the lock when its holder
 //! ends for any reason. The file contains `PID COMMAND` of the last holder, which is only valid while the lock is held.
+//!
+//! The shared folders of Docker Desktop can grant a lock twice. So in the launcher's container, a command also locks a file of
+//! that container.
 
 use std::fmt;
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, TryLockError};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{ErrorKind, Read, Seek, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -16,6 +20,7 @@ use nix::fcntl::{Flock, FlockArg};
 use super::file::name_of;
 use crate::DeployError;
 use labrun_operation::file_error::FileAct;
+use labrun_operation::launched;
 
 /// The lock's file name in the deployment's folder.
 pub const LOCK_FILE: &str = "lock";
@@ -29,6 +34,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 pub struct Lock {
     path: PathBuf,
     file: Flock<File>,
+    _in_container: Vec<File>,
 }
 
 impl Lock {
@@ -36,6 +42,10 @@ impl Lock {
     /// must exist.
     pub fn take(dir: &Path, command: &str) -> Result<Lock, DeployError> {
         let path = dir.join(LOCK_FILE);
+        let _in_container = match launched::get() {
+            Some(_) => lock_in_container(&launched::private_sockets(), dir)?,
+            None => Vec::new(),
+        };
         let mut tries = 0;
         loop {
             let mut options = OpenOptions::new();
@@ -71,7 +81,7 @@ impl Lock {
             {
                 return Err(DeployError::io(FileAct::Write, &path)(error));
             }
-            return Ok(Lock { path, file });
+            return Ok(Lock { path, file, _in_container });
         }
     }
 
@@ -83,6 +93,23 @@ impl Lock {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// Locks a file for the deployment in `folder`. `folder` itself gets a shared lock, by which the launcher sees that it must not
+/// replace the container.
+fn lock_in_container(folder: &Path, dir: &Path) -> Result<Vec<File>, DeployError> {
+    let whole = File::open(folder).map_err(DeployError::io(FileAct::Open, folder))?;
+    whole.lock_shared().map_err(DeployError::io(FileAct::Lock, folder))?;
+
+    let path = folder.join(format!("{:x}.lock", BuildHasherDefault::<DefaultHasher>::new().hash_one(dir)));
+    let own = File::create(&path).map_err(DeployError::io(FileAct::Open, &path))?;
+    match own.try_lock() {
+        Ok(()) => Ok(vec![whole, own]),
+        Err(TryLockError::WouldBlock) => {
+            Err(DeployError::Locked { deployment: name_of(dir), holder: running_command(dir) })
+        }
+        Err(TryLockError::Error(error)) => Err(DeployError::io(FileAct::Lock, &path)(error)),
     }
 }
 
@@ -111,7 +138,7 @@ pub struct Holder {
 impl Holder {
     /// The end of a sentence that says how to stop it. A pid of the launcher's container means another process outside.
     pub fn how_to_stop(&self) -> String {
-        match labrun_operation::launched::get() {
+        match launched::get() {
             Some(_) => {
                 labrun_lab::localized!(" или нажмите Ctrl-C в его терминале", ", or press Ctrl-C in its terminal")
             }
@@ -122,7 +149,7 @@ impl Holder {
 
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match labrun_operation::launched::get() {
+        match launched::get() {
             Some(_) => write!(f, "`{}`", self.command),
             None => write!(f, "`{}` (pid {})", self.command, self.pid),
         }
@@ -150,6 +177,16 @@ fn alive(pid: i32) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_lock_in_a_container_excludes_only_the_same_deployment_and_marks_the_container_as_busy() {
+        let folder = tempfile::tempdir().unwrap();
+        let take = |dir: &str| lock_in_container(folder.path(), Path::new(dir));
+        let _held = take("/a/lab").unwrap();
+        assert!(matches!(take("/a/lab"), Err(DeployError::Locked { .. })));
+        assert!(take("/b/lab").is_ok());
+        assert!(File::open(folder.path()).unwrap().try_lock().is_err());
+    }
 
     #[test]
     fn the_error_names_the_holder_and_a_released_lock_can_be_taken() {
