@@ -140,7 +140,7 @@ impl Computer {
         let home = environment.get(if system.is_windows() { "USERPROFILE" } else { "HOME" });
         computer.home = home.and_then(|home| computer.translate(home).ok()).map(PathBuf::from);
         computer.command = match (host("COMMAND"), system) {
-            (command, System::Cmd) => command_in_cmd(command, host("FOLDER")),
+            (command, System::Cmd) => command_in_cmd(command, host("FOLDER"), is_in_powershell(environment)),
             (command, _) => command_in_sh(command, host("IS_EXECUTABLE") == "yes"),
         };
         Ok(computer)
@@ -261,11 +261,34 @@ fn command_in_sh(script: &str, is_executable: bool) -> String {
     if is_executable { word } else { format!("sh {word}") }
 }
 
+/// PowerShell adds a folder in the user's profile to its path for modules. In cmd, the variable has only those of the system.
+fn is_in_powershell(environment: &Environment) -> bool {
+    let profile = environment.get("USERPROFILE").zip(environment.get("PSModulePath"));
+    profile.is_some_and(|(profile, modules)| modules.to_lowercase().contains(&profile.to_lowercase()))
+}
+
 /// `script` is the full path without its extension, or only the name if PATH leads to it.
-fn command_in_cmd(script: &str, folder: &str) -> String {
-    let below = script.strip_prefix(folder.trim_end_matches('\\')).filter(|rest| rest.starts_with('\\'));
-    let command = below.map_or_else(|| script.to_owned(), |rest| format!(".{rest}"));
-    if command.contains([' ', '&', '(', ')']) { format!("\"{command}\"") } else { command }
+fn command_in_cmd(script: &str, folder: &str, is_in_powershell: bool) -> String {
+    if !script.contains('\\') {
+        return script.to_owned();
+    }
+    let [script_parts, folder_parts] = [script, folder].map(|path| Vec::from_iter(path.split_terminator('\\')));
+    let pairs = script_parts.iter().zip(&folder_parts).take(script_parts.len() - 1);
+    let common = pairs.take_while(|(one, other)| one.eq_ignore_ascii_case(other)).count();
+    let command = match (common, folder_parts.len() - common) {
+        // Without the extension, PowerShell would select the script for sh.
+        (0, _) => format!("{script}.cmd"),
+        (_, 0) => format!(".\\{}", script_parts[common..].join("\\")),
+        (_, up) => format!("{}{}", "..\\".repeat(up), script_parts[common..].join("\\")),
+    };
+
+    if command.chars().all(|c| c.is_alphanumeric() || "\\:._-".contains(c)) {
+        command
+    } else if is_in_powershell {
+        format!("& '{}'", command.replace('\'', "''"))
+    } else {
+        format!("\"{command}\"")
+    }
 }
 
 #[cfg(test)]
@@ -315,9 +338,21 @@ pub(crate) mod tests {
     fn advice_names_the_script_as_the_user_can_start_it() {
         assert_eq!(command_in_sh("./labrun", true), "./labrun");
         assert_eq!(command_in_sh("my labs/labrun", false), "sh 'my labs/labrun'");
-        assert_eq!(command_in_cmd(r"C:\a b\labrun", r"C:\a b"), r".\labrun");
-        assert_eq!(command_in_cmd(r"C:\a b\labrun", r"C:\a"), r#""C:\a b\labrun""#);
-        assert_eq!(command_in_cmd("labrun", r"C:\"), "labrun");
+        for (script, folder, in_cmd, in_powershell) in [
+            (r"C:\a b\labrun", r"C:\a b", r".\labrun", r".\labrun"),
+            (r"C:\a b\labrun\labrun", r"C:\a b\project", r"..\labrun\labrun", r"..\labrun\labrun"),
+            (r"C:\a b\labrun", r"C:\a", r#""..\a b\labrun""#, r"& '..\a b\labrun'"),
+            (r"D:\labrun\labrun", r"C:\", r"D:\labrun\labrun.cmd", r"D:\labrun\labrun.cmd"),
+            ("labrun", r"C:\", "labrun", "labrun"),
+        ] {
+            assert_eq!([false, true].map(|shell| command_in_cmd(script, folder, shell)), [in_cmd, in_powershell]);
+        }
+
+        let is_powershell = |modules: &str| {
+            is_in_powershell(&Environment::parse(&format!("USERPROFILE=C:\\Users\\A\nPSModulePath={modules}")))
+        };
+        assert!(is_powershell(r"C:\Users\A\Documents\WindowsPowerShell\Modules;C:\Windows\Modules"));
+        assert!(!is_powershell(r"C:\Windows\Modules"));
     }
 
     #[test]

@@ -77,7 +77,7 @@ fn help(deployment: &Deployment) -> Text {
 /// The command that deploys it with the same options.
 pub fn command(deployment: &Deployment) -> String {
     let Options { port_offset, publish, user, publish_on, backend } = &deployment.options;
-    let mut words = vec![format!("labrun deploy {}", shlex::try_quote(&deployment.lab_source).unwrap_or_default())];
+    let mut words = vec![format!("labrun deploy {}", crate::location::quoted(deployment.lab_source.as_ref()))];
     let mut option = |is_set: bool, text: String| words.extend(is_set.then_some(text));
     option(deployment.name != deployment.plan.lab, format!("--name {}", deployment.name));
     option(*backend != BackendKind::Local, format!("--backend {}", backend.name()));
