@@ -94,8 +94,9 @@ impl Container {
             "paused" => State::Paused,
             _ => State::Stopped,
         };
-        let value =
-            fields.next()?.trim_end().split(',').find_map(|label| label.strip_prefix(LABEL)?.strip_prefix('='))?;
+        // Docker prints `a=1,b=2`, and Podman `map[a:1 b:2]`.
+        let mut labels = fields.next()?.trim_end().split([',', ' ', '[', ']']);
+        let value = labels.find_map(|label| label.strip_prefix(LABEL)?.strip_prefix(['=', ':']))?;
         Some(Container { name, state, role: word::decode(value)? })
     }
 
@@ -135,6 +136,13 @@ mod tests {
         let found = Container::parse(&format!("container k-ports exited {labels}\r"));
         assert_eq!(found, Some(Container { name: "k-ports".to_owned(), state: State::Stopped, role }));
         assert_eq!(Container::parse("docker: Error response from daemon"), None);
+    }
+
+    #[test]
+    fn the_role_is_found_among_the_labels_of_podman() {
+        let role = Role::Relay { keeper: "k".to_owned(), ports: Vec::new() };
+        let line = format!("container k running map[{LABEL}:{} {LABEL}-version:1]", word::encode(&role));
+        assert_eq!(Container::parse(&line).unwrap().role, role);
     }
 
     #[test]
