@@ -63,7 +63,7 @@ set LABRUN_HOST_MAY_BUILD=no
 :plan
 docker ps --all --filter "label=org.labrun.launcher" --format "container {{.Names}} {{.State}} {{.Labels}}" >"%labrun_temp%\input"
 set >>"%labrun_temp%\input"
-<"%labrun_temp%\input" >"%labrun_temp%\plan.cmd" docker run --rm --interactive --network none --pull never --entrypoint labrun-launcher --volume "%LABRUN_HOST_FOLDER%:/view/folder:ro" --volume "%labrun_sources%:/sources:ro" "%LABRUN_HOST_IMAGE%" plan %*
+<"%labrun_temp%\input" >"%labrun_temp%\plan.cmd" docker run --rm --interactive --network none --security-opt label=disable --pull never --entrypoint labrun-launcher --volume "%LABRUN_HOST_FOLDER%:/view/folder:ro" --volume "%labrun_sources%:/sources:ro" "%LABRUN_HOST_IMAGE%" plan %*
 set labrun_status=%errorlevel%
 del "%labrun_temp%\input"
 set labrun_message=changed
@@ -78,7 +78,7 @@ goto end
 :find
 set labrun_message=stopped
 set labrun_found=
-docker images --quiet --filter "label=org.labrun.launcher-version=1" "%LABRUN_HOST_IMAGE%" >"%labrun_temp%\image"
+docker images --quiet --filter "label=org.labrun.launcher-version=1" --filter "reference=%LABRUN_HOST_IMAGE%" >"%labrun_temp%\image"
 if errorlevel 1 exit /b 1
 for %%F in ("%labrun_temp%\image") do if %%~zF gtr 0 set labrun_found=yes
 exit /b 0

@@ -54,7 +54,8 @@ pub enum LauncherError {
     /// Docker or one of the launcher's containers failed.
     #[error("{}", localized!("не удалось {what}: {why}", "cannot {what}: {why}"))]
     #[diagnostic(code(LR0955), help("{}", localized!(
-        "проверьте, что Docker работает, и повторите команду", "make sure that Docker is running, and repeat the command")))]
+        "это сообщение Docker или системы; устраните названную в нём причину и повторите команду",
+        "this is the message of Docker or of the system; remove the cause that it names, and repeat the command")))]
     Failed {
         /// What was tried.
         what: Text,

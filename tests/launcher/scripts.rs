@@ -41,8 +41,11 @@ pub fn no_docker() {
     assert!(computer.run("LANG=ru_RU.UTF-8 labrun run").ends(4).err.contains("Установите Docker Desktop"));
 
     computer.install("docker", "echo Cannot connect to the Docker daemon >&2; exit 1");
-    assert!(computer.run("LANG=ru_RU.UTF-8 labrun run --lang=en").ends(4).err.contains("Start Docker Desktop"));
-    assert!(computer.run("labrun run --lang ru").ends(4).err.contains("Запустите Docker Desktop"));
+    assert!(computer.run("LANG=ru_RU.UTF-8 labrun run --lang=en").ends(4).err.contains("start Docker Desktop"));
+    assert!(computer.run("labrun run --lang ru").ends(4).err.contains("запустите Docker Desktop"));
+
+    computer.install("docker", "echo We recommend to activate the WSL integration; exit 1");
+    assert!(computer.run("labrun run").ends(4).err.contains("We recommend"));
 }
 
 pub fn builds() {
