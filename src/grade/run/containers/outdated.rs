@@ -46,7 +46,7 @@ pub fn version(output: &str) -> Option<Version> {
 }
 
 /// What to do if these errors may be caused by the installed version.
-pub fn remedy(installed: Version, errors: &[String]) -> Option<Text> {
+pub fn remedy(installed: Version, errors: &[String], is_in_image: bool) -> Option<Text> {
     let errors = errors.join("\n");
     let is_rejected = |key: &str| {
         let forms = [format!("roperty {key} is not allowed"), format!("properties '{key}'"), format!(": '{key}'")];
@@ -56,6 +56,14 @@ pub fn remedy(installed: Version, errors: &[String]) -> Option<Text> {
     let values = VALUES.into_iter().filter(|(words, ..)| errors.contains(words)).map(|(_, key, since)| (key, since));
     let (key, (major, minor)) = keys.chain(values).find(|(_, since)| installed < *since)?;
     let (have, need) = (format!("{}.{}", installed.0, installed.1), format!("{major}.{minor}"));
+    if is_in_image {
+        return Some(text!(
+            "Docker Compose {have} в образе labrun отвергает `{key}` этого проекта, нужен хотя бы {need}; соберите образ заново в \
+             папке labrun: docker build --no-cache --tag labrun .",
+            "Docker Compose {have} in labrun's image is too old for `{key}` in this project, which needs {need}; build the image \
+             again in labrun's folder: docker build --no-cache --tag labrun ."
+        ));
+    }
     Some(text!(
         "Docker Compose {have} устарел: он отвергает `{key}` этого проекта; обновите его хотя бы до {need} или запустите labrun из его образа",
         "Docker Compose {have} is too old for `{key}` in this project; update it to {need} or later, or run labrun from its image"
@@ -67,9 +75,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_image_is_no_remedy_for_itself() {
+        let remedy = remedy((2, 26), &["pull_policy must be one of".to_owned()], true).unwrap();
+        assert!(remedy.en().contains("build the image again"), "{remedy}");
+    }
+
+    #[test]
     fn only_what_a_newer_version_accepts_is_excused() {
         let is_excused =
-            |installed: &str, error: &str| remedy(version(installed).unwrap(), &[error.to_owned()]).is_some();
+            |installed: &str, error: &str| remedy(version(installed).unwrap(), &[error.to_owned()], false).is_some();
         for error in [
             "validating compose.yaml: services.a.build Additional property provenance is not allowed",
             "validating compose.yaml: services.a.pull_policy services.a.pull_policy must be one of the following",

@@ -97,7 +97,9 @@ impl Program {
         if status.success() {
             return Ok(resolved);
         }
-        if let Some(remedy) = self.version().await.and_then(|installed| outdated::remedy(installed, &messages)) {
+        let is_in_image = labrun_operation::launched::get().is_some();
+        let remedy = |installed| outdated::remedy(installed, &messages, is_in_image);
+        if let Some(remedy) = self.version().await.and_then(remedy) {
             return Err(Failure::Machine(remedy));
         }
         let failure = Failure::of_compose(&messages);
