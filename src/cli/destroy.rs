@@ -21,6 +21,14 @@ pub struct Args {
 
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
+        let mut result = self.remove(globals).await;
+        if let Err(CliError::Deploy(DeployError::NoDeployment { output, known, .. })) = &mut result {
+            *known = state::missing::advice_for_removal(output);
+        }
+        result
+    }
+
+    async fn remove(self, globals: &Globals) -> Result<u8, CliError> {
         let names = match self.all {
             true => state::names(&globals.output),
             false => vec![state::choose(&globals.output, globals.name.as_deref())?],

@@ -79,10 +79,8 @@ pub enum DeployError {
     #[diagnostic(
         code(LR0305),
         help("{}", localized!(
-                "запустите `labrun destroy --name {deployment}` ещё раз (данные будут удалены); если не поможет, проверьте перечисленные \
-                 выше процессы",
-                "run `labrun destroy --name {deployment}` again (it deletes the data); if that does not help, check the processes listed \
-                 above"))
+                "удалите остатки вместе с данными: labrun destroy --name {deployment}",
+                "remove what is left, with its data: labrun destroy --name {deployment}"))
     )]
     Left {
         /// The deployment.

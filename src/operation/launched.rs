@@ -15,6 +15,13 @@ pub const WINDOWS_DRIVES: &str = "/windows";
 /// The value of `LABRUN_LAUNCHED` has the fields of [`Launched`], one in each line.
 pub const VARIABLE: &str = "LABRUN_LAUNCHED";
 
+/// What the launcher has decided for `deploy` or `run`, as JSON.
+pub const DECISION: &str = "LABRUN_LAUNCHED_DECISION";
+/// Set if `deploy` or `run` must only say whether it refuses the lab.
+pub const REHEARSAL: &str = "LABRUN_LAUNCHED_REHEARSAL";
+/// The folders of the launcher's deployments, one in each line, for a command that finds none.
+pub const DEPLOYMENTS: &str = "LABRUN_LAUNCHED_DEPLOYMENTS";
+
 static LAUNCHED: OnceLock<Option<Launched>> = OnceLock::new();
 
 /// Which of the standard streams are terminals.

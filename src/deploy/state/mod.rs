@@ -3,8 +3,8 @@
 pub(crate) mod file;
 pub mod location;
 pub mod lock;
+pub mod missing;
 
-use labrun_lab::text;
 use std::path::{Path, PathBuf};
 
 use crate::{DeployError, Deployment, Placement};
@@ -98,11 +98,12 @@ pub fn names(output: &Path) -> Vec<String> {
 /// The selected name: the requested one, or the only existing deployment.
 pub fn choose(output: &Path, name: Option<&str>) -> Result<String, DeployError> {
     let mut names = names(output);
-    let help = || text!("создать: labrun deploy", "create one: labrun deploy");
     match (name, names.len()) {
         (Some(name), _) => Ok(name.to_owned()),
         (None, 1) => Ok(names.remove(0)),
-        (None, 0) => Err(DeployError::NoDeployment { name: None, output: output.to_owned(), known: help() }),
+        (None, 0) => {
+            Err(DeployError::NoDeployment { name: None, output: output.to_owned(), known: missing::advice(output) })
+        }
         (None, _) => Err(DeployError::Several { output: output.to_owned(), names: names.join(", ") }),
     }
 }
@@ -126,12 +127,6 @@ pub fn find_to_look(output: &Path, name: Option<&str>) -> Result<(Deployment, Lo
 
 /// The error for a deployment that does not exist.
 pub fn missing(output: &Path, name: &str) -> DeployError {
-    let names = names(output);
-    let known = match names.is_empty() {
-        true => {
-            text!("развёртываний нет; создать: labrun deploy", "there are no deployments; create one: labrun deploy")
-        }
-        false => text!("есть такие развёртывания: {}", "existing deployments: {}", names.join(", ")),
-    };
+    let known = missing::advice(output);
     DeployError::NoDeployment { name: Some(name.to_owned()), output: output.to_owned(), known }
 }
