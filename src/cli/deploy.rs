@@ -1,15 +1,17 @@
 //! `labrun deploy`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
+use super::decision::{Decision, Intent};
 use super::progress::ProgressDisplay;
 use super::{CliError, Globals, edit, exit, lab_here, output, pause, replication, services};
 use labrun_deploy::{
-    BackendKind, DeployError, Deployed, DeployedNode, Deployment, Existing, Options, Phase, Placement, Request,
-    WrittenOptions, state,
+    BackendKind, DeployError, Deployed, DeployedNode, Deployment, Existing, Phase, Placement, Request, WrittenOptions,
+    port_owner, state,
 };
 use labrun_lab::{Loaded, locale, localized};
-use labrun_operation::stop;
+use labrun_operation::{launched, stop};
 use labrun_record::texts;
 
 /// The default lab.
@@ -27,7 +29,7 @@ pub struct Args {
     /// [default: as deployed, or local]
     #[arg(long, value_name = "BACKEND")]
     pub backend: Option<BackendKind>,
-    /// Add N to every published port [default: as deployed, or 0]
+    /// Add N to every published port [default: as deployed, or 0; `run` takes free ports if those are in use]
     #[arg(long, value_name = "N")]
     pub port_offset: Option<u16>,
     /// Do not publish any ports.
@@ -67,19 +69,20 @@ pub struct Command {
 
 impl Command {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        lab_here::note_if_ignored(&self.deploy.lab, "labrun deploy");
+        let (loaded, decision) = self.deploy.decide(globals, Intent::Deploy)?;
         if self.dry_run {
-            let loaded = self.deploy.load(globals)?;
-            return edit::print_preview(globals, &self.deploy.request(globals, &loaded, "labrun deploy"));
+            return edit::print_preview(globals, &self.deploy.request(globals, &loaded, &decision, "labrun deploy"));
         }
-        self.deploy.run(globals).await
+        if let Some(result) = self.deploy.rehearsal(globals, &loaded, &decision) {
+            return result;
+        }
+        self.deploy.run(globals, &loaded, &decision).await
     }
 }
 
 impl Args {
-    async fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        let deployed =
-            self.deploy(globals, &self.load(globals)?, "labrun deploy", ProgressDisplay::new(globals)).await?;
+    async fn run(self, globals: &Globals, loaded: &Loaded, decision: &Decision) -> Result<u8, CliError> {
+        let deployed = self.deploy(globals, loaded, decision, "labrun deploy", ProgressDisplay::new(globals)).await?;
         let Deployed { deployment, already, edit, lock: _held, .. } = self.ready(globals, deployed).await?;
         let pauses = deployment.pauses().await;
         if globals.json {
@@ -103,16 +106,34 @@ impl Args {
         Ok(exit::OK)
     }
 
-    /// Loads the lab and shows its warnings.
-    pub fn load(&self, globals: &Globals) -> Result<Loaded, CliError> {
+    /// Loads the lab, shows its warnings, and decides where it goes.
+    pub fn decide(&self, globals: &Globals, intent: Intent) -> Result<(Loaded, Decision), CliError> {
+        if !is_rehearsal() {
+            lab_here::note_if_ignored(&self.lab, if intent == Intent::Deploy { "labrun deploy" } else { "labrun run" });
+        }
         let loaded = labrun_lab::load(&self.lab)?;
-        labrun_deploy::consent::check_lab(&self.lab, &loaded, self.options(globals, &loaded).backend)?;
-        output::warnings(&loaded);
-        Ok(loaded)
+        let decision =
+            Decision::of_launcher().unwrap_or_else(|| self.decision(intent, globals, &loaded, &globals.output));
+        labrun_deploy::consent::check_lab(&self.lab, &loaded, decision.options.backend)?;
+        if !is_rehearsal() {
+            output::warnings(&loaded);
+        }
+        Ok((loaded, decision))
+    }
+
+    /// `output` is where this process can read the output folder.
+    pub fn decision(&self, intent: Intent, globals: &Globals, loaded: &Loaded, output: &Path) -> Decision {
+        let name = globals.name.as_deref().unwrap_or(&loaded.lab.file.name);
+        Decision::new(intent, self.written_options(), name, output)
+    }
+
+    /// The result of the command, if the launcher only asks whether it refuses the lab.
+    pub fn rehearsal(&self, globals: &Globals, loaded: &Loaded, decision: &Decision) -> Option<Result<u8, CliError>> {
+        is_rehearsal().then(|| edit::check(&self.request(globals, loaded, decision, "labrun deploy")))
     }
 
     /// The options that the command line has.
-    pub fn written_options(&self) -> WrittenOptions {
+    fn written_options(&self) -> WrittenOptions {
         WrittenOptions {
             backend: self.backend,
             port_offset: self.port_offset,
@@ -122,15 +143,13 @@ impl Args {
         }
     }
 
-    /// All options. `deploy` itself reports a state file that cannot be read.
-    fn options(&self, globals: &Globals, loaded: &Loaded) -> Options {
-        let dir = state::dir_of(&globals.output, globals.name.as_deref().unwrap_or(&loaded.lab.file.name));
-        let deployed = dir.and_then(|dir| state::read(&dir)).ok().flatten();
-        self.written_options().completed(deployed.as_ref())
-    }
-
-    fn request<'a>(&self, globals: &'a Globals, loaded: &'a Loaded, command: &'a str) -> Request<'a> {
-        let options = self.options(globals, loaded);
+    fn request<'a>(
+        &self,
+        globals: &'a Globals,
+        loaded: &'a Loaded,
+        decision: &'a Decision,
+        command: &'a str,
+    ) -> Request<'a> {
         let existing = match (self.replace, self.delete_data) {
             (true, _) => Existing::Replace,
             (false, true) => Existing::EditAndDeleteData,
@@ -140,8 +159,8 @@ impl Args {
             existing,
             loaded,
             output: &globals.output,
-            name: globals.name.as_deref(),
-            options,
+            name: Some(&decision.name),
+            options: decision.options.clone(),
             clean_on_failure: self.clean_on_failure,
             command,
         }
@@ -152,12 +171,24 @@ impl Args {
         &self,
         globals: &Globals,
         loaded: &Loaded,
+        decision: &Decision,
         command: &str,
         progress: ProgressDisplay,
     ) -> Result<Deployed, CliError> {
-        let request = self.request(globals, loaded, command);
-        edit::undo_faults(&request, &progress).await?;
-        let deployed = labrun_deploy::deploy(request, &progress, stop::requested()).await;
+        edit::undo_faults(&self.request(globals, loaded, decision, command), &progress).await?;
+        let mut decision = decision.clone();
+        let deployed = loop {
+            let request = self.request(globals, loaded, &decision, command);
+            let deployed = labrun_deploy::deploy(request, &progress, stop::requested()).await;
+            let avoidable = deployed.as_ref().err().filter(|_| decision.may_move_ports);
+            match avoidable.and_then(|error| port_owner::next_offset(error, decision.options.port_offset)) {
+                Some((offset, note)) => {
+                    output::message!("{note}");
+                    decision.options.port_offset = offset;
+                }
+                None => break deployed,
+            }
+        };
         progress.finish();
         if let (Err(error), false) = (&deployed, globals.json) {
             // If the disk is full, the state file still has the previous phase.
@@ -183,6 +214,10 @@ impl Args {
         }
         deployed
     }
+}
+
+fn is_rehearsal() -> bool {
+    std::env::var_os(launched::REHEARSAL).is_some()
 }
 
 /// A failed deployment is kept for inspection. If there is one, say how to inspect and remove it.
@@ -240,7 +275,7 @@ fn next_steps(deployment: &Deployment, mode: Option<String>, globals: &Globals) 
     let option = globals.name_option(&deployment.name);
     let mut lines = vec![ready(deployment, deployment.ready_after_ms)];
     let ports: Vec<_> = services::ports(deployment).map(|(node, port, at)| (format!("{node}:{port}"), at)).collect();
-    let width = ports.iter().map(|(name, _)| name.len()).fold(12, usize::max);
+    let width = ports.iter().map(|(name, _)| name.len()).fold(17, usize::max);
     let mut add = |what: &str, how: String| lines.push(format!("  {what:<width$} {how}"));
     if let Some(mode) = mode {
         add(&localized!("репликация", "replication"), mode);
@@ -271,10 +306,8 @@ fn next_steps(deployment: &Deployment, mode: Option<String>, globals: &Globals) 
     }
     add("status", format!("labrun status{option}"));
     add(&localized!("проверить", "run checks"), format!("labrun verify{option}"));
-    add(
-        &localized!("удалить", "remove"),
-        localized!("labrun destroy{option}   # вместе с данными", "labrun destroy{option}   # deletes the data"),
-    );
+    // A comment after a command would be an argument in cmd and in zsh.
+    add(&localized!("удалить с данными", "remove with data"), format!("labrun destroy{option}"));
     lines.join("\n") + "\n"
 }
 
@@ -343,7 +376,8 @@ mod tests {
         let deployment = labrun_deploy::testing::of_services();
         let text = locale::within(labrun_lab::model::Lang::Ru, || next_steps(&deployment, None, &globals("output")));
         assert!(text.starts_with("site: узлы готовы через 5,1"), "{text}");
-        assert!(text.contains("  web:http     127.0.0.1:18080\n  web:admin    127.64.0.10:2019\n  status "), "{text}");
+        let ports = "  web:http          127.0.0.1:18080\n  web:admin         127.64.0.10:2019\n  status ";
+        assert!(text.contains(ports), "{text}");
         assert_eq!(summary(&deployment, false)["ports"]["web"]["admin"], "127.64.0.10:2019");
     }
 

@@ -60,6 +60,16 @@ pub fn print_preview(globals: &Globals, request: &Request<'_>) -> Result<u8, Cli
     Ok(exit::OK)
 }
 
+/// Prints nothing, and fails as `deploy` would if the edit cannot be applied.
+pub fn check(request: &Request<'_>) -> Result<u8, CliError> {
+    match preview(request)? {
+        Some(edit) if !edit.obstacles.is_empty() && request.existing != Existing::Replace => {
+            Err(refusal(name_of(request), &edit.obstacles).into())
+        }
+        _ => Ok(exit::OK),
+    }
+}
+
 /// An edit needs nodes that answer, and the fault of a removed node could never be undone.
 pub async fn undo_faults(request: &Request<'_>, progress: &dyn Progress) -> Result<(), DeployError> {
     let dir = state::dir_of(request.output, name_of(request))?;

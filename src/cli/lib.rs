@@ -6,6 +6,7 @@ mod check;
 mod compare;
 mod completions;
 mod config;
+mod decision;
 mod deploy;
 mod destroy;
 mod doctor;

@@ -2,8 +2,9 @@
 
 use futures_util::future::poll_immediate;
 
+use super::decision::{Decision, Intent};
 use super::verify::{What, code};
-use super::{CliError, Globals, deploy, exit, lab_here, output, replication, report, series};
+use super::{CliError, Globals, deploy, exit, output, replication, report, series};
 use labrun_deploy::{Deployed, Deployment, Unready, destroy, destroy_locked, state};
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
@@ -39,12 +40,20 @@ struct Once {
 }
 
 impl Args {
+    pub fn intent(&self) -> Intent {
+        if self.repeat > 1 { Intent::Series } else { Intent::Run }
+    }
+
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        lab_here::note_if_ignored(&self.deploy.lab, "labrun run");
-        if self.repeat > 1 {
-            return self.repeated(globals).await;
+        let (loaded, decision) = self.deploy.decide(globals, self.intent())?;
+        let loaded = self.what.with_checks(loaded)?;
+        if let Some(result) = self.deploy.rehearsal(globals, &loaded, &decision) {
+            return result;
         }
-        let Once { verified, deployment, is_kept } = self.once(globals).await?;
+        if self.repeat > 1 {
+            return self.repeated(globals, &loaded, &decision).await;
+        }
+        let Once { verified, deployment, is_kept } = self.once(globals, &loaded, &decision).await?;
         let code = code(&verified);
         if is_kept && !globals.json {
             let option = globals.name_option(&deployment);
@@ -67,13 +76,13 @@ impl Args {
         Ok(code)
     }
 
-    async fn once(&self, globals: &Globals) -> Result<Once, CliError> {
-        let loaded = self.what.with_checks(self.deploy.load(globals)?)?;
-        let clean = self.clean || (self.deploy.clean_on_failure && existing(globals, &loaded).is_none());
+    async fn once(&self, globals: &Globals, loaded: &Loaded, decision: &Decision) -> Result<Once, CliError> {
+        let is_new = !state::names(&globals.output).contains(&decision.name);
+        let clean = self.clean || (self.deploy.clean_on_failure && is_new);
         let deploy = deploy::Args { clean_on_failure: clean, ..self.deploy.clone() };
         // Hold the lock until the report is written, so that no other command changes the deployment.
         let Deployed { deployment, lock, already, unready, .. } =
-            deploy.deploy(globals, &loaded, "labrun run", self.what.verbosity.stages(globals)).await?;
+            deploy.deploy(globals, loaded, decision, "labrun run", self.what.verbosity.stages(globals)).await?;
         if let (Some(ms), false, false) = (deployment.ready_after_ms, already, globals.json) {
             output::message!("{}", deploy::ready(&deployment, Some(ms)));
         }
@@ -83,7 +92,7 @@ impl Args {
         {
             output::message!("{}", localized!("репликация: {mode}", "replication: {mode}"));
         }
-        let verified = self.verify(globals, &loaded, &deployment, unready.as_ref()).await;
+        let verified = self.verify(globals, loaded, &deployment, unready.as_ref()).await;
         let has_passed = verified.as_ref().is_ok_and(|verified| code(verified) == exit::OK);
         let is_kept = !(self.clean || (self.clean_on_success && has_passed) || (unready.is_some() && clean));
         let removed = match is_kept {
@@ -114,8 +123,8 @@ impl Args {
     }
 
     /// Each run has its own deployment; the last one keeps running, unless `--clean` is set.
-    async fn repeated(mut self, globals: &Globals) -> Result<u8, CliError> {
-        let globals = &self.beside_existing(globals)?;
+    async fn repeated(mut self, globals: &Globals, loaded: &Loaded, decision: &Decision) -> Result<u8, CliError> {
+        let globals = &self.beside_existing(globals, decision);
         let (mut runs, mut last) = (Vec::new(), None);
         // A request to stop must also be noticed between two runs.
         let mut request = std::pin::pin!(stop::requested());
@@ -131,7 +140,7 @@ impl Args {
             if stopped {
                 break;
             }
-            match self.once(globals).await {
+            match self.once(globals, loaded, decision).await {
                 Ok(Once { verified, deployment, is_kept }) => {
                     stopped = verified.interrupted;
                     runs.push(verified.run);
@@ -152,11 +161,9 @@ impl Args {
         Ok(if stopped { exit::INTERRUPTED } else { verdict })
     }
 
-    /// A series removes its deployments, so it takes another name if its own is in use. It then publishes no ports, which
-    /// would collide, and leaves no second deployment, for which later commands would need `--name`.
-    fn beside_existing(&mut self, globals: &Globals) -> Result<Globals, CliError> {
-        let Some(kept) = existing(globals, &labrun_lab::load(&self.deploy.lab)?) else { return Ok(globals.clone()) };
-        let name = series_name(&kept, &state::names(&globals.output));
+    /// A series beside an existing deployment leaves no second one, for which later commands would need `--name`.
+    fn beside_existing(&mut self, globals: &Globals, decision: &Decision) -> Globals {
+        let Decision { name, beside: Some(kept), .. } = decision else { return globals.clone() };
         output::message!(
             "{}",
             localized!(
@@ -166,10 +173,10 @@ impl Args {
                  without published ports"
             )
         );
-        (self.clean, self.deploy.no_publish) = (true, true);
+        self.clean = true;
         let mut globals = globals.clone();
-        globals.name = Some(name);
-        Ok(globals)
+        globals.name = Some(name.clone());
+        globals
     }
 
     async fn remove(&self, globals: &Globals, name: String) -> Result<(), CliError> {
@@ -195,29 +202,5 @@ impl Args {
             }
         }
         Ok(exit::of_verdict(series.verdict()))
-    }
-}
-
-/// The name of the lab's deployment, if there is one already.
-fn existing(globals: &Globals, loaded: &Loaded) -> Option<String> {
-    let name = globals.name.as_ref().unwrap_or(&loaded.lab.file.name);
-    state::names(&globals.output).into_iter().find(|other| other == name)
-}
-
-/// A free name for a series beside the deployment `kept`, short enough to be valid.
-fn series_name(kept: &str, taken: &[String]) -> String {
-    let first = format!("{kept:.28}-series");
-    let mut names = std::iter::once(first.clone()).chain((2..).map(|number| format!("{first}-{number}")));
-    names.find(|name| !taken.contains(name)).unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_series_gets_a_free_and_valid_name() {
-        assert_eq!(series_name("a", &["a".into(), "a-series".into()]), "a-series-2");
-        assert!(state::check_name(&series_name(&"a".repeat(40), &[])).is_ok());
     }
 }

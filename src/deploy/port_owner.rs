@@ -16,6 +16,22 @@ use labrun_supervise::ports::{self, Holder};
 /// The time limit for the engine. A local deployment must not wait long for one that hangs.
 const ENGINE_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
 
+/// `run` moves ports that are in use by this much at a time, up to the largest offset.
+const OFFSET_STEP: u16 = 100;
+const LARGEST_OFFSET: u16 = 1000;
+
+/// The offset to try after `error` occurred with `offset`, and what to tell the user. `None` if no port is in use, or if
+/// all offsets were tried.
+pub fn next_offset(error: &DeployError, offset: u16) -> Option<(u16, Text)> {
+    let DeployError::PortTaken { port, holder, .. } = error else { return None };
+    let next = offset.checked_add(OFFSET_STEP).filter(|next| *next <= LARGEST_OFFSET)?;
+    let note = text!(
+        "примечание: порт {port} занят{holder}, поэтому ко всем портам лабораторной прибавляется {next}",
+        "note: port {port} is in use{holder}, so {next} is added to all ports of the lab"
+    );
+    Some((next, note))
+}
+
 /// Adds the owner to the error of a port conflict, if that is a deployment.
 pub async fn named_in(mut error: DeployError) -> DeployError {
     if let DeployError::PortTaken { port, holder, owner, .. } = &mut error {

@@ -94,6 +94,11 @@ impl View {
         View { root: root.to_owned(), seen }
     }
 
+    /// Forgets the folders that the script has looked for.
+    pub fn keep_only_current_folder(&mut self) {
+        self.seen.retain(|seen| seen.slot == CURRENT);
+    }
+
     /// All mounts.
     pub fn seen(&self) -> &[Seen] {
         &self.seen

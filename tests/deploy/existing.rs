@@ -56,3 +56,14 @@ fn a_port_conflict_names_it_even_without_its_folder() {
     first.labrun(&["destroy", "--name", "mine"]).ends(0);
     first.assert_nothing_left();
 }
+
+#[test]
+#[ignore = "slow"]
+fn run_takes_other_ports_unless_the_user_has_chosen_them() {
+    let (first, second) = (deployed(), Sandbox::new());
+    let lab = first.dir().to_str().unwrap().to_owned();
+    assert!(second.labrun(&["run", &lab, "--port-offset", "0"]).ends(4).err.contains("LR0302"));
+    let moved = second.labrun(&["run", &lab, "--clean"]).ends(0).err;
+    assert!(moved.contains("is in use by the deployment mine") && moved.contains("100 is added"), "{moved}");
+    assert!(second.output.join(".gitignore").exists());
+}

@@ -38,6 +38,15 @@ pub fn life() {
     assert!(postgres_answers(other_port) && TcpListener::bind(("127.0.0.1", port)).is_ok());
     assert_eq!(inspect(&keeper, "{{.State.StartedAt}}"), started);
 
+    // A refused edit from another folder stops nothing.
+    student
+        .run("cp -r my ~/other && sed -i 's/^    pg-2: .*/&\\n    pg-3: {kind: postgres}/' ~/other/lab.yaml")
+        .ends(0);
+    assert!(student.run("labrun deploy ~/other").ends(7).err.contains("another lab with the same name"));
+    assert!(inspect(&keeper, "{{.State.StartedAt}}") == started && has_row(&student));
+    let elsewhere = student.run("cd ~/other && labrun destroy").ends(6).err;
+    assert!(elsewhere.contains("my was deployed in another folder") && !elsewhere.contains("deploy\n"), "{elsewhere}");
+
     // Docker stops cleanly, and later loses its power.
     for action in ["stop", "kill"] {
         for container in docker(&["ps", "--quiet", "--filter", &format!("name={keeper}")]) {
@@ -125,6 +134,10 @@ pub fn leftovers() {
     let refused = student.run("labrun deploy my --json --lang ru").ends(4);
     assert_eq!(refused.json()["error"]["code"], "LR0302");
     assert!(refused.err.contains(&format!("порт {port} ")) && refused.err.contains("--port-offset"), "{}", refused.err);
+    assert_eq!(student.docker_objects("my"), NOTHING);
+    let moved = student.run("labrun run my --output ~/new/output --clean").ends(0);
+    assert!(moved.err.contains(&format!("port {port} is in use, so 100 is added")), "{}", moved.err);
+    assert!(student.home().join("new/output/.gitignore").exists() && student.owns_everything());
     assert_eq!(student.docker_objects("my"), NOTHING);
     drop(taken);
 

@@ -135,8 +135,8 @@
   "Локальные процессы"
 "Containers created by labrun":
   "Контейнеры, которые создаёт labrun"
-"Add N to every published port [default: as deployed, or 0]":
-  "Прибавить N к каждому опубликованному порту [по умолчанию: как при развёртывании, иначе 0]"
+"Add N to every published port [default: as deployed, or 0; `run` takes free ports if those are in use]":
+  "Прибавить N к каждому опубликованному порту [по умолчанию: как при развёртывании, иначе 0; если порты заняты, `run` выберет свободные]"
 "Do not publish any ports":
   "Не публиковать порты"
 "Publish the ports of a deployment that was started with --no-publish":
@@ -461,6 +461,8 @@
   "Выполнить SQL (psql не нужен)"
 "One or more statements, run as one transaction; `-` reads them from stdin":
   "Один или несколько запросов, которые выполняются в одной транзакции; `-` читает их из stdin"
+"Read the statements from this file, in UTF-8 or UTF-16":
+  "Прочитать запросы из этого файла в UTF-8 или UTF-16"
 "Where to run them: proxy, proxy:NAME (another entry point), pooler, pooler:admin (the console of PgBouncer), leader, sync_standby, replica, a role in another cluster (leader@CLUSTER), or a node [default: the proxy, or the leader if there is no proxy]":
   "Где их выполнить: proxy, proxy:NAME (другая точка входа), pooler, pooler:admin (консоль PgBouncer), leader, sync_standby, replica, роль в другом кластере (leader@CLUSTER) или узел [по умолчанию: proxy, а если его нет — leader]"
 "The database [default: postgres]":

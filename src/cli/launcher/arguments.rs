@@ -7,7 +7,7 @@ use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, value_parser};
 use labrun_launcher::LauncherError;
 use labrun_launcher::computer::Computer;
 
-use crate::Cli;
+use crate::{Cli, Command};
 
 /// The arguments that are strings, because they can also be the name of a lab or a run, or an address.
 pub(super) const MAY_BE_PATHS: [&str; 8] = ["attach", "checks", "lab", "one", "other", "paths", "run", "source"];
@@ -22,6 +22,8 @@ pub struct Parsed {
     pub arguments: Vec<String>,
     /// What may be a path, also by default, except for the output folder.
     pub paths: Vec<PathBuf>,
+    /// Those of them that the command creates as folders.
+    pub written_folders: Vec<PathBuf>,
 }
 
 impl Parsed {
@@ -41,9 +43,13 @@ impl Parsed {
         if matches.value_source("output") != Some(ValueSource::CommandLine) {
             cli.globals.output = computer.translate(computer.variable("LABRUN_OUTPUT").unwrap_or("./output"))?.into();
         }
-        let values = path_values(&command, &matches).into_iter().filter(|(id, _)| id != "output");
-        let paths = values.map(|(_, value)| value.strip_prefix(COMPOSE).unwrap_or(&value).into()).collect();
-        Ok(Some(Parsed { cli, arguments, paths }))
+        let mut values = path_values(&command, &matches);
+        values.retain(|(id, _)| id != "output");
+        let paths = values.iter().map(|(_, value)| value.strip_prefix(COMPOSE).unwrap_or(value).into()).collect();
+        let creates_dir = matches!(cli.command, Command::Init(_) | Command::Export(_));
+        let written = values.iter().filter(|(id, _)| id == "to" || (id == "dir" && creates_dir));
+        let written_folders = written.map(|(_, value)| value.into()).collect();
+        Ok(Some(Parsed { cli, arguments, paths, written_folders }))
     }
 }
 

@@ -24,6 +24,13 @@ use super::{CliError, Globals, exit, output};
 /// The exit code that makes the script build the image again.
 const OUTDATED: u8 = 75;
 
+/// The commands that do not compare the sources with the image, which takes seconds in a shared folder. A shell's completion
+/// must not start a build, and a deployment keeps running on the image that it was deployed with.
+const WITHOUT_BUILD: [&str; 15] = [
+    "config", "destroy", "exec", "fault", "faults", "heal", "kill", "logs", "names", "restart", "sql", "start",
+    "status", "stop", "watch",
+];
+
 /// Whether this program was started under the launcher's name.
 pub fn is_called() -> bool {
     std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with(PROGRAM))
@@ -77,9 +84,8 @@ fn first_call(arguments: Vec<String>) -> Result<u8, CliError> {
             ),
         }));
     }
-    // A shell's completion must not start a build.
-    if environment.get("LABRUN_HOST_MAY_BUILD") == Some("yes") && arguments.first().is_none_or(|first| first != "names")
-    {
+    let accepts_any_image = arguments.first().is_some_and(|first| WITHOUT_BUILD.contains(&first.as_str()));
+    if environment.get("LABRUN_HOST_MAY_BUILD") == Some("yes") && !accepts_any_image {
         let failed = LauncherError::failed(text!("прочитать исходники labrun", "read labrun's sources"));
         if sources::have_changed(from, Path::new("/")).map_err(failed).map_err(refuse)? {
             return Ok(OUTDATED);

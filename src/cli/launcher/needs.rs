@@ -13,15 +13,20 @@ use labrun_launcher::containers::Port;
 use labrun_launcher::equipment::{Access, Equipment};
 use labrun_launcher::folders::Wanted;
 use labrun_launcher::plan::{self, Action, Deploy, Planner, Session, Stop};
+use labrun_operation::launched;
 use labrun_report::outputs::{github, grading};
 
 use super::arguments::Parsed;
+use crate::decision::{Decision, Intent};
 use crate::{Command, Globals, deploy, grade, live};
 
 /// What libpq and ssh read in the home folder.
 const LOGIN_FILES: [&str; 4] = [".pgpass", ".pg_service.conf", ".postgresql", ".ssh"];
 /// The variables that name further files for logging in.
 const LOGIN_PATHS: [&str; 3] = ["PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT"];
+
+/// How many deployments in other folders a message names. A line of cmd is short.
+const MOST_NAMED: usize = 3;
 
 struct Finder<'a> {
     planner: &'a Planner,
@@ -52,6 +57,8 @@ pub fn find(planner: &Planner, parsed: &Parsed) -> Result<(plan::Command, Action
         .extend(named.filter(|path| !is_included_lab(path)).map(|path| Wanted::Named(computer.absolute(path))));
     // Labs and state files can be read only after this.
     planner.mounts_for(&command.paths)?;
+    let output = writes_output(&parsed.cli.command).then_some(&globals.output);
+    planner.require_folders(&Vec::from_iter(parsed.written_folders.iter().chain(output).cloned()))?;
 
     let mut finder = Finder { planner, globals, output: planner.real_path(&globals.output), command };
     let action = finder.action(&parsed.cli.command)?;
@@ -76,6 +83,17 @@ fn uses_output(command: &Command) -> bool {
     )
 }
 
+fn writes_output(command: &Command) -> bool {
+    use Command::*;
+    match command {
+        Deploy(args) => !args.dry_run,
+        Verify(args) => args.target.attach.is_some(),
+        Step(args) => args.target.attach.is_some(),
+        Run(_) | Check(_) | Grade(_) | Mutate(_) | Drill(_) => true,
+        _ => false,
+    }
+}
+
 fn is_included_lab(path: &Path) -> bool {
     path.to_string_lossy().starts_with("builtin:")
 }
@@ -92,17 +110,12 @@ impl Finder<'_> {
                     (Some(loaded), Some(checks)) => labrun_lab::with_checks_of(loaded, &checks).ok(),
                     (loaded, _) => loaded,
                 };
-                match self.deploy(&args.deploy, loaded) {
-                    // A series leaves an existing deployment alone, and removes its own.
-                    Action::Deploy(deploy) if args.repeat > 1 && self.planner.stored(&deploy.dir).is_some() => {
-                        Action::Once(deploy.equipment)
-                    }
-                    action => action,
-                }
+                self.deploy(&args.deploy, args.intent(), loaded)
             }
-            Command::Deploy(args) => match self.deploy(&args.deploy, self.load(&args.deploy.lab)) {
+            Command::Deploy(args) => match self.deploy(&args.deploy, Intent::Deploy, self.load(&args.deploy.lab)) {
                 Action::Deploy(deploy) if args.dry_run => {
                     self.command.memory_mib = 0;
+                    self.command.paths.extend(self.planner.stored(&deploy.dir).iter().flat_map(plan::files_of));
                     Action::Once(Equipment { access: Access::Files, ..deploy.equipment })
                 }
                 action => action,
@@ -198,12 +211,24 @@ impl Finder<'_> {
         Equipment::for_nodes(&plan, needs_own_network(loaded))
     }
 
-    fn deploy(&mut self, args: &deploy::Args, loaded: Option<Loaded>) -> Action {
-        let Some(loaded) = loaded else { return Action::Once(Equipment::default()) };
-        let name = self.globals.name.as_deref().unwrap_or(&loaded.lab.file.name);
-        let Some(dir) = self.dir_of(name) else { return Action::Once(Equipment::default()) };
+    fn deploy(&mut self, args: &deploy::Args, intent: Intent, loaded: Option<Loaded>) -> Action {
+        let (Some(loaded), Some(output)) = (loaded, self.planner.locate(&self.output)) else {
+            return Action::Once(Equipment::default());
+        };
+        let mut decision = args.decision(intent, self.globals, &loaded, &output);
+        if decision.may_move_ports {
+            decision.options.port_offset = self.planner.request().port_offset;
+        }
+        self.command.environment.insert(launched::DECISION.to_owned(), decision.to_value());
 
-        let options = args.written_options().completed(self.planner.stored(&dir).as_ref());
+        let Decision { name, options, beside, may_move_ports } = decision;
+        let Some(dir) = self.dir_of(&name) else { return Action::Once(Equipment::default()) };
+        let equipment = self.nodes(Some(&loaded), options.backend);
+        // Such a series removes its own deployments, so they need no keeper.
+        if beside.is_some() {
+            return Action::Once(equipment);
+        }
+
         let mut ports = Vec::new();
         if options.publish
             && let Ok(plan) = sketch(&loaded, options.port_offset)
@@ -212,12 +237,7 @@ impl Finder<'_> {
                 ports.extend(node.publish.iter().map(|port| Port::published(&node.name, port.host_port)));
             }
         }
-        Action::Deploy(Deploy {
-            dir,
-            equipment: self.nodes(Some(&loaded), options.backend),
-            ports,
-            replaces: args.replace,
-        })
+        Action::Deploy(Deploy { dir, equipment, ports, replaces: args.replace, may_move_ports })
     }
 
     /// The folder of the deployment with this name, if the name is valid.
@@ -231,7 +251,10 @@ impl Finder<'_> {
     }
 
     fn use_deployment(&mut self, session: Session) -> Action {
-        let Some(dir) = self.selected() else { return Action::Once(Equipment::default()) };
+        let Some(dir) = self.selected().filter(|dir| self.planner.stored(dir).is_some()) else {
+            self.pass_kept_deployments();
+            return Action::Once(Equipment::default());
+        };
         if let Some(labrun_deploy::Placement::Attached(placement)) = self.planner.stored(&dir).map(|it| it.placement)
             && let Ok(Source::Endpoints(file)) = placement.source.parse()
         {
@@ -268,6 +291,7 @@ impl Finder<'_> {
         if Vec::from_iter(kinds).contains(&BackendKind::Attached) {
             self.pass_logins(None);
         }
+        self.pass_kept_deployments();
         if dirs.is_empty() { Action::Once(Equipment::default()) } else { Action::Destroy(dirs) }
     }
 
@@ -290,6 +314,14 @@ impl Finder<'_> {
             equipment.add(self.local_nodes(labrun_lab::load(&lab.display().to_string()).ok().as_ref()));
         }
         equipment
+    }
+
+    /// A command that finds no deployment names those that exist.
+    fn pass_kept_deployments(&mut self) {
+        let mut dirs = self.planner.kept_deployments();
+        dirs.sort_by_key(|dir| !dir.starts_with(&self.output));
+        let lines = Vec::from_iter(dirs.iter().take(MOST_NAMED).map(|dir| dir.to_string_lossy())).join("\n");
+        self.command.environment.insert(launched::DEPLOYMENTS.to_owned(), lines);
     }
 
     /// A report takes its templates from the lab, which may be outside the current folder.

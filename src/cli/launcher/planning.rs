@@ -4,12 +4,11 @@ use std::io::Write;
 use std::path::Path;
 
 use labrun_lab::model::Lang;
-use labrun_lab::{locale, localized, text};
+use labrun_lab::{locale, localized};
 use labrun_launcher::LauncherError;
-use labrun_launcher::computer::System;
 use labrun_launcher::folders::VIEW;
 use labrun_launcher::plan::{Action, Command, Machine, Planner, Request, Stage, Stop};
-use labrun_launcher::script::{self, Step, cmd};
+use labrun_launcher::script::{self, Step};
 use labrun_operation::launched;
 
 use super::arguments::Parsed;
@@ -42,15 +41,15 @@ pub fn answer(request: Request, lang: Lang, input: &str) -> Result<u8, CliError>
     match planned {
         Ok(()) => planner.notes.iter().for_each(|note| output::message!("{note}")),
         Err(Stop::Search(missing)) => planner.search(&missing),
+        Err(Stop::Create(folders)) => planner.create(&folders, globals.json),
         Err(Stop::Refuse(error)) => refuse(&mut planner, error, &globals),
     }
 
-    let mut text = script::render(&planner.steps, computer.system);
-    if computer.system == System::Cmd && text.lines().any(|line| line.chars().count() > cmd::LONGEST_LINE) {
+    let text = script::render(&planner.steps, computer.system).or_else(|error| {
         planner.steps.clear();
-        refuse(&mut planner, too_long(), &globals);
-        text = script::render(&planner.steps, computer.system);
-    }
+        refuse(&mut planner, error, &globals);
+        script::render(&planner.steps, computer.system)
+    })?;
     // The script has the paths of the containers, so it must not pass through `output`.
     let written = std::io::stdout().write_all(text.as_bytes());
     written
@@ -71,8 +70,11 @@ pub(super) fn plan(planner: &mut Planner, parsed: Option<Parsed>) -> Result<(), 
             planner.finish(&keepers);
             return Ok(());
         }
-        (Stage::Failure { purpose, keepers, .. }, _) => {
+        (Stage::Failure { purpose, keepers, retry, .. }, _) => {
             let error = planner.failure(&purpose);
+            if retry.is_some_and(|arguments| planner.retry_with_other_ports(&error, arguments)) {
+                return Ok(());
+            }
             planner.finish(&keepers);
             return Err(error.into());
         }
@@ -89,14 +91,4 @@ fn refuse(planner: &mut Planner, error: LauncherError, globals: &Globals) {
     }
     planner.steps.push(Step::Exit(error.exit_code()));
     output::message!("{:?}", globals.shown(error));
-}
-
-fn too_long() -> LauncherError {
-    LauncherError::Unsupported {
-        why: text!("команда слишком длинная для cmd", "the command is too long for cmd"),
-        remedy: text!(
-            "длинный SQL передавайте из файла: labrun sql - < ФАЙЛ",
-            "pass long SQL from a file: labrun sql - < FILE"
-        ),
-    }
 }

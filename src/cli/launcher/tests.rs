@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use clap::CommandFactory;
-use labrun_deploy::{Deployment, Placement, state, testing};
+use labrun_deploy::{BackendKind, Deployment, Placement, state, testing};
 use labrun_lab::model::Lang;
 use labrun_launcher::call::{Call, Work};
 use labrun_launcher::computer::Environment;
@@ -13,12 +13,14 @@ use labrun_launcher::folders::CURRENT;
 use labrun_launcher::plan::{Machine, Planner, Purpose, Request, Stage, Stop};
 use labrun_launcher::script::Step;
 use labrun_launcher::word;
+use labrun_operation::launched;
 use miette::Diagnostic;
 use tempfile::TempDir;
 
 use super::arguments::{Parsed, may_be_path};
 use super::planning::plan;
 use crate::Cli;
+use crate::decision::Decision;
 
 const DIR: &str = "/lab/output/ha-postgres";
 
@@ -92,6 +94,10 @@ impl Fixture {
                 (mut planner, Err(Stop::Search(missing))) => {
                     planner.search(&missing);
                     request = next_request(&planner.steps[0]);
+                }
+                (mut planner, Err(Stop::Create(folders))) => {
+                    planner.create(&folders, false);
+                    return Ok(planner);
                 }
             }
         }
@@ -263,7 +269,7 @@ fn a_stopped_keeper_is_replaced_with_the_same_volume() {
 fn only_deploy_moves_nodes_to_a_new_image() {
     let stops = |fixture: &mut Fixture, line: &str| {
         fixture.machine.image_id = "two".to_owned();
-        fixture.calls(line).starts_with("stop ")
+        fixture.calls(line).contains("\nstop ")
     };
     let mut fixture = Fixture::deployed(|_| ());
     assert!(!fixture.calls("deploy").contains("stop "));
@@ -341,4 +347,83 @@ fn the_ports_follow_the_deployment_after_a_command() {
     let calls = calls(&planner.steps);
     assert!(calls.starts_with("rm --force ") && !calls.contains("unused"), "{calls}");
     assert_eq!(Vec::from_iter(calls.split("--publish ").skip(1).map(|rest| &rest[..14])), ["127.0.0.1:6000"]);
+}
+
+#[test]
+fn nodes_are_stopped_only_after_the_command_has_accepted_the_lab_and_nothing_else_runs() {
+    let mut fixture = Fixture::deployed(|_| ());
+    fixture.machine.image_id = "two".to_owned();
+    let steps = fixture.steps("deploy");
+    let [Step::Require(rehearsal), Step::Prepare(lock, _), Step::Prepare(stop, _), ..] = &steps[..] else {
+        panic!("{steps:?}")
+    };
+    let Work::Run { invocation, .. } = work(rehearsal) else { panic!("{rehearsal:?}") };
+    assert!(invocation.environment.contains_key(launched::REHEARSAL));
+    assert_eq!([&lock[2], &stop[0]], ["flock", "stop"]);
+
+    let (_, result) = fixture.answer(next_request(&steps[1]), "");
+    assert!(matches!(result, Err(Stop::Refuse(error)) if error.code().unwrap().to_string() == "LR0310"));
+}
+
+#[test]
+fn a_series_runs_on_the_backend_that_its_container_was_chosen_for() {
+    let fixture = Fixture::deployed(|deployment| {
+        let placement = serde_json::json!({
+            "backend": "docker", "engine": {"unix": "/docker.sock"}, "project": "p", "owner": "o", "block": [10, 0, 0],
+        });
+        deployment.placement = serde_json::from_value(placement).unwrap();
+    });
+    assert!(fixture.calls("run").contains("docker.sock"));
+
+    for (line, backend) in
+        [("run --repeat 2", BackendKind::Local), ("run --repeat 2 --backend docker", BackendKind::Docker)]
+    {
+        let Step::Command { arguments, .. } = &fixture.steps(line)[0] else { panic!("{line}") };
+        let Work::Run { invocation, .. } = work(arguments) else { panic!("{arguments:?}") };
+        let decision: Decision = serde_json::from_str(&invocation.environment[launched::DECISION]).unwrap();
+        assert_eq!((decision.name.as_str(), decision.options.backend), ("ha-postgres-series", backend));
+        assert_eq!(arguments.concat().contains("docker.sock"), backend == BackendKind::Docker);
+    }
+}
+
+#[test]
+fn a_folder_for_results_is_created_and_then_mounted_alone() {
+    let fixture = Fixture::new();
+    // The script has found the second choice, /anna.
+    fs::create_dir(fixture.view.path().join("0-1")).unwrap();
+    let steps = fixture.steps("grade subs --course c --to /anna/marks");
+    let creation = calls(&steps);
+    assert!(creation.ends_with("--entrypoint mkdir labrun --parents /anna/marks"), "{creation}");
+
+    fs::rename(fixture.view.path().join("0-1"), fixture.view.path().join("0-0")).unwrap();
+    let (mut planner, result) = fixture.answer(next_request(&steps[1]), "");
+    let Err(Stop::Search(missing)) = result else { panic!("{result:?}") };
+    planner.search(&missing);
+    let calls = calls(&fixture.answer(next_request(&planner.steps[0]), "").0.steps);
+    assert!(calls.contains(r#""source=/anna/marks""#) && !calls.contains(r#""source=/anna""#), "{calls}");
+}
+
+#[test]
+fn only_run_without_chosen_ports_takes_other_ones() {
+    let fixture = Fixture::new();
+    let after_failure = |line: &str| {
+        fixture.answer(next_request(&fixture.steps(line)[1]), "Bind for 0.0.0.0:5000 failed: port is already allocated")
+    };
+    assert!(after_failure("deploy").1.is_err() && after_failure("run --port-offset 0").1.is_err());
+
+    let (planner, _) = after_failure("run");
+    assert_eq!(planner.notes[0].en(), "note: port 5000 is in use, so 100 is added to all ports of the lab");
+    let calls = calls(&fixture.answer(next_request(&planner.steps[0]), "").0.steps);
+    assert!(calls.contains("--publish 127.0.0.1:5100:5100"), "{calls}");
+}
+
+#[test]
+fn a_command_without_a_deployment_learns_of_those_in_other_folders() {
+    let mut fixture = Fixture::deployed(|_| ());
+    fixture.variables += "LABRUN_OUTPUT=other\n";
+    for line in ["status", "destroy"] {
+        let Step::Command { arguments, .. } = &fixture.steps(line)[0] else { panic!("{line}") };
+        let Work::Run { invocation, .. } = work(arguments) else { panic!("{arguments:?}") };
+        assert_eq!(invocation.environment[launched::DEPLOYMENTS], DIR);
+    }
 }

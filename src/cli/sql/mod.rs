@@ -1,5 +1,6 @@
 //! `labrun sql`: a simple SQL client, so that psql is not needed.
 
+mod input;
 mod json;
 mod session;
 mod text;
@@ -9,8 +10,9 @@ mod waiting;
 use labrun_lab::pooler::CONSOLE;
 use labrun_lab::{entry_points, localized};
 use labrun_observe::sql::{CONSOLE_DATABASE, DATABASE, Login};
-use std::io::{BufWriter, Read, Stdout, Write};
+use std::io::{BufWriter, Stdout, Write};
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use self::session::{Request, Work};
@@ -27,8 +29,11 @@ const HELD_BACK: usize = 1 << 20;
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// One or more statements, run as one transaction; `-` reads them from stdin.
-    #[arg(required_unless_present_any = ["close", "serve", "awaits"])]
+    #[arg(required_unless_present_any = ["close", "serve", "awaits", "file"], group = "sql")]
     pub statements: Option<String>,
+    /// Read the statements from this file, in UTF-8 or UTF-16.
+    #[arg(long, value_name = "FILE", group = "sql")]
+    file: Option<PathBuf>,
     /// Where to run them: proxy, proxy:NAME (another entry point), pooler, pooler:admin (the console of PgBouncer), leader,
     /// sync_standby, replica, a role in another cluster (leader@CLUSTER), or a node [default: the proxy, or the leader if there is no proxy]
     #[arg(long, value_name = "WHERE")]
@@ -47,13 +52,13 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     pub session: Option<String>,
     /// Return as soon as the server says that the statements wait for another session. They keep waiting.
-    #[arg(long, requires = "session", requires = "statements")]
+    #[arg(long, requires = "session", requires = "sql")]
     blocks: bool,
     /// Get the result of the statements that --blocks has left in the session.
-    #[arg(long = "await", requires = "session", conflicts_with_all = ["statements", "close", "blocks"])]
+    #[arg(long = "await", requires = "session", conflicts_with_all = ["sql", "close", "blocks"])]
     awaits: bool,
     /// Close that session, and cancel the statements that wait in it.
-    #[arg(long, requires = "session", conflicts_with = "statements")]
+    #[arg(long, requires = "session", conflicts_with = "sql")]
     close: bool,
     /// Be the process that keeps a session open.
     #[arg(long, hide = true, value_name = "SOCKET")]
@@ -70,8 +75,9 @@ impl Args {
         if let Some(socket) = &self.serve {
             return session::serve(globals, &deployment, socket).await.map(|()| exit::OK);
         }
-        let statements = match self.statements.as_deref() {
-            Some("-") => Some(from_stdin()?),
+        let statements = match (&self.file, self.statements.as_deref()) {
+            (Some(file), _) => Some(input::from_file(file)?),
+            (None, Some("-")) => Some(input::from_stdin()?),
             _ => self.statements,
         };
         let usual = if deployment.proxy().is_some() { "proxy" } else { "leader" };
@@ -146,23 +152,6 @@ async fn print(
 
 fn unwritten(source: std::io::Error) -> CliError {
     CliError::Io { what: localized!("записать в stdout", "write to stdout"), source }
-}
-
-fn from_stdin() -> Result<String, CliError> {
-    if labrun_operation::launched::Terminals::of_user().input {
-        output::message!(
-            "{}",
-            localized!(
-                "команды читаются с терминала; закончить ввод: Ctrl-D",
-                "reading statements from the terminal; press Ctrl-D to finish"
-            )
-        );
-    }
-    let mut text = String::new();
-    std::io::stdin()
-        .read_to_string(&mut text)
-        .map_err(|source| CliError::Io { what: localized!("прочитать stdin", "read stdin"), source })?;
-    Ok(text)
 }
 
 /// Whether `on` selects the console of PgBouncer.

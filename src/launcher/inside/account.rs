@@ -50,6 +50,8 @@ pub fn command(
     }
 
     let mut command = Command::new("setpriv");
+    // As an option of the container, this would keep Docker from Ubuntu's snap from starting it.
+    command.arg("--no-new-privs");
     if user.uid != 0 {
         command.args(identity(user));
     }

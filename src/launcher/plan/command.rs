@@ -59,6 +59,8 @@ pub struct Deploy {
     pub ports: Vec<Port>,
     /// Whether it deletes an existing deployment.
     pub replaces: bool,
+    /// Whether it takes other ports if these are in use.
+    pub may_move_ports: bool,
 }
 
 /// What a command keeps open.

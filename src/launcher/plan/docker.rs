@@ -15,6 +15,9 @@ use crate::inside::ENGINE_SOCKET;
 use crate::script::{Arguments, Choice, Question, Step, words};
 use crate::{PROGRAM, word};
 
+/// With SELinux, a container could otherwise read no mounted folder. Other engines ignore the option.
+pub(super) const UNLABELLED: &str = "label=disable";
+
 impl Planner {
     fn encoded(&self, work: Work) -> String {
         word::encode(&Call { lang: self.lang, work })
@@ -40,7 +43,7 @@ impl Planner {
         self.steps.push(Step::Command { arguments: self.run_alone(Work::Print(line)), container: None });
     }
 
-    fn mount(&self, path: &Path, target: &Path, is_read_only: bool) -> Arguments {
+    pub(super) fn mount(&self, path: &Path, target: &Path, is_read_only: bool) -> Arguments {
         let source = self.computer().own_path(path);
         let target = target.display().to_string();
         // cmd cannot pass the quotation marks that `--mount` needs for a comma. `--volume` cannot have a colon in a name,
@@ -57,7 +60,7 @@ impl Planner {
     pub(super) fn question(&self, stage: Stage, missing: &[Wanted]) -> Question {
         let slot_path = |slot: &str| Path::new(VIEW).join(slot);
         let mut request = Request { stage, offered: self.view.seen().to_vec(), ..self.request.clone() };
-        let mut options = words(["run", "--rm", "--interactive", "--network", "none"]);
+        let mut options = words(["run", "--rm", "--interactive", "--network", "none", "--security-opt", UNLABELLED]);
         for seen in &request.offered {
             options.extend(self.mount(&seen.path, &slot_path(&seen.slot), true));
         }
@@ -79,7 +82,7 @@ impl Planner {
 
     /// The question that explains why a step has failed, and removes what was started in vain.
     pub(super) fn on_failure(&self, purpose: Purpose, keepers: &[Kept], command: &Command) -> Box<Question> {
-        let stage = Stage::Failure { purpose, keepers: keepers.to_vec(), is_json: command.is_json };
+        let stage = Stage::Failure { purpose, keepers: keepers.to_vec(), is_json: command.is_json, retry: None };
         Box::new(self.question(stage, &[]))
     }
 
@@ -103,7 +106,7 @@ impl Planner {
     /// The options of a container that runs labrun itself.
     pub(super) fn equipped(&self, equipment: &Equipment, folders: &[PathBuf]) -> Arguments {
         // PostgreSQL needs more shared memory than Docker's 64 MB.
-        let mut options = words(["--security-opt", "no-new-privileges", "--shm-size", "1g"]);
+        let mut options = words(["--security-opt", UNLABELLED, "--shm-size", "1g"]);
         if equipment.access == Access::NetworkFaults {
             // Docker's profile for AppArmor forbids every mount, also one in the nodes' own namespace.
             options.extend(words(["--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN"]));
@@ -173,7 +176,7 @@ impl Planner {
 
     pub(super) fn run_relay(&self, name: &str, keeper: &str, ports: &[Port]) -> Arguments {
         let mut arguments = detached(name, &Role::Relay { keeper: keeper.to_owned(), ports: ports.to_vec() });
-        arguments.extend(words(["--volume", &format!("{keeper}:{VOLUME}:ro")]));
+        arguments.extend(words(["--security-opt", UNLABELLED, "--volume", &format!("{keeper}:{VOLUME}:ro")]));
         arguments.extend(ports.iter().flat_map(publish));
         arguments.extend(self.entry(&self.computer().image, Work::Relay(ports.to_vec())));
         arguments

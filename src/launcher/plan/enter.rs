@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use labrun_operation::launched::{self, Launched, Page, VOLUME};
 
-use super::docker::remove;
+use super::docker::{UNLABELLED, remove};
 use super::{Command, Kept, Planner, Purpose, Session};
 use crate::call::{Invocation, Work};
 use crate::computer::{System, User};
@@ -33,7 +33,8 @@ impl Planner {
             let arguments = [words(["exec"]), self.attached(command), self.entry_in(&kept.name, work)].concat();
             self.steps.push(Step::Command { arguments, container: None });
         } else {
-            let options = words(["--network", "none", "--volume", &format!("{}:{VOLUME}:ro", kept.name)]);
+            let volume = format!("{}:{VOLUME}:ro", kept.name);
+            let options = words(["--network", "none", "--security-opt", UNLABELLED, "--volume", &volume]);
             self.run_command(command, [options, self.entry(&self.computer().image, work)].concat());
         }
         self.steps.extend(page_relay.map(|relay| Step::Attempt(remove(&relay))));

@@ -4,7 +4,7 @@ use labrun_deploy::{DeployError, Deployment, Placement, port_owner};
 use labrun_lab::text;
 
 use super::docker::remove;
-use super::{Kept, Planner, Purpose};
+use super::{Kept, Planner, Purpose, Stage};
 use crate::call::Work;
 use crate::containers::{Container, Port, State};
 use crate::script::{Arguments, Step, words};
@@ -87,6 +87,12 @@ impl Planner {
     pub fn failure(&self, purpose: &Purpose) -> LauncherError {
         let what = match purpose {
             Purpose::Keeper => text!("запустить контейнер развёртывания", "start the deployment's container"),
+            // flock prints nothing if the lock is held.
+            Purpose::Idle(name) if self.message.is_empty() => {
+                return DeployError::Locked { deployment: name.clone(), holder: None }.into();
+            }
+            Purpose::Idle(_) => text!("опросить контейнер развёртывания", "ask the deployment's container"),
+            Purpose::Folder(folder) => text!("создать папку {}", "create the folder {}", folder.display()),
             Purpose::Packages(packages) => {
                 let names = Vec::from_iter(packages.iter().map(String::as_str)).join(", ");
                 return LauncherError::Unsupported {
@@ -95,8 +101,8 @@ impl Planner {
                         "cannot add these packages to the image: {names}"
                     ),
                     remedy: text!(
-                        "причина — в сообщении Docker выше; проверьте сеть и то, что такие пакеты есть в Debian 12",
-                        "Docker's message above has the reason; check your network, and that Debian 12 has these packages"
+                        "причина — в сообщении Docker выше; пакеты скачиваются из Debian 12",
+                        "Docker's message above has the reason; the packages are downloaded from Debian 12"
                     ),
                 };
             }
@@ -106,6 +112,16 @@ impl Planner {
             },
         };
         LauncherError::Failed { what, why: self.message.clone() }
+    }
+
+    /// Plans the command again with the next ports, if `error` is about a port that is in use. False if it does not.
+    pub fn retry_with_other_ports(&mut self, error: &LauncherError, arguments: Vec<String>) -> bool {
+        let LauncherError::Deploy(error) = error else { return false };
+        let Some((offset, note)) = port_owner::next_offset(error, self.request.port_offset) else { return false };
+        self.request.port_offset = offset;
+        self.notes.push(note);
+        self.steps.push(Step::Ask(self.question(Stage::Command(arguments), &[])));
+        true
     }
 
     fn taken(&self, port: &Port) -> LauncherError {
@@ -128,9 +144,9 @@ impl Planner {
     }
 }
 
-/// Every version of Docker names the address that it cannot listen on, in its own words.
+/// Every engine names the port that it cannot listen on, in its own words. The address before it can be that of the holder.
 fn names_port(message: &str, port: &Port) -> bool {
-    let address = port.outside.to_string();
+    let address = format!(":{}", port.outside.port());
     let mut rests = message.match_indices(&address).map(|(at, _)| &message[at + address.len()..]);
     rests.any(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
 }
@@ -140,6 +156,8 @@ fn names_port(message: &str, port: &Port) -> bool {
 fn the_port_is_found_in_the_messages_of_each_engine() {
     for message in [
         "Bind for 127.0.0.1:5000 failed: port is already allocated.",
+        "Bind for 0.0.0.0:5000 failed: port is already allocated",
+        "cannot listen on the TCP port: listen tcp4 :5000: bind: address already in use",
         "Error starting userland proxy: listen tcp4 127.0.0.1:5000: bind: address already in use.",
         "failed to bind host port for 127.0.0.1:5000:172.17.0.2:5000/tcp: address already in use",
         "Ports are not available: exposing port TCP 127.0.0.1:5000 -> 0.0.0.0:0",

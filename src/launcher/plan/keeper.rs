@@ -8,9 +8,11 @@ use labrun_deploy::lock::LOCK_FILE;
 use labrun_deploy::state::{self, STATE_FILE};
 use labrun_deploy::{Deployment, location};
 use labrun_lab::{Text, text};
+use labrun_operation::launched;
 
 use super::{Command, Kept, Planner, Purpose, Stop};
 use crate::LauncherError;
+use crate::call::Work;
 use crate::computer::User;
 use crate::containers::{Keeper, State};
 use crate::equipment::Equipment;
@@ -60,6 +62,7 @@ impl Planner {
     pub(super) fn provide_keeper(&mut self, command: &Command, kept: &Kept, needed: Needed) -> Result<(), Stop> {
         let found = self.container(&kept.name).and_then(|found| Some((found.state, found.keeper()?.clone())));
         let mut before = Vec::new();
+        let mut is_running = false;
         match &found {
             None => {}
             // Without force, in case another command has just started it.
@@ -71,6 +74,7 @@ impl Planner {
                 if !self.has_to_replace(kept, running, &needed)? {
                     return Ok(());
                 }
+                is_running = true;
                 before.extend([words(["stop", &kept.name]), words(["rm", &kept.name])]);
             }
         }
@@ -84,11 +88,33 @@ impl Planner {
         };
         // The former keeper runs until the image for the new one exists.
         let image = self.image_with(&keeper.equipment.packages, command);
+        if is_running && needed.replacement == Replacement::Allowed && self.stored(&kept.dir).is_some() {
+            self.rehearse(command, &keeper, &image);
+            self.require_idle(command, kept);
+        }
         for arguments in before {
             self.prepare_keeper(command, arguments);
         }
         self.prepare_keeper(command, self.run_keeper(&kept.name, &keeper, &image));
         Ok(())
+    }
+
+    /// A command that refuses an edit must not find the nodes stopped. So it first decides in a container that sees the same
+    /// as the new keeper, and changes nothing there.
+    fn rehearse(&mut self, command: &Command, keeper: &Keeper, image: &str) {
+        let mut invocation = self.invocation(command, None);
+        invocation.environment.insert(launched::REHEARSAL.to_owned(), "1".to_owned());
+        let work = Work::Run { invocation, user: keeper.user.clone() };
+        let equipped = self.equipped(&keeper.equipment, &keeper.folders);
+        let call = [words(["run", "--rm"]), self.attached(command), equipped, self.entry(image, work)].concat();
+        self.steps.push(Step::Require(call));
+    }
+
+    /// The planner can miss the lock in a shared folder of Docker Desktop, so the keeper's own lock is tried too.
+    fn require_idle(&mut self, command: &Command, kept: &Kept) {
+        let lock = launched::private_sockets().display().to_string();
+        let on_failure = self.on_failure(Purpose::Idle(state::name_of(&kept.dir)), &[], command);
+        self.steps.push(Step::Prepare(words(["exec", &kept.name, "flock", "--nonblock", &lock, "true"]), on_failure));
     }
 
     fn prepare_keeper(&mut self, command: &Command, arguments: Arguments) {
@@ -172,8 +198,8 @@ fn restart_note(name: &str, shortcoming: &Shortcoming<'_>) -> Text {
         }
     };
     text!(
-        "узлы {name} останавливаются для переноса в новый контейнер: {reason}",
-        "stopping the nodes of {name} to move them to a new container: {reason}"
+        "для этой команды узлы {name} нужно перезапустить в новом контейнере: {reason}",
+        "for this command, the nodes of {name} have to restart in a new container: {reason}"
     )
 }
 

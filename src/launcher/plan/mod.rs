@@ -1,6 +1,7 @@
 //! Decides which containers a command needs. It only reads, and its result is a list of steps for the user's shell.
 
 mod command;
+mod create;
 mod docker;
 mod enter;
 mod finish;
@@ -53,6 +54,10 @@ pub struct Request {
     offered: Vec<Seen>,
     /// The paths that it has looked for.
     searched: Vec<PathBuf>,
+    /// The folders that it has created.
+    created: Vec<PathBuf>,
+    /// How far the lab's ports were moved because they are in use.
+    pub port_offset: u16,
     /// What has to be planned.
     pub stage: Stage,
 }
@@ -72,6 +77,8 @@ pub enum Stage {
         keepers: Vec<Kept>,
         /// Whether the user expects JSON.
         is_json: bool,
+        /// The command's arguments, if it may be planned again with other ports.
+        retry: Option<Vec<String>>,
     },
 }
 
@@ -80,6 +87,10 @@ pub enum Stage {
 pub enum Purpose {
     /// Starting or replacing a keeper.
     Keeper,
+    /// Making sure that no command is changing the deployment with this name.
+    Idle(String),
+    /// Creating a folder for results.
+    Folder(PathBuf),
     /// Adding packages to the image.
     Packages(BTreeSet<String>),
     /// Publishing ports.
@@ -109,6 +120,8 @@ impl Request {
             variables: environment.names().into_iter().filter(is_passed).collect(),
             offered: vec![Seen { path: computer.folder.clone(), slot: CURRENT.to_owned() }],
             searched: Vec::new(),
+            created: Vec::new(),
+            port_offset: 0,
             stage: Stage::Command(arguments),
             computer,
         })
@@ -150,6 +163,8 @@ impl Machine {
 pub enum Stop {
     /// The script has to look for these paths, and ask again.
     Search(Vec<Wanted>),
+    /// The script has to create these folders, and ask again.
+    Create(Vec<PathBuf>),
     /// The command cannot run.
     Refuse(LauncherError),
 }
@@ -222,6 +237,12 @@ impl Planner {
         let remains =
             here.filter(|keeper| !is_moved(&keeper.dir)).map(|keeper| labrun_deploy::state::name_of(&keeper.dir));
         remains.chain(stored.iter().cloned()).collect()
+    }
+
+    /// The folders of the deployments that have a keeper, wherever they are.
+    pub fn kept_deployments(&self) -> Vec<&Path> {
+        let keepers = self.containers.iter().filter_map(Container::keeper);
+        keepers.filter(|keeper| keeper.equipment.access.is_for_local_nodes()).map(|keeper| &*keeper.dir).collect()
     }
 
     /// The folders to mount for these paths. The script has to look for those that are out of sight.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use labrun_deploy::{DeployError, Deployment, Location, Placement, location, state};
 use labrun_lab::text;
 
+use super::docker::UNLABELLED;
 use super::finish::published_ports;
 use super::keeper::{Needed, Replacement};
 use super::{Action, Command, Deploy, Kept, Planner, Purpose, Session, Stage, Stop};
@@ -50,13 +51,16 @@ impl Planner {
     }
 
     fn deploy(&mut self, command: &Command, deploy: Deploy) -> Result<(), Stop> {
-        let Deploy { dir, mut equipment, ports, replaces } = deploy;
+        let Deploy { dir, mut equipment, ports, replaces, may_move_ports } = deploy;
+        let mut command = command.clone();
         let stored = self.stored(&dir);
         let mut replacement = Replacement::Allowed;
         match &stored {
-            None => self.check_memory(command)?,
+            None => self.check_memory(&command)?,
             Some(deployment) => {
                 self.check_reachable(deployment, &dir, false)?;
+                // Without the deployed lab in sight, another lab with its name would look like the same one in a new place.
+                command.paths.extend(files_of(deployment));
                 let existing = Equipment::for_deployment(deployment);
                 if replaces && existing.access.is_for_local_nodes() != equipment.access.is_for_local_nodes() {
                     return Err(other_backend(&dir).into());
@@ -69,16 +73,21 @@ impl Planner {
             }
         }
         if !equipment.access.is_for_local_nodes() {
-            return self.with_outside_nodes(command, output_of(&dir), equipment.access, Session::None);
+            return self.with_outside_nodes(&command, output_of(&dir), equipment.access, Session::None);
         }
 
         let kept = Kept { name: keeper_name(&dir), dir };
-        self.provide_keeper(command, &kept, Needed { equipment, paths: command.paths.clone(), replacement })?;
+        self.provide_keeper(&command, &kept, Needed { equipment, paths: command.paths.clone(), replacement })?;
         if let Some(relay) = self.relay_for_missing(&kept.name, &ports) {
-            let on_failure = self.on_failure(Purpose::Ports(ports.clone()), std::slice::from_ref(&kept), command);
-            self.steps.push(Step::Prepare(relay, on_failure));
+            let retry = match &self.request.stage {
+                Stage::Command(arguments) if may_move_ports => Some(arguments.clone()),
+                _ => None,
+            };
+            let purpose = Purpose::Ports(ports);
+            let failure = Stage::Failure { purpose, keepers: vec![kept.clone()], is_json: command.is_json, retry };
+            self.steps.push(Step::Prepare(relay, Box::new(self.question(failure, &[]))));
         }
-        self.enter(command, &kept, Session::None);
+        self.enter(&command, &kept, Session::None);
         self.finish_later(vec![kept]);
         Ok(())
     }
@@ -127,7 +136,7 @@ impl Planner {
 
     fn destroy(&mut self, command: &Command, dirs: &[PathBuf]) -> Result<(), Stop> {
         let mut keepers: Vec<Kept> = Vec::new();
-        let mut options = words(["--network", "none"]);
+        let mut options = words(["--network", "none", "--security-opt", UNLABELLED]);
         let mut targets = Vec::new();
         for dir in dirs {
             let (kept, needed) = self.keeper_for_removal(command, dir)?;

@@ -10,6 +10,11 @@ pub const LONGEST_LINE: usize = 8191;
 const INPUT: &str = "\"%~dpn0.txt\"";
 const NEXT_PLAN: &str = "\"%~dpn0+.cmd\"";
 
+/// A quotation mark would end the quoted text, and a line break the command. cmd has no escape that works within quotes.
+pub fn can_pass(word: &str) -> bool {
+    !word.contains(|c: char| c == '"' || c.is_control())
+}
+
 /// The batch file with these steps.
 pub fn render(steps: &[Step]) -> String {
     let mut lines = vec!["@echo off".to_owned(), format!("type nul >{INPUT}")];
@@ -29,6 +34,7 @@ fn render_step(step: &Step, done: &str) -> Vec<String> {
         Step::Prepare(arguments, on_failure) => {
             [vec![format!("{} >nul 2>{INPUT}", docker(arguments)), skip_after_success], ask(on_failure, done)].concat()
         }
+        Step::Require(arguments) => vec![docker(arguments), "if not %errorlevel%==0 exit /b %errorlevel%".to_owned()],
         Step::Attempt(arguments) => vec![format!("{} >nul", docker(arguments))],
         Step::IfSucceeds(test, then) => {
             let mut lines = vec![format!("{} >nul 2>&1", docker(test)), format!("if not %errorlevel%==0 goto {done}")];
@@ -51,6 +57,7 @@ fn render_step(step: &Step, done: &str) -> Vec<String> {
         Step::Command { arguments, container } => {
             let mut lines = vec![docker(arguments), "set labrun_status=%errorlevel%".to_owned()];
             if let Some(container) = container {
+                let container = quote(container);
                 lines.push(format!("if not %labrun_status%==0 docker kill --signal HUP {container} >nul 2>&1"));
             }
             lines
@@ -88,9 +95,15 @@ fn docker(arguments: &[String]) -> String {
     format!("docker {}", line(arguments))
 }
 
-/// No word has a quotation mark or ends with a backslash: the user's arguments are encoded, and a mount ends with a path of
-/// the container.
 fn line(words: &[String]) -> String {
-    let quote = |word: &String| if is_plain(word) { word.clone() } else { format!("\"{}\"", word.replace('%', "%%")) };
-    Vec::from_iter(words.iter().map(quote)).join(" ")
+    Vec::from_iter(words.iter().map(|word| quote(word))).join(" ")
+}
+
+/// A program reads a backslash before a quotation mark as an escape, so those at the end of the word are doubled.
+fn quote(word: &str) -> String {
+    if is_plain(word) {
+        return word.to_owned();
+    }
+    let final_backslashes = &word[word.trim_end_matches('\\').len()..];
+    format!("\"{}{final_backslashes}\"", word.replace('%', "%%"))
 }

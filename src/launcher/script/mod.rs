@@ -1,8 +1,13 @@
 //! A plan as a list of steps, and its text for the user's shell.
 
-pub mod cmd;
+mod cmd;
 pub mod sh;
+#[cfg(test)]
+mod tests;
 
+use labrun_lab::text;
+
+use crate::LauncherError;
 use crate::computer::System;
 
 /// The arguments of one call of `docker`.
@@ -13,6 +18,8 @@ pub type Arguments = Vec<String>;
 pub enum Step {
     /// Runs `docker` without its output. If it fails, the script ends with the answer to the question, which gets the message.
     Prepare(Arguments, Box<Question>),
+    /// Runs `docker` with all its output. If it fails, the script ends with its exit code.
+    Require(Arguments),
     /// Runs `docker` with only its errors shown, and continues in any case.
     Attempt(Arguments),
     /// Attempts further calls only if the first one succeeds.
@@ -65,9 +72,67 @@ pub struct Choice {
     pub mount: Arguments,
 }
 
-/// The script for the shell of this system.
-pub fn render(steps: &[Step], system: System) -> String {
-    if system == System::Cmd { cmd::render(steps) } else { sh::render(steps) }
+/// The script for the shell of this system. Every word arrives at `docker` as it is; otherwise the plan is refused.
+pub fn render(steps: &[Step], system: System) -> Result<String, LauncherError> {
+    let can_pass = if system == System::Cmd { cmd::can_pass } else { sh::can_pass };
+    if let Some(word) = steps.iter().flat_map(Step::words).find(|word| !can_pass(word)) {
+        return Err(unpassable(word));
+    }
+    if system != System::Cmd {
+        return Ok(sh::render(steps));
+    }
+
+    let script = cmd::render(steps);
+    if script.lines().any(|line| line.chars().count() > cmd::LONGEST_LINE) { Err(too_long()) } else { Ok(script) }
+}
+
+impl Step {
+    /// All texts that the step puts into a script.
+    fn words(&self) -> Vec<&String> {
+        match self {
+            Step::Prepare(arguments, question) => arguments.iter().chain(question.words()).collect(),
+            Step::Require(arguments) | Step::Attempt(arguments) => arguments.iter().collect(),
+            Step::IfSucceeds(test, then) => test.iter().chain(then.iter().flatten()).collect(),
+            Step::Build { find, dockerfile, build, on_failure } => {
+                [find, dockerfile, build].into_iter().flatten().chain(on_failure.words()).collect()
+            }
+            Step::OpenWhenWritten(path) => vec![path],
+            Step::Command { arguments, container } => arguments.iter().chain(container).collect(),
+            Step::Ask(question) => question.words().collect(),
+            Step::Exit(_) => Vec::new(),
+        }
+    }
+}
+
+impl Question {
+    fn words(&self) -> impl Iterator<Item = &String> {
+        let of_choices = self.choices.iter().flatten().flat_map(|choice| choice.mount.iter().chain([&choice.path]));
+        self.options.iter().chain(&self.call).chain(of_choices)
+    }
+}
+
+fn unpassable(word: &str) -> LauncherError {
+    let shown = String::from_iter(word.chars().map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }));
+    LauncherError::Unsupported {
+        why: text!(
+            "оболочка не может передать имя с кавычкой или управляющим символом: {shown}",
+            "the shell cannot pass a name with a quotation mark or a control character: {shown}"
+        ),
+        remedy: text!(
+            "если вы не вводили это имя, оно взято из лабораторной или из deployment.json в папке output; исправьте его там",
+            "if you have not typed this name, it is from the lab or from a deployment.json in the output folder; correct it there"
+        ),
+    }
+}
+
+fn too_long() -> LauncherError {
+    LauncherError::Unsupported {
+        why: text!("команда слишком длинная для cmd", "the command is too long for cmd"),
+        remedy: text!(
+            "длинный SQL передавайте из файла: labrun sql --file ФАЙЛ",
+            "pass long SQL from a file: labrun sql --file FILE"
+        ),
+    }
 }
 
 fn list_containers() -> Arguments {

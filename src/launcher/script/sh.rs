@@ -2,8 +2,13 @@
 
 use super::{Question, Step, is_plain, list_containers};
 
+/// A shell drops the character 0, so the word would be another one.
+pub(super) fn can_pass(word: &str) -> bool {
+    !word.contains('\0')
+}
+
 /// The script with these steps.
-pub fn render(steps: &[Step]) -> String {
+pub(super) fn render(steps: &[Step]) -> String {
     let mut script: String = steps.iter().map(render_step).collect();
     script += "exit \"${status:-0}\"\n";
     script
@@ -14,6 +19,7 @@ fn render_step(step: &Step) -> String {
         Step::Prepare(arguments, on_failure) => {
             format!("if ! message=$({} 2>&1 >/dev/null); then\n{}fi\n", docker(arguments), ask(on_failure))
         }
+        Step::Require(arguments) => format!("{} || exit\n", docker(arguments)),
         Step::Attempt(arguments) => format!("{} >/dev/null\n", docker(arguments)),
         Step::IfSucceeds(test, then) => {
             let then: String = then.iter().map(|arguments| format!("{} >/dev/null\n", docker(arguments))).collect();
@@ -46,7 +52,7 @@ fn command(arguments: &[String], container: Option<&str>) -> String {
         docker(arguments)
     );
     if let Some(container) = container {
-        script += &format!("[ \"$status\" = 0 ] || docker kill --signal HUP {container} >/dev/null 2>&1\n");
+        script += &format!("[ \"$status\" = 0 ] || docker kill --signal HUP {} >/dev/null 2>&1\n", quote(container));
     }
     script
 }
@@ -110,6 +116,12 @@ mod tests {
         let arguments = words(["it's", "$(id) `id` *", "", "лаба\n1"]);
         let (output, code) = run("printf '<%s>' \"$@\"; return 3", &[Step::Command { arguments, container: None }]);
         assert_eq!((output.as_str(), code), ("<it's><$(id) `id` *><><лаба\n1>", Some(3)));
+    }
+
+    #[test]
+    fn a_required_step_that_fails_ends_the_script_with_its_code() {
+        let steps = [Step::Require(words(["0"])), Step::Require(words(["2"])), Step::Require(words(["0"]))];
+        assert_eq!(run("echo $1; return $1", &steps), ("0\n2\n".to_owned(), Some(2)));
     }
 
     #[test]
