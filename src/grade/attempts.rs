@@ -124,6 +124,9 @@ impl Running<'_> {
             (&chosen.dir, &chosen.root, &folder.runs(), Vec::new(), None::<Ran>);
         let first = outcome.attempts.len();
         while let Decision::Run(queue) = decide(&seen) {
+            if let Some(reason) = outcome.attempts[first..].last().and_then(|attempt| attempt.reason.as_ref()) {
+                self.place.progress().repeats(reason);
+            }
             let permit = tokio::select! {
                 biased;
                 () = self.cancel.cancelled() => return None,
@@ -178,6 +181,8 @@ impl Running<'_> {
         let run = ran.run();
         let cause = match run {
             Some(run) if has_failed_for_setting(run, &outcome.mistakes) => Origin::Node,
+            // The running cluster shows its mode also if a script writes the file, which the linter cannot read.
+            Some(run) if asynchronous_note(run).is_some() => Origin::Node,
             _ => ran.diagnosis().map_or(Origin::Unknown, |found| found.origin),
         };
         let chance = run.and_then(|run| chance_reason(run, &errors)).filter(|_| !is_uncorrected);

@@ -77,6 +77,9 @@ pub struct Run {
     /// nodes were started that an earlier run had left stopped.
     #[serde(default, serialize_with = "labrun_lab::bilingual")]
     pub notes: Vec<Text>,
+    /// What labrun changed in the copy of a project that the checks ran on, in whole sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", serialize_with = "labrun_lab::bilingual")]
+    pub changes_in_copy: Vec<Text>,
     /// The cluster, if the run is a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<ClusterFacts>,

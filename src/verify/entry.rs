@@ -36,6 +36,8 @@ pub struct Options {
     pub runs: Option<PathBuf>,
     /// Notes from the time before the first check.
     pub notes: Vec<Text>,
+    /// What labrun has changed, if the checks run on a copy of a project.
+    pub changes_in_copy: Vec<Text>,
     /// Why no step can run, if the cluster is not ready. The first check then reports this.
     pub blocked: Option<Blocked>,
     /// Whether this is the new copy of a graded project. Checks with `level: basic` then also run in a cluster that
@@ -192,6 +194,7 @@ pub(crate) async fn verify_with(
     };
     let mut run = empty_run(loaded, deployment, store.id(), started);
     run.notes.clone_from(&options.notes);
+    run.changes_in_copy.clone_from(&options.changes_in_copy);
     run.drill.clone_from(&options.drill);
     run.notes.extend(unread(&run.lab));
     let mut kept = loaded.sha256.clone();
@@ -300,6 +303,7 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         notes: Vec::new(),
         drill: None,
         templates: own_templates(loaded),
+        changes_in_copy: Vec::new(),
         mistakes: Vec::new(),
         // An attached cluster was not made from the lab's topology.
         warnings: if deployment.kind() == BackendKind::Attached { Vec::new() } else { warnings(loaded) },

@@ -10,7 +10,7 @@ use labrun_deploy::Progress;
 use labrun_diagnosis::Diagnosis;
 use labrun_grade::run::{RunProgress, Stage};
 use labrun_lab::model::Lang;
-use labrun_lab::{locale, localized};
+use labrun_lab::{Text, locale, localized};
 use labrun_verify::Consumer;
 
 /// The most characters of a build's line that are shown beside the spinner.
@@ -51,13 +51,20 @@ impl std::fmt::Debug for CheckProgress {
 }
 
 impl RunProgress for CheckProgress {
+    fn repeats(&self, reason: &Text) {
+        self.finish();
+        if !self.globals.json {
+            output::message!("\n{}", reason.get(self.lang));
+        }
+    }
+
     fn stage(&self, stage: Stage) {
         self.finish();
         locale::within(self.lang, || {
             if self.has_ended_once.swap(stage == Stage::Removal, Ordering::Relaxed) && !self.globals.json {
                 let again = localized!(
-                    "результат мог быть случайным, поэтому проект запускается ещё раз",
-                    "the result could have been chance, so the project is started again"
+                    "одного этого запуска мало для оценки, поэтому проект запускается ещё раз",
+                    "this run alone does not decide the mark, so the project is started again"
                 );
                 output::message!("\n{again}");
             }

@@ -42,6 +42,14 @@ pub enum Place {
 }
 
 impl Place {
+    /// Who shows the progress of its attempts.
+    pub fn progress(&self) -> &dyn RunProgress {
+        match self {
+            Place::Local => &Silent,
+            Place::Containers(containers) => &*containers.progress,
+        }
+    }
+
     /// Its name in results.
     pub fn name(&self) -> &'static str {
         match self {

@@ -1,6 +1,7 @@
 //! What a user who waits for one cluster gets to see.
 
 use labrun_diagnosis::Diagnosis;
+use labrun_lab::Text;
 use labrun_verify::Consumer;
 
 /// The stages of an attempt in containers.
@@ -24,6 +25,8 @@ pub trait RunProgress: std::fmt::Debug + Send + Sync {
     fn output(&self, line: &str);
     /// A service has logged an error while the project starts.
     fn error(&self, found: &Diagnosis);
+    /// The last attempt has failed for this reason, and is repeated.
+    fn repeats(&self, reason: &Text);
     /// The receivers of the events of the checks.
     fn consumers(&self) -> Vec<Box<dyn Consumer>>;
 }
@@ -36,6 +39,7 @@ impl RunProgress for Silent {
     fn stage(&self, _: Stage) {}
     fn output(&self, _: &str) {}
     fn error(&self, _: &Diagnosis) {}
+    fn repeats(&self, _: &Text) {}
     fn consumers(&self) -> Vec<Box<dyn Consumer>> {
         Vec::new()
     }

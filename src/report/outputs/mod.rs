@@ -61,6 +61,7 @@ pub(crate) mod example {
             notes: Vec::new(),
             drill: None,
             templates: None,
+            changes_in_copy: Vec::new(),
             mistakes: Vec::new(),
             warnings: Vec::new(),
         }

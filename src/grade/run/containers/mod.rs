@@ -6,6 +6,7 @@
 mod addresses;
 mod build;
 mod builder;
+mod changes;
 mod creation;
 mod differences;
 mod doubts;
@@ -84,7 +85,7 @@ pub struct Containers {
     own: Option<OwnContainer>,
     /// Whether the containers of the last attempt stay.
     pub keeps_copy: bool,
-    progress: Arc<dyn RunProgress>,
+    pub(super) progress: Arc<dyn RunProgress>,
 }
 
 impl Containers {
@@ -252,7 +253,9 @@ impl Containers {
         self.progress.stage(Stage::Checks);
         // From now on, a fault can stop all nodes, which is no failed start.
         services.has_file_checks = false;
-        let options = Options { partial_credit: true, ..Options::default() };
+        let changes_in_copy =
+            changes::in_copy(&loaded.lab.file.topology, deployment.has_postgres(), subject.has_writable_mounts);
+        let options = Options { partial_credit: true, changes_in_copy, ..Options::default() };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));
         tokio::select! {
             ran = &mut checks => ran,
