@@ -72,6 +72,7 @@ mod tests {
 
     #[test]
     fn a_page_is_added_once_and_repairs_nothing() {
+        assert!(SECTIONS.contains(&format!("bind *:{}\n", haproxy::ADDED_STATISTICS_PORT)));
         let text = "listen pg\n bind *:5000\n stats enable\n server a a:5432\n";
         for unchanged in [&with_page(text.to_owned()).unwrap(), text.trim_end(), "global\n", "listen pg\n bind *:1\n"] {
             assert_eq!(with_page(unchanged.to_owned()), None, "{unchanged}");

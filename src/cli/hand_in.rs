@@ -8,7 +8,7 @@ use super::{CliError, Globals, exit, output};
 use labrun_lab::{locale, localized};
 use labrun_operation::stop;
 use labrun_record::Run;
-use labrun_report::hand_in::{self, EVIDENCE, README, Saved};
+use labrun_report::hand_in::{self, EVIDENCE, Printed, README, Saved};
 use labrun_report::{ReportError, Templates, for_students};
 
 #[derive(Debug, clap::Args)]
@@ -55,7 +55,16 @@ impl Names {
                 localized!("примечание: ваши правки в {file} сохранены", "note: your changes to {file} were kept")
             );
         }
-        Ok(Saved { pdf: pdf.then(|| print(|| hand_in::print(to, &report))).transpose()?, ..saved })
+        if !report.unanswered.is_empty() && saved.kept.is_empty() {
+            let numbers = Vec::from_iter(report.unanswered.iter().map(usize::to_string)).join(", ");
+            let file = output::path(&saved.readme);
+            let note = localized!(
+                "примечание: контрольные вопросы без ответа: {numbers}; причины указаны в {file}, и там же можно дописать ответы",
+                "note: control questions without an answer: {numbers}; {file} says why, and you can add your answers there"
+            );
+            output::message!("{note}");
+        }
+        Ok(Saved { printed: pdf.then(|| print(|| hand_in::print(to, &report))).transpose()?, ..saved })
     }
 }
 
@@ -64,12 +73,12 @@ pub fn print_saved(to: &Path, templates: &Templates) -> Result<Saved, CliError> 
     let readme = to.join(README);
     let file = output::path(&readme);
     output::message!("{}", localized!("{file} печатается без изменений", "{file} is printed as it is"));
-    let pdf = print(|| hand_in::print_saved(to, templates))?;
-    Ok(Saved { readme, evidence: to.join(EVIDENCE), pdf: Some(pdf), kept: Vec::new() })
+    let printed = print(|| hand_in::print_saved(to, templates))?;
+    Ok(Saved { readme, evidence: to.join(EVIDENCE), printed: Some(printed), kept: Vec::new() })
 }
 
 /// Prints the PDF. A request to stop waits for the browser, so that its profile does not stay in the student's folder.
-fn print(with_browser: impl FnOnce() -> Result<PathBuf, ReportError>) -> Result<PathBuf, CliError> {
+fn print(with_browser: impl FnOnce() -> Result<Printed, ReportError>) -> Result<Printed, CliError> {
     let mut requested = std::pin::pin!(stop::requested());
     // The first poll installs the signal handlers.
     let printed = requested.as_mut().now_or_never().is_none().then(with_browser);
@@ -79,14 +88,28 @@ fn print(with_browser: impl FnOnce() -> Result<PathBuf, ReportError>) -> Result<
     }
 }
 
-pub fn paths(Saved { readme, evidence, pdf, kept }: &Saved) -> serde_json::Value {
-    serde_json::json!({ "markdown": readme, "evidence": evidence, "pdf": pdf, "kept": kept })
+pub fn paths(Saved { readme, evidence, printed, kept }: &Saved) -> serde_json::Value {
+    let (pdf, page) = match printed {
+        Some(Printed::Pdf(pdf)) => (Some(pdf), None),
+        Some(Printed::Page(page)) => (None, Some(page)),
+        None => (None, None),
+    };
+    serde_json::json!({ "markdown": readme, "evidence": evidence, "pdf": pdf, "page_to_print": page, "kept": kept })
 }
 
 pub fn print_paths(globals: &Globals, saved: &Saved) -> Result<(), CliError> {
     if globals.json {
         return output::json(&paths(saved));
     }
-    let paths = [Some(&saved.readme), saved.pdf.as_ref()].into_iter().flatten().map(|path| output::path(path));
-    output::print(&paths.map(|path| localized!("отчёт: {path}\n", "report: {path}\n")).collect::<String>())
+    let line = |path: &Path| localized!("отчёт: {}\n", "report: {}\n", output::path(path));
+    let printed = match &saved.printed {
+        Some(Printed::Pdf(pdf)) => line(pdf),
+        Some(Printed::Page(page)) => localized!(
+            "здесь нет браузера: чтобы получить PDF, откройте {} в своём, нажмите Ctrl+P и выберите «Сохранить как PDF»\n",
+            "there is no browser here: for a PDF, open {} in yours, press Ctrl+P and choose \"Save as PDF\"\n",
+            output::path(page)
+        ),
+        None => String::new(),
+    };
+    output::print(&(line(&saved.readme) + &printed))
 }

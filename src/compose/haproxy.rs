@@ -13,6 +13,9 @@ use crate::project::expand;
 /// Where the official image reads its configuration.
 pub const OFFICIAL_PATH: &str = "/usr/local/etc/haproxy/haproxy.cfg";
 
+/// The port of the statistics page that labrun adds to the copy of a project without one.
+pub const ADDED_STATISTICS_PORT: u16 = 28404;
+
 /// A configuration.
 #[derive(Debug, Clone)]
 pub struct Haproxy {

@@ -45,6 +45,25 @@ pub fn of(fact: &Fact, run: &Run) -> Option<String> {
     })
 }
 
+/// The same for the user's own terminal. With the launcher, the addresses of local nodes exist only in its container: a request
+/// goes to a published port, and is left out if there is none.
+pub fn for_user(fact: &Fact, run: &Run) -> Option<String> {
+    let command = of(fact, run)?;
+    let is_in_container = run.backend == "local" && labrun_operation::launched::get().is_some();
+    if is_in_container && !command.contains("labrun ") { at_published_port(&command, run) } else { Some(command) }
+}
+
+fn at_published_port(command: &str, run: &Run) -> Option<String> {
+    let mut command = command.to_owned();
+    for node in &run.nodes {
+        for (host_port, port) in &node.published {
+            command = command.replace(&format!("//{}:{port}/", node.address), &format!("//127.0.0.1:{host_port}/"));
+        }
+    }
+    let is_reachable = !run.nodes.iter().any(|node| command.contains(&format!("{}:", node.address)));
+    is_reachable.then_some(command)
+}
+
 /// The step that recorded the fact.
 pub fn step_of<'r>(fact: &Fact, run: &'r Run) -> Option<&'r StepResult> {
     let mut steps = run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps);

@@ -79,6 +79,7 @@ impl Layout<'_> {
                     "deployment": run.deployment,
                     "backend": run.backend,
                     "is_own_project": self.evidence.own_project().is_some(),
+                    "changes_in_copy": self.changes_in_copy(),
                     "compose_file": self.evidence.project().compose,
                     "compose_command": project_commands::compose(self.evidence.project()),
                     "agents": agents(run),
@@ -253,12 +254,21 @@ impl Layout<'_> {
         facts.map(|fact| pair(&reference(&fact.id))).collect()
     }
 
+    fn changes_in_copy(&self) -> Vec<&str> {
+        let run = self.run();
+        let own = self.evidence.own_project();
+        let has_added_page =
+            run.nodes.iter().any(|node| own.as_ref().is_some_and(|own| own.has_added_statistics(&node.name)));
+        let page = has_added_page.then(|| self.words().label("added_statistics"));
+        run.changes_in_copy.iter().map(|change| change.get(self.lang)).chain(page).collect()
+    }
+
     /// The commands of a check, in order.
     fn commands(&self, part: &str, check: &CheckResult) -> Value {
         let facts = check.steps.iter().filter_map(|step| self.evidence.fact(step.facts.last()?));
         // labrun's commands need a deployment, and `labrun check` leaves none.
         let facts = facts.filter(|_| self.evidence.own_project().is_none());
-        let mut labrun: Vec<String> = facts.clone().filter_map(|fact| commands::of(fact, self.run())).collect();
+        let mut labrun: Vec<String> = facts.clone().filter_map(|fact| commands::for_user(fact, self.run())).collect();
         // Any other command can change something, also when it is repeated.
         labrun.dedup_by(|next, last| next == last && last == commands::STATUS);
         // A statement that still waits would take effect if the session that blocks it were closed first.
@@ -312,6 +322,14 @@ impl Layout<'_> {
     /// The values for answers to control questions: facts about the project's files, and the two ports of a database node.
     pub fn question(&self) -> Value {
         let project = self.evidence.project();
+        let forwarder = |service: &str, port: &str| {
+            let node =
+                self.run().nodes.iter().find(|node| node.compose_service.as_ref().unwrap_or(&node.name) == service)?;
+            let (Service::Haproxy { sql_port, .. } | Service::Pgbouncer { sql_port }) = &node.service else {
+                return None;
+            };
+            (port.parse() == Ok(*sql_port)).then(|| node.service.title())
+        };
         let ports = project.services.iter().flat_map(|service| {
             service.ports.iter().map(|port| {
                 json!({
@@ -321,6 +339,7 @@ impl Layout<'_> {
                     "host": port.host,
                     "host_ip": port.host_ip,
                     "at": port.at,
+                    "leads_to_sql_through": forwarder(&service.name, &port.container),
                 })
             })
         });

@@ -4,6 +4,7 @@
 
 use super::commands::quoted;
 use super::shown::Terminal;
+use labrun_compose::haproxy::ADDED_STATISTICS_PORT;
 use labrun_compose::project::{Project, Service};
 use labrun_record::{NodeFacts, Run, Transcript};
 
@@ -38,6 +39,12 @@ impl<'r> OwnProject<'r> {
             None => format!("{} {verb} {}", compose(self.project), quoted(&self.service(node)?.name)),
         };
         Some(argv.iter().fold(start, |all, word| format!("{all} {}", quoted(word))))
+    }
+
+    /// Whether the node is a proxy whose statistics page exists only in the copy that labrun has checked.
+    pub fn has_added_statistics(&self, node: &str) -> bool {
+        let is_added = self.node(node).is_some_and(|node| node.service.port("stats") == Some(ADDED_STATISTICS_PORT));
+        is_added && !self.run.project.iter().any(|file| file.content.contains(&ADDED_STATISTICS_PORT.to_string()))
     }
 
     /// The ports that the files publish for a node: (host port, node port).

@@ -28,7 +28,10 @@ impl Page<'_> {
                 self.students_answer(&question.id)
             } else {
                 let all = context! { checks => Value::from_object(captured.clone()), ..Value::from(Serde(&values)) };
-                self.answer(question, all, &captured)
+                self.answer(question, all, &captured).unwrap_or_else(|why| {
+                    self.unanswered.push(place + 1);
+                    why
+                })
             };
             let read = readings(question.ask.get(self.lang)).into_iter().chain(captured.read());
             let answer = self.with_links(answer.trim().to_owned(), read);
@@ -48,8 +51,8 @@ impl Page<'_> {
         answered
     }
 
-    /// The answer of a template, or why there is none. Empty if the template does not exist.
-    fn answer(&mut self, question: &Question, values: Value, captured: &Captured) -> String {
+    /// The answer of a template, or the text about why there is none. That is empty if the template does not exist.
+    fn answer(&mut self, question: &Question, values: Value, captured: &Captured) -> Result<String, String> {
         let withheld = |page: &Self| page.withheld.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let before = withheld(self).len();
         let rendered = if let Some(text) = &question.answer_text {
@@ -61,7 +64,7 @@ impl Page<'_> {
             let name =
                 format!("questions/{}.{}.md.j2", question.answer.as_deref().unwrap_or_default(), self.lang.code());
             if self.templates.get(&name).is_none() {
-                return String::new();
+                return Err(String::new());
             }
             self.render(&name, values)
         };
@@ -71,10 +74,11 @@ impl Page<'_> {
         let needed = captured.read().into_iter().map(|(check, _)| check).chain(of_claims);
         let unanswered = Vec::from_iter(needed).iter().find_map(|check| self.why_without_values(check));
         match (rendered, unanswered) {
-            (Ok(text), _) if !text.trim().is_empty() => text,
-            (_, Some(why)) => format!("*{}*", markdown::escape(&why)),
-            (Ok(_), None) => format!("*{}*", markdown::escape(self.words().label("no_answer_facts"))),
-            (Err(error), None) => self.failed(error),
+            (Ok(text), _) if text.trim() == self.words().label("no_answer_facts") => Err(text),
+            (Ok(text), _) if !text.trim().is_empty() => Ok(text),
+            (_, Some(why)) => Err(format!("*{}*", markdown::escape(&why))),
+            (Ok(_), None) => Err(format!("*{}*", markdown::escape(self.words().label("no_answer_facts")))),
+            (Err(error), None) => Err(self.failed(error)),
         }
     }
 

@@ -72,6 +72,8 @@ pub(crate) struct Page<'p> {
     pub(super) withheld: WithheldList,
     pub artist: Artist,
     pub failures: Vec<ReportError>,
+    /// The numbers of the questions that labrun was to answer, but could not.
+    pub unanswered: Vec<usize>,
 }
 
 impl<'p> Page<'p> {
@@ -90,7 +92,7 @@ impl<'p> Page<'p> {
         let mut env = functions::environment(templates, lang);
         functions::add_claims(&mut env, &evidence, &withheld);
         artist.add_functions(&mut env);
-        Ok(Page { env, evidence, templates, lang, form, withheld, artist, failures })
+        Ok(Page { env, evidence, templates, lang, form, withheld, artist, failures, unanswered: Vec::new() })
     }
 
     /// The title of the HTML page.

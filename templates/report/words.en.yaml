@@ -123,6 +123,8 @@ page:
     their order. A line that begins with “until” waits for its condition; Ctrl-C ends it.
   by_hand: "The same by hand, on the docker compose project:"
   by_hand_clean_up: "At the end, remove what you have started:"
+  with_labrun: The same with labrun
+  with_labrun_note: These commands need the deployment of this run. If it is gone, `labrun deploy` with the same lab creates a new one.
   as_text: The same as text
   steps: Steps
   step: Step
@@ -178,10 +180,11 @@ page:
   source: Source
   output_cut: bytes are not shown; the folder facts of the run contains the complete output
   empty_output: (no output)
-  ran_local: The nodes ran as processes on one computer, without Docker.
+  ran_local: The nodes ran as processes on one computer, not in containers of their own.
   ran_docker: The nodes ran in containers that labrun started.
   ran_attached: The program labrun ran the checks on a cluster that was already running.
   ran_own_project: The nodes ran in containers of Docker Compose. The program labrun ran the checks, and also the commands in the terminals.
+  added_statistics: The project has no statistics page of HAProxy, so labrun added one to its copy. HAProxy's statistics in this report come from that page.
   ran_labrun_agent: PostgreSQL was managed by labrun-agent, which replaces Patroni and reads the same configuration.
   ran_patroni: PostgreSQL was managed by Patroni.
   ran_no_agent: No agent managed PostgreSQL.
@@ -189,7 +192,7 @@ page:
   ran_both_agents: PostgreSQL was managed by Patroni on some nodes, and by labrun-agent on the others.
   files_not_used: The files below are for Docker Compose; this run did not build or start containers.
   files_of_services: The files below are shown as they are in containers. This run used local processes, with their own addresses and paths.
-  answers_without_docker: What the answers say about Docker follows from the project's files; no container ran.
+  answers_without_docker: What the answers say about Docker follows from the project's files; none of its containers ran.
   dockerfile_not_used: This Dockerfile was not built. The containers ran labrun's own image, with labrun-agent instead of Patroni.
   answers_with_other_image: The answers describe the project's files. The experiments used labrun's own image with labrun-agent.
   author: Author

@@ -100,7 +100,12 @@ fn both_reports_say_what_ran() {
         let run = Run { backend: backend.to_owned(), ..fixture::passed() };
         [report(&run, Lang::En).markdown, short(&run, Lang::En, &Names::default()).readme]
     };
-    let about_local = ["without Docker", "managed by labrun-agent", "did not build or start", "no container ran"];
+    let about_local = [
+        "not in containers of their own",
+        "managed by labrun-agent",
+        "did not build or start",
+        "none of its containers ran",
+    ];
     for text in said("local") {
         assert_eq!(about_local.map(|words| text.contains(words)), [true; 4]);
     }
@@ -229,17 +234,23 @@ fn without_a_browser_the_page_is_left_for_printing_by_hand() {
     let student = Student::with(&fixture::passed());
     student.report(&[]).ends(0);
     fs::write(student.path("README.md"), student.read("README.md") + "\nMy own conclusion.\n").unwrap();
-    let failed = student.report(&["--format", "pdf"]).ends(4);
-    assert!(["LR0609", "report/report.html", "Ctrl+P"].iter().all(|part| failed.err.contains(part)), "{}", failed.err);
+    let printed = student.report(&["--format", "pdf"]).ends(0);
+    assert!(["report/report.html", "Ctrl+P"].iter().all(|part| printed.out.contains(part)), "{}", printed.out);
     let page = student.read("report.html");
     assert!(page.contains("My own conclusion.") && page.contains("<svg"));
+
+    let targets = Vec::from_iter(page.split("href=\"#").skip(1).map(|rest| rest.split('"').next().unwrap()));
+    assert!(targets.contains(&"f2") && !page.contains("<a>") && !page.contains("<a class=\"ref\">"));
+    for target in targets {
+        assert!(page.contains(&format!("id=\"{target}\"")), "the page lacks {target}");
+    }
 }
 
 #[test]
 fn an_edited_report_is_printed_without_its_run_and_with_the_pictures_in_its_folder() {
     let student = Student::with(&fixture::passed());
     student.report(&["--author", "A"]).ends(0);
-    let pictures = student.read("README.md").matches("](images/").count();
+    let pictures = (student.read("README.md") + &student.read("evidence.md")).matches("](images/").count();
     let own = "\nMy own conclusion. ![Mine](mine.png) ![Outside](../other.png)\n";
     fs::write(student.path("README.md"), student.read("README.md") + own).unwrap();
     for name in ["mine.png", "../other.png"] {
@@ -248,11 +259,19 @@ fn an_edited_report_is_printed_without_its_run_and_with_the_pictures_in_its_fold
 
     let mut labrun = Command::new(env!("CARGO_BIN_EXE_labrun"));
     labrun.args(["report", "--to", "report", "--format", "pdf"]).current_dir(student.0.path());
-    CommandResult::of(labrun.env_clear().output().unwrap()).ends(4);
+    CommandResult::of(labrun.env_clear().output().unwrap()).ends(0);
 
     let page = student.read("report.html");
     assert!(page.contains("My own conclusion.") && page.contains("<em>Outside</em>"));
     assert_eq!(page.matches("src=\"data:image/").count(), pictures + 1);
+}
+
+#[test]
+fn a_browser_that_fails_is_an_error_and_leaves_the_page() {
+    let student = Student::with(&fixture::passed());
+    std::os::unix::fs::symlink("/bin/false", student.0.path().join("chromium")).unwrap();
+    assert!(student.report(&["--format", "pdf"]).ends(4).err.contains("LR0609"));
+    assert!(student.path("report.html").exists());
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! The report of a student's own compose project: its pictures, commands and wording.
 
-use labrun::lab::model::Lang;
+use labrun::lab::model::{Lang, Text};
 use labrun::record::run::RoleChange;
 use labrun::record::{Run, Transcript, Verdict};
 use labrun::report::Templates;
 use labrun::report::hand_in::{HandIn, Names, render};
-use labrun::topology::ConfigFile;
+use labrun::topology::{ConfigFile, Service};
 
 use super::{LANGS, fixture};
 
@@ -98,4 +98,32 @@ fn the_text_has_the_exception_for_bootstrap_settings_and_gives_no_orders() {
         assert_has(&readme, &["`bootstrap.dcs`", "`patronictl edit-config`"]);
         assert!(!readme.contains("меньшите") && !readme.contains("своими настройками"), "{readme}");
     }
+}
+
+#[test]
+fn a_statistics_page_that_labrun_has_added_is_named_and_not_needed_by_hand() {
+    let mut run = checked();
+    let made = hand_in(&run, Lang::En);
+    assert!(made.by_hand.contains("servers_up") && !made.readme.contains("labrun added"));
+
+    let proxy = run.nodes.iter_mut().find(|node| node.name == "haproxy").unwrap();
+    proxy.service = Service::Haproxy { sql_port: 5000, stats_port: 28404 };
+    run.changes_in_copy = vec![Text::of("The checks ran on a copy.")];
+    let made = hand_in(&run, Lang::En);
+    assert_has(&made.readme, &["The checks ran on a copy.", "labrun added one to its copy"]);
+    assert_has(&made.by_hand, &["until accepts_writes haproxy:5000"]);
+    assert!(!made.by_hand.contains("28404"), "{}", made.by_hand);
+}
+
+#[test]
+fn the_answers_follow_the_route_through_the_proxy_and_need_no_file_of_patroni() {
+    let mut run = checked();
+    let proxy = run.nodes.iter_mut().find(|node| node.name == "haproxy").unwrap();
+    proxy.service = Service::Haproxy { sql_port: 5000, stats_port: 7000 };
+    let compose = "services:\n  pg-master: {build: .}\n  haproxy: {image: haproxy, ports: ['5432:5000']}\n";
+    run.project = vec![ConfigFile::plain("compose.yaml", compose.to_owned())];
+    let made = hand_in(&run, Lang::En);
+    let route = "SQL **is open** on the host through HAProxy: its port 5000 leads to the nodes, and is published on the host port `5432`";
+    assert_has(&made.readme, &[route, "no separate file with Patroni's settings"]);
+    assert_eq!(made.unanswered, [3], "the Dockerfile is missing");
 }

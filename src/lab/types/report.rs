@@ -17,6 +17,7 @@ pub fn question(words: Type) -> Type {
         or_none("host", Type::Text, "the host's port"),
         or_none("host_ip", Type::Text, "the host's address"),
         field("at", place(), "its line"),
+        or_none("leads_to_sql_through", Type::Text, "the program, if this is the SQL port of a proxy or a pooler"),
     ]);
     Type::record([
         w(words),
@@ -254,6 +255,7 @@ fn run() -> Type {
         field("deployment", Type::Text, "the deployment"),
         field("backend", Type::Text, "where the nodes run"),
         field("is_own_project", Type::Bool, "whether the nodes are those of the user's own compose project"),
+        field("changes_in_copy", Type::list(Type::Text), "sentences on what labrun changed in its copy of the project"),
         or_none("compose_file", Type::Text, "the path of the project's compose file"),
         field("compose_command", Type::Text, "`docker compose`, with the profiles that the project needs"),
         field("agents", Type::list(Type::Text), "the agents that labrun has started: `Patroni`, `labrun-agent`"),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use super::script::{placeholder, word};
+use crate::project_commands::OwnProject;
 use labrun_compose::project::{Project, Service as ComposeService};
 use labrun_lab::entry_points::{self, split};
 use labrun_lab::kinds::{Layer, service};
@@ -46,6 +47,11 @@ impl<'r> Nodes<'r> {
 
     pub fn get(&self, node: &str) -> Option<&'r NodeFacts> {
         self.run.nodes.iter().find(|known| known.name == node)
+    }
+
+    /// Whether the project itself lacks the statistics page that the run has read.
+    pub fn has_added_statistics(&self, proxy: &str) -> bool {
+        OwnProject::of(self.run, self.project).is_some_and(|own| own.has_added_statistics(proxy))
     }
 
     pub fn service(&self, node: &str) -> Option<&'r ComposeService> {

@@ -230,7 +230,7 @@ impl Writer<'_> {
     pub(super) fn statistics(&mut self, done: &Done<'_>) -> Option<()> {
         let proxy = done.fact.node.as_deref().or(self.nodes.proxy())?;
         self.roles.written.retain(|command| !command.contains("servers_up"));
-        if done.conditions().is_empty() {
+        if done.conditions().is_empty() && !self.nodes.has_added_statistics(proxy) {
             self.script.run(format!("request 200 {}", self.statistics_url(proxy)?));
             return Some(());
         }
@@ -245,8 +245,19 @@ impl Writer<'_> {
         self.nodes.url(proxy, &format!("/{}", path.unwrap_or(";csv")))
     }
 
+    /// A project without a statistics page shows only by a query where its proxy leads.
+    fn wait_for_route(&mut self, statistics: &Value, proxy: &str) -> Option<()> {
+        if statistics["servers"].as_array()?.iter().any(|server| server["status"] == "UP") {
+            self.wait(&format!("accepts_writes {}", word(&self.nodes.sql_address(proxy)?)));
+        }
+        Some(())
+    }
+
     /// Waits until the same servers are up: behind the main entry point, and behind those that the step is about.
     fn wait_for_servers(&mut self, statistics: &Value, proxy: &str, done: &Done<'_>) -> Option<()> {
+        if self.nodes.has_added_statistics(proxy) {
+            return self.wait_for_route(statistics, proxy);
+        }
         let ports = statistics["ports"].as_object().into_iter().flatten();
         let others = ports.filter(|(name, _)| done.mentions(&format!("ports.{name}"))).map(|(_, pool)| pool);
         for pool in [statistics].into_iter().chain(others) {

@@ -19,7 +19,7 @@ const CHECKSUMS: &str = ".labrun-report";
 pub struct Saved {
     pub readme: PathBuf,
     pub evidence: PathBuf,
-    pub pdf: Option<PathBuf>,
+    pub printed: Option<super::Printed>,
     /// The files that the student has edited, and in which labrun had nothing to change.
     pub kept: Vec<String>,
 }
@@ -34,7 +34,7 @@ pub fn save(path: &Path, report: &HandIn) -> Result<Saved, ReportError> {
     if is_another_report {
         folder.remove_all_but(&files)?;
     }
-    Ok(Saved { readme: path.join(README), evidence: path.join(EVIDENCE), pdf: None, kept })
+    Ok(Saved { readme: path.join(README), evidence: path.join(EVIDENCE), printed: None, kept })
 }
 
 /// Copies the logs in the folder `from` into `logs/`. They are removed with the next report.

@@ -1,6 +1,7 @@
 //! The report that a student hands in: the same report with the student's name, as `README.md` in a folder of its own.
 
 mod folder;
+mod paper;
 mod print;
 mod saved_page;
 
@@ -19,7 +20,7 @@ use labrun_lab::templates::BUILTIN;
 use labrun_record::Run;
 
 pub use folder::{Saved, ensure_replaceable, save, save_logs};
-pub use print::{print, print_saved};
+pub use print::{Printed, print, print_saved};
 
 /// The report itself.
 pub const README: &str = "README.md";
@@ -47,6 +48,8 @@ pub struct HandIn {
     pub by_hand: String,
     /// Mistakes in templates. The report has a note in place of each text that could not be written.
     pub failures: Vec<ReportError>,
+    /// The numbers of the control questions for which the report only says why it has no answer.
+    pub unanswered: Vec<usize>,
     pictures: Vec<Picture>,
     title: String,
     words: Words,
@@ -71,7 +74,8 @@ pub fn render(run: &Run, lang: Lang, templates: &Templates, names: &Names) -> Re
     let styles = ["report/page.css", "report/hand-in.css", "report/picture.css"];
     let styles = styles.map(|name| templates.get(name).unwrap_or_default().to_owned());
     let (pictures, title, words) = (page.artist.pictures(), page.title(), page.words().clone());
-    Ok(HandIn { readme, evidence, by_hand, failures: page.failures, pictures, title, words, lang, styles })
+    let Page { failures, unanswered, .. } = page;
+    Ok(HandIn { readme, evidence, by_hand, failures, unanswered, pictures, title, words, lang, styles })
 }
 
 impl HandIn {

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use super::folder::Folder;
-use super::{HTML, HandIn, PDF, README, saved_page};
+use super::{HTML, HandIn, PDF, paper, saved_page};
 use crate::{ReportError, Templates, put};
 use labrun_lab::localized;
 
@@ -21,37 +21,44 @@ const BROWSERS: [&str; 6] = [
 ];
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Prints `README.md` of a saved report, with the student's edits. If that fails, the page is saved for printing by hand.
-pub fn print(path: &Path, report: &HandIn) -> Result<PathBuf, ReportError> {
-    let readme = read_readme(path)?;
-    let has_own_pictures = readme.matches("![").count() > report.readme.matches("![").count();
-    let page = match has_own_pictures {
-        true => saved_page::with_styles_of(report, &readme, path),
-        false => report.html(&readme),
+/// The result of printing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Printed {
+    Pdf(PathBuf),
+    /// There is no browser here, so the user prints this page.
+    Page(PathBuf),
+}
+
+/// Prints a saved report, with the student's edits. If the browser fails, the page is saved for printing by hand.
+pub fn print(path: &Path, report: &HandIn) -> Result<Printed, ReportError> {
+    let text = paper::read(path)?;
+    let pictures = |text: &str| text.matches("![").count();
+    let page = match pictures(&text) > pictures(&report.readme) + pictures(&report.evidence) {
+        true => saved_page::with_styles_of(report, &text, path),
+        false => report.html(&text),
     };
     print_page(path, &page)
 }
 
 /// The same for a report whose run is not at hand.
-pub fn print_saved(path: &Path, templates: &Templates) -> Result<PathBuf, ReportError> {
-    print_page(path, &saved_page::render(&read_readme(path)?, path, templates)?)
+pub fn print_saved(path: &Path, templates: &Templates) -> Result<Printed, ReportError> {
+    print_page(path, &saved_page::render(&paper::read(path)?, path, templates)?)
 }
 
-fn read_readme(path: &Path) -> Result<String, ReportError> {
-    let readme = path.join(README);
-    let bytes = fs::read(&readme).map_err(|source| ReportError::unreadable(&readme, source))?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
+fn print_page(path: &Path, page: &str) -> Result<Printed, ReportError> {
+    let Some(browser) = browser() else {
+        Folder::open(path)?.write(&[(HTML, page.as_bytes())])?;
+        return Ok(Printed::Page(path.join(HTML)));
+    };
 
-fn print_page(path: &Path, page: &str) -> Result<PathBuf, ReportError> {
     // Ubuntu's Chromium is a snap, which can read neither /tmp nor hidden folders.
     let work = path.join(format!("labrun-print-{}", std::process::id()));
-    let printed = put(&work.join(HTML), page.as_bytes()).map(|()| to_pdf(&work));
+    let printed = put(&work.join(HTML), page.as_bytes()).map(|()| to_pdf(&browser, &work));
     let _ = fs::remove_dir_all(&work);
 
     let mut folder = Folder::open(path)?;
     match printed? {
-        Ok(pdf) => folder.write(&[(PDF, &pdf)]).map(|_| path.join(PDF)),
+        Ok(pdf) => folder.write(&[(PDF, &pdf)]).map(|_| Printed::Pdf(path.join(PDF))),
         Err(why) => {
             folder.write(&[(HTML, page.as_bytes())])?;
             Err(ReportError::NotPrinted { page: path.join(HTML), why })
@@ -60,12 +67,9 @@ fn print_page(path: &Path, page: &str) -> Result<PathBuf, ReportError> {
 }
 
 /// The page in `work` as a PDF, or the reason why it could not be printed.
-fn to_pdf(work: &Path) -> Result<Vec<u8>, String> {
-    let browser = browser().ok_or_else(|| {
-        localized!("не найден ни Chromium, ни Chrome, ни Edge", "neither Chromium, Chrome nor Edge was found")
-    })?;
+fn to_pdf(browser: &Path, work: &Path) -> Result<Vec<u8>, String> {
     let failed = |why: &dyn std::fmt::Display| format!("{}: {why}", browser.display());
-    let mut command = Command::new(&browser);
+    let mut command = Command::new(browser);
     command.args(["--headless", "--disable-gpu", "--disable-background-networking", "--no-pdf-header-footer"]);
     // Its sandbox refuses to run as root. The page has no scripts and loads nothing.
     if fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0) {
