@@ -5,7 +5,7 @@ use crate::config::flag;
 use crate::decide::view::{DataDir, View, system_identifier};
 
 impl View {
-    /// Adopts the config key of a new snapshot: [`KnownConfig::learn`].
+    /// Adopts the config key of a new snapshot: `KnownConfig::learn`.
     ///
     /// That of another cluster is ignored. A new node may have created it in an emptied store, and the copy in this node's
     /// data directory is then all that is left of the old one. In pause mode the identifiers may differ during an upgrade.

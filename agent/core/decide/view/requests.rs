@@ -1,6 +1,6 @@
 //! Users' requests to this node: a restart, immediately or at a given time, and a new copy of the data.
 //!
-//! A request stays in the [`View`] until it is fulfilled or dropped. The filters are those of Patroni:
+//! A request stays in the [`View`](super::View) until it is fulfilled or dropped. The filters are those of Patroni:
 //! `role`, `postgres_version`, `restart_pending`. `timeout` limits the time of the start.
 
 use std::time::Duration;
