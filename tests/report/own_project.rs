@@ -127,3 +127,11 @@ fn the_answers_follow_the_route_through_the_proxy_and_need_no_file_of_patroni() 
     assert_has(&made.readme, &[route, "no separate file with Patroni's settings"]);
     assert_eq!(made.unanswered, [3], "the Dockerfile is missing");
 }
+
+#[test]
+fn by_hand_the_leader_of_the_run_is_restored_also_without_a_file_of_patroni() {
+    let mut run = checked();
+    let compose = "services:\n  zoo: {image: zookeeper}\n  pg-master: {build: .}\n  pg-slave: {build: .}\n  haproxy: {image: haproxy}\n";
+    run.project = vec![ConfigFile::plain("compose.yaml", compose.to_owned())];
+    assert_has(&hand_in(&run, Lang::En).by_hand, &["pg-slave:8008/switchover -d ", r#""candidate":"postgresql0""#]);
+}

@@ -145,19 +145,32 @@ impl Writer<'_> {
         let leads = |node: &str| Some(format!("responds {}", self.nodes.url(node, path)?));
         let (wanted, others) = (leads(leader)?, rivals.iter().map(|node| leads(node)).collect::<Option<Vec<_>>>()?);
         let Service::Postgres { member, .. } = &self.nodes.get(leader)?.service else { return None };
-        let Some(patronictl) = self.patronictl(leader).filter(|_| !rivals.is_empty()) else {
+        if rivals.is_empty() {
             self.wait(&wanted);
             return Some(());
+        }
+        let switchover = match self.patronictl(leader) {
+            Some(patronictl) => format!("{patronictl} switchover --candidate {} --force", word(member)),
+            None => self.switchover_requests(member, rivals)?,
         };
         self.wait(&format!("{wanted} || {}", others.join(" || ")));
         self.script.note(&localized!(
             "Лидером мог стать и другой узел, но следующим командам нужен {leader}, как в прогоне.",
             "Another node can have become the leader, but the next commands need {leader}, as in the run."
         ));
-        let switchover = format!("{patronictl} switchover --candidate {} --force", word(member));
         self.script.run(format!("until {wanted}; do {switchover} || true; sleep 3; done"));
         self.roles.written.insert(until(&wanted));
         Some(())
+    }
+
+    /// patronictl needs Patroni's file, and a script may write that to any place. Only the rival that leads accepts its request.
+    fn switchover_requests(&self, candidate: &str, rivals: &[&str]) -> Option<String> {
+        let request = |rival: &&str| {
+            let body = serde_json::json!({"leader": self.nodes.get(rival)?.service.member()?, "candidate": candidate});
+            let url = self.nodes.url(rival, "/switchover")?;
+            Some(format!("docker exec lab-client curl -fsk -m 60 {url} -d {}", word(&body.to_string())))
+        };
+        Some(rivals.iter().map(request).collect::<Option<Vec<_>>>()?.join(" || "))
     }
 
     /// Patroni's health check for a synchronous standby.
