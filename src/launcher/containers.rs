@@ -89,9 +89,10 @@ impl Container {
     pub fn parse(line: &str) -> Option<Container> {
         let mut fields = line.strip_prefix("container ")?.splitn(3, ' ');
         let name = fields.next()?.to_owned();
+        // Podman 4 prints a phrase, such as `Up 3 seconds ago`.
         let state = match fields.next()? {
-            "running" => State::Running,
-            "paused" => State::Paused,
+            "running" | "Up" => State::Running,
+            "paused" | "Paused" => State::Paused,
             _ => State::Stopped,
         };
         // Docker prints `a=1,b=2`, and Podman `map[a:1 b:2]`.
@@ -141,8 +142,8 @@ mod tests {
     #[test]
     fn the_role_is_found_among_the_labels_of_podman() {
         let role = Role::Relay { keeper: "k".to_owned(), ports: Vec::new() };
-        let line = format!("container k running map[{LABEL}:{} {LABEL}-version:1]", word::encode(&role));
-        assert_eq!(Container::parse(&line).unwrap().role, role);
+        let line = format!("container k Up 3 seconds ago map[{LABEL}:{} {LABEL}-version:1]", word::encode(&role));
+        assert_eq!(Container::parse(&line), Some(Container { name: "k".to_owned(), state: State::Running, role }));
     }
 
     #[test]
