@@ -307,7 +307,7 @@ fn next_steps(deployment: &Deployment, mode: Option<String>, globals: &Globals) 
     add("status", format!("labrun status{option}"));
     add(&localized!("проверить", "run checks"), format!("labrun verify{option}"));
     // A comment after a command would be an argument in cmd and in zsh.
-    add(&localized!("удалить с данными", "remove with data"), format!("labrun destroy{option}"));
+    add(&localized!("удалить с данными", "remove with data"), "labrun destroy".to_owned() + &option);
     lines.join("\n") + "\n"
 }
 

@@ -250,7 +250,7 @@ fn without_a_browser_the_page_is_left_for_printing_by_hand() {
 fn an_edited_report_is_printed_without_its_run_and_with_the_pictures_in_its_folder() {
     let student = Student::with(&fixture::passed());
     student.report(&["--author", "A"]).ends(0);
-    let pictures = (student.read("README.md") + &student.read("evidence.md")).matches("](images/").count();
+    let pictures = student.read("README.md").matches("](images/").count();
     let own = "\nMy own conclusion. ![Mine](mine.png) ![Outside](../other.png)\n";
     fs::write(student.path("README.md"), student.read("README.md") + own).unwrap();
     for name in ["mine.png", "../other.png"] {

@@ -87,8 +87,8 @@ fn exported_project(run: &Run) -> Vec<String> {
     let (folder, lab) = (word(&format!("{name}-by-hand")), word(included.map_or("lab.yaml", |_| name)));
     if run.nodes.iter().any(|node| !node.published.is_empty()) {
         about += &localized!(
-            " Ему нужны порты лабораторной: если развёртывание ещё работает, сначала удалите его командой labrun destroy.",
-            " It needs the lab's ports: if the deployment is still running, first remove it with labrun destroy."
+            " Ему нужны порты лабораторной: если развёртывание ещё работает, сначала удалите его с данными: labrun destroy.",
+            " It needs the lab's ports: if the deployment is still running, first remove it with its data: labrun destroy."
         );
     }
     vec![

@@ -20,7 +20,7 @@ pub(super) fn read(folder: &Path) -> Result<String, ReportError> {
 fn joined(readme: &str, evidence: &str) -> String {
     let mut text = readme.to_owned();
     if !evidence.is_empty() {
-        text = format!("{text}\n\n{PAGE_BREAK}\n\n{evidence}");
+        text = format!("{text}\n\n{PAGE_BREAK}\n\n{}", cited_part(evidence));
         for file in [README, EVIDENCE] {
             text = text.replace(&format!("]({file}#"), "](#");
         }
@@ -30,5 +30,16 @@ fn joined(readme: &str, evidence: &str) -> String {
     match Regex::new(&format!(r"\[([^\]]*)\]\({BY_HAND}#[^)]*\)")) {
         Ok(link) => link.replace_all(&text, format!("$1: `{BY_HAND}`")).into_owned(),
         Err(_) => text,
+    }
+}
+
+/// The title and the source data. The report does not link to the tables of steps between them.
+fn cited_part(evidence: &str) -> String {
+    let title_end = evidence.find("\n## ");
+    match title_end.zip(evidence.find("<a id=\"record\"")) {
+        Some((title_end, source_data)) if title_end < source_data => {
+            format!("{}\n{}", &evidence[..title_end], &evidence[source_data..])
+        }
+        _ => evidence.to_owned(),
     }
 }

@@ -33,7 +33,7 @@ pub enum Printed {
 pub fn print(path: &Path, report: &HandIn) -> Result<Printed, ReportError> {
     let text = paper::read(path)?;
     let pictures = |text: &str| text.matches("![").count();
-    let page = match pictures(&text) > pictures(&report.readme) + pictures(&report.evidence) {
+    let page = match pictures(&text) > pictures(&report.readme) {
         true => saved_page::with_styles_of(report, &text, path),
         false => report.html(&text),
     };
