@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::table::boxed;
 use super::{CliError, Globals, deploy, exit, output, pause, services};
-use labrun_deploy::{Backend, DeployedNode, Deployment, NodeStatus, Phase, unready_reason};
+use labrun_deploy::{Backend, DeployedNode, Deployment, NodeStatus, Phase, advice_if_stopped, unready_reason};
 use labrun_lab::kinds::Layer;
 use labrun_lab::model::Lang;
 use labrun_lab::{Text, locale, localized};
@@ -67,6 +67,11 @@ impl Args {
             }
             output::print(&globals.suggest(&as_text(&deployment, &nodes, (&views, &proxies), not_yet.as_deref())))?;
             output::print(&pause::lines(&pauses, &deployment.name, globals))?;
+            if !nodes.iter().any(|status| matches!(status, NodeStatus::Running { .. }))
+                && let Some(advice) = advice_if_stopped(&deployment).await
+            {
+                output::line(&advice.to_string())?;
+            }
         }
         Ok(exit::OK)
     }

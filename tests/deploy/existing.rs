@@ -67,3 +67,13 @@ fn run_takes_other_ports_unless_the_user_has_chosen_them() {
     assert!(moved.contains("is in use by the deployment mine") && moved.contains("100 is added"), "{moved}");
     assert!(second.output.join(".gitignore").exists());
 }
+
+#[test]
+fn a_stopped_one_is_named_with_the_command_that_starts_it() {
+    let sandbox = deployed();
+    let advice = "mine is stopped; start it: labrun deploy ";
+    assert!(!sandbox.labrun(&["status"]).ends(0).out.contains(advice));
+    sandbox.labrun(&["stop", "db"]).ends(0);
+    assert!(sandbox.labrun(&["status"]).ends(0).out.contains(advice));
+    assert!(sandbox.labrun(&["sql", "--on", "db", "SELECT 1"]).ends(8).err.contains(advice));
+}

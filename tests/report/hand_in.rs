@@ -267,6 +267,20 @@ fn an_edited_report_is_printed_without_its_run_and_with_the_pictures_in_its_fold
 }
 
 #[test]
+fn with_the_launcher_the_commands_have_no_address_of_its_container() {
+    let student = Student::with(&fixture::passed());
+    let mut labrun = Command::new(env!("CARGO_BIN_EXE_labrun"));
+    labrun.args(["report", "./", "--to", "report"]).current_dir(student.0.path());
+    CommandResult::of(labrun.env("LABRUN_LAUNCHED", "false\n\n\nlabrun").output().unwrap()).ends(0);
+
+    let commands = student.read("by-hand.md");
+    let requests =
+        Vec::from_iter(commands.lines().filter(|line| line.starts_with("curl") || line.starts_with("zkCli")));
+    assert!(!requests.is_empty() && requests.iter().all(|line| line.contains("//127.0.0.1:")), "{requests:#?}");
+    assert!(commands.find("To repeat the lab by hand") < commands.find("```"));
+}
+
+#[test]
 fn a_browser_that_fails_is_an_error_and_leaves_the_page() {
     let student = Student::with(&fixture::passed());
     std::os::unix::fs::symlink("/bin/false", student.0.path().join("chromium")).unwrap();

@@ -1,7 +1,7 @@
 //! Explains a lost connection by the state of the cluster: during a failover, nothing is wrong with the statement.
 
 use crate::CliError;
-use labrun_deploy::Deployment;
+use labrun_deploy::{Deployment, advice_if_stopped};
 use labrun_lab::localized;
 use labrun_observe::haproxy::Page;
 use labrun_observe::{ClusterView, SqlError, not_ready};
@@ -23,7 +23,11 @@ pub async fn explain(deployment: &Deployment, node: &str, error: SqlError, sent:
     let is_entry =
         deployment.proxy().is_some_and(|proxy| proxy.name == node) && deployment.reads_only("proxy").is_none();
     let state = state(&view, is_entry, observer.proxy_page());
-    CliError::Unavailable { node: node.to_owned(), state, error: error.to_string(), advice: advice(sent) }
+    let advice = match advice_if_stopped(deployment).await {
+        Some(start) if sent == Sent::No => start.to_string(),
+        _ => advice(sent),
+    };
+    CliError::Unavailable { node: node.to_owned(), state, error: error.to_string(), advice }
 }
 
 /// Why statements cannot be run at the moment. `is_entry` says whether they are sent through HAProxy to the leader.

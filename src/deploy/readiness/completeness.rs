@@ -34,6 +34,16 @@ pub async fn check_complete(deployment: &Deployment, faulty: &[String]) -> Resul
     })
 }
 
+/// What to do if all nodes are stopped, as after a restart of the computer. Waiting does not help then.
+pub async fn advice_if_stopped(deployment: &Deployment) -> Option<Text> {
+    let backend = deployment.backend();
+    for node in &deployment.nodes {
+        backend.status(&node.name).await.ok().filter(|status| *status == NodeStatus::Stopped)?;
+    }
+    let (name, help) = (&deployment.name, help(deployment));
+    Some(text!("{name} остановлен; {help}", "{name} is stopped; {help}"))
+}
+
 /// Why the deployment is incomplete.
 fn incomplete_reason(phase: Phase, nodes: &[(&str, NodeState)]) -> Option<Text> {
     let names = |state: NodeState| {
