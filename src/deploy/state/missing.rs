@@ -40,8 +40,8 @@ fn others(output: &Path, kept: &[PathBuf], verb: &str) -> Option<Text> {
         if dir.parent() == Some(&output) {
             let destroy = location::command("destroy", dir);
             return text!(
-                "папки {name} больше нет, но его контейнер остался; удалить его вместе с данными: {destroy}",
-                "the folder of {name} is gone, but its container is left; to remove it with its data: {destroy}"
+                "у {name} нет файла состояния, но его контейнер остался; удалить его вместе с данными: {destroy}",
+                "{name} has no state file, but its container is left; to remove it with its data: {destroy}"
             );
         }
         let command = location::command(verb, dir);
@@ -56,7 +56,7 @@ fn the_deployments_of_the_launcher_are_named_with_a_command_that_helps() {
     let kept = ["/project/output/deleted", "/labrun/output/sample"].map(PathBuf::from);
     assert_eq!(
         others(Path::new("/project/./output"), &kept, "status").unwrap().en(),
-        "the folder of deleted is gone, but its container is left; to remove it with its data: \
+        "deleted has no state file, but its container is left; to remove it with its data: \
          labrun destroy --output /project/output --name deleted\n\
          sample was deployed in another folder: labrun status --output /labrun/output --name sample"
     );
