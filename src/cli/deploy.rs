@@ -180,14 +180,13 @@ impl Args {
         let deployed = loop {
             let request = self.request(globals, loaded, &decision, command);
             let deployed = labrun_deploy::deploy(request, &progress, stop::requested()).await;
-            let avoidable = deployed.as_ref().err().filter(|_| decision.may_move_ports);
-            match avoidable.and_then(|error| port_owner::next_offset(error, decision.options.port_offset)) {
-                Some((offset, note)) => {
-                    output::message!("{note}");
-                    decision.options.port_offset = offset;
-                }
-                None => break deployed,
-            }
+            let next_offset = match &deployed {
+                Err(error) if decision.may_move_ports => port_owner::next_offset(error, decision.options.port_offset),
+                _ => None,
+            };
+            let Some((offset, note)) = next_offset else { break deployed };
+            output::message!("{note}");
+            decision.options.port_offset = offset;
         };
         progress.finish();
         if let (Err(error), false) = (&deployed, globals.json) {

@@ -38,7 +38,9 @@ pub async fn check_complete(deployment: &Deployment, faulty: &[String]) -> Resul
 pub async fn advice_if_stopped(deployment: &Deployment) -> Option<Text> {
     let backend = deployment.backend();
     for node in &deployment.nodes {
-        backend.status(&node.name).await.ok().filter(|status| *status == NodeStatus::Stopped)?;
+        if !matches!(backend.status(&node.name).await, Ok(NodeStatus::Stopped)) {
+            return None;
+        }
     }
     let (name, help) = (&deployment.name, help(deployment));
     Some(text!("{name} остановлен; {help}", "{name} is stopped; {help}"))

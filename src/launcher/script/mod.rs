@@ -72,7 +72,7 @@ pub struct Choice {
     pub mount: Arguments,
 }
 
-/// The script for the shell of this system. Every word arrives at `docker` as it is; otherwise the plan is refused.
+/// The script for the shell of this system. It is an error if that shell cannot pass a word to `docker` unchanged.
 pub fn render(steps: &[Step], system: System) -> Result<String, LauncherError> {
     let can_pass = if system == System::Cmd { cmd::can_pass } else { sh::can_pass };
     if let Some(word) = steps.iter().flat_map(Step::words).find(|word| !can_pass(word)) {
