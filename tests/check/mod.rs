@@ -56,7 +56,8 @@ fn all_points() {
 
     // The image keeps no run, and has no browser.
     fs::write(&readme, report + "\nMy own conclusion.\n").unwrap();
-    desktop.labrun(&["report", "--to", "report", "--format", "pdf"]).ends(4);
+    let printed = desktop.labrun(&["report", "--to", "report", "--format", "pdf"]).ends(0);
+    assert!(printed.out.contains("open report/report.html"), "{}", printed.all());
     assert!(fs::read_to_string(readme.with_file_name("report.html")).unwrap().contains("My own conclusion."));
 }
 
