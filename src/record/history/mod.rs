@@ -111,6 +111,16 @@ pub struct Op {
     pub outcome: Outcome,
 }
 
+impl Outcome {
+    /// What the client got instead of an acknowledgement.
+    pub fn error(&self) -> Option<&str> {
+        match self {
+            Outcome::Acked { .. } => None,
+            Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error } => Some(error),
+        }
+    }
+}
+
 impl Action {
     fn is_write(&self) -> bool {
         *self == Action::Write
@@ -146,6 +156,15 @@ fn is_false(value: &bool) -> bool {
 
 fn is_zero(value: &u32) -> bool {
     *value == 0
+}
+
+/// The most frequent error of these operations, and how many had it.
+pub fn most_frequent_error<'o>(ops: impl IntoIterator<Item = &'o Op>) -> Option<(&'o str, usize)> {
+    let mut counts = std::collections::BTreeMap::<&str, usize>::new();
+    for error in ops.into_iter().filter_map(|op| op.outcome.error()) {
+        *counts.entry(error).or_default() += 1;
+    }
+    counts.into_iter().max_by_key(|(_, count)| *count)
 }
 
 /// A line of history.jsonl.

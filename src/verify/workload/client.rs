@@ -12,7 +12,7 @@ use super::statement::{self, Addresses};
 use crate::Cancel;
 use crate::world::Dial;
 use labrun_lab::Text;
-use labrun_observe::SqlError;
+use labrun_observe::{SqlError, SqlOutput};
 use labrun_record::history::{Action, Op, Outcome};
 use labrun_record::outage::clients::NO_ANSWER;
 
@@ -42,6 +42,8 @@ pub(super) struct Client {
 pub(super) struct Shared {
     /// The table.
     pub table: String,
+    /// What the table requires of its writes.
+    pub tag: statement::Tag,
     /// The number of registers.
     pub registers: u32,
     /// When the clients send their operations.
@@ -128,6 +130,17 @@ impl Client {
         let answer = session.run(&self.statement(&op)).await;
         let keeps = keeps_session(&answer.as_ref().map(|_| ()));
         let done_us = self.shared.record.now_us();
+        let outcome = self.outcome_at(node, answer).await;
+        let tried = next(&outcome);
+        self.shared.record.end(Op { done_us, outcome, ..op })?;
+        if !keeps {
+            *link = Link::Closed;
+        }
+        Ok(tried)
+    }
+
+    /// The outcome of an operation that was sent to `node`, with the name of the server that has answered there.
+    pub(super) async fn outcome_at(&self, node: &str, answer: Result<SqlOutput, SqlError>) -> Outcome {
         let started = answer.as_ref().ok().and_then(|output| self.shared.addresses.unclear_server(output));
         let mut outcome = statement::outcome(answer, &self.shared.addresses);
         if let (Outcome::Acked { by, .. }, Some(started)) = (&mut outcome, started)
@@ -135,12 +148,7 @@ impl Client {
         {
             by.node = found;
         }
-        let tried = next(&outcome);
-        self.shared.record.end(Op { done_us, outcome, ..op })?;
-        if !keeps {
-            *link = Link::Closed;
-        }
-        Ok(tried)
+        outcome
     }
 
     fn open(&self, node: &str) -> Opening {
@@ -150,21 +158,21 @@ impl Client {
         Box::pin(async move { tokio::time::timeout(limit, dial.open(&node, give_up)).await.unwrap_or(Err(timed_out)) })
     }
 
-    fn statement(&self, op: &Op) -> String {
+    pub(super) fn statement(&self, op: &Op) -> String {
         match (self.action, op.key) {
             (Action::Read, Some(key)) => statement::read(&self.shared.table, key),
-            (_, key) => statement::write(&self.shared.table, op.id, &self.path, key),
+            (_, key) => statement::write(&self.shared.table, &self.shared.tag, op.id, &self.path, key),
         }
     }
 
     /// Records that an operation is about to be sent; its outcome is still unknown.
-    fn invoke(&self, count: u64) -> Result<Op, Text> {
+    pub(super) fn invoke(&self, count: u64) -> Result<Op, Text> {
         let registers = u64::from(self.shared.registers);
         let key = (registers > 0).then(|| u32::try_from(count % registers).unwrap_or(0) + 1);
         self.shared.record.invoke(&self.path, self.number, self.action, key)
     }
 
-    fn end(&self, op: Op, outcome: Outcome) -> Result<(), Text> {
+    pub(super) fn end(&self, op: Op, outcome: Outcome) -> Result<(), Text> {
         self.shared.record.end(Op { done_us: self.shared.record.now_us(), outcome, ..op })
     }
 }

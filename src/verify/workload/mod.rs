@@ -10,12 +10,14 @@ mod commands;
 pub(crate) mod identity;
 pub mod journal;
 mod judged;
+mod kept;
 mod link;
 mod paths;
 mod record;
 mod requests;
 mod seeker;
 mod shown;
+mod sql;
 pub mod statement;
 
 use std::collections::BTreeMap;
@@ -25,34 +27,28 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 use tokio::task::JoinHandle;
 
-use self::client::{Client, Schedule, Shared};
-use self::identity::Identities;
+use self::client::Schedule;
 use self::journal::HistoryLog;
-use self::paths::{WorkloadPath, resolve};
 use self::record::Record;
 use self::requests::{Expected, Requests};
-use self::seeker::Seeker;
-use self::statement::Addresses;
 use super::recorder::Recorder;
-use super::steps::target::writable;
 use super::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet, http, target};
 use super::watch::Pace;
-use super::world::{Dial, World};
+use super::world::World;
 use super::{Cancel, Canceller, Observation, cancellation};
-use labrun_lab::expr;
 use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
-use labrun_record::history::{Action, Kind, Line, Outcome};
+use labrun_record::history::{Kind, Line, Outcome};
 
 pub use self::judged::Judged;
+pub use self::kept::KeptSession;
 pub use self::shown::{print, value_of as value};
+pub use self::sql::Outsiders;
 
 /// The default time limit of an operation.
-const GIVE_UP: Duration = Duration::from_secs(2);
-/// The default time limit for opening a session, unless that of an operation is shorter.
-const CONNECT: Duration = Duration::from_secs(1);
+pub const GIVE_UP: Duration = Duration::from_secs(2);
 /// How long creating the table or reading it back may take.
 const TABLE_LIMIT: Duration = Duration::from_secs(10);
 
@@ -66,6 +62,8 @@ pub struct Workloads {
     all: Mutex<BTreeMap<String, Workload>>,
     /// The results of earlier workloads with names that were used again.
     former: Mutex<Vec<Judged>>,
+    /// The record of the latest workload of commands.
+    last_commands: Mutex<Option<Arc<Record>>>,
 }
 
 /// Running clients; each ends with the error of the history file, if there was one.
@@ -94,21 +92,19 @@ impl Workloads {
     /// Starts without workloads. Histories are written to `log`; while a workload runs, `pace` is busy. `interrupted`
     /// is cancelled if the run is.
     pub fn new(recorder: Arc<Recorder>, log: Arc<HistoryLog>, pace: Pace, interrupted: Cancel) -> Workloads {
-        Workloads { recorder, log, pace, interrupted, all: Mutex::default(), former: Mutex::default() }
+        Workloads {
+            recorder,
+            log,
+            pace,
+            interrupted,
+            all: Mutex::default(),
+            former: Mutex::default(),
+            last_commands: Mutex::default(),
+        }
     }
 
-    /// Recreates the table on the leader and starts the clients.
+    /// Starts the clients of a workload.
     pub async fn start(&self, start: &WorkloadStart, env: &StepEnv<'_>) -> Attempt {
-        self.start_through(start, env.world.dial(), env).await
-    }
-
-    /// Starts a workload whose path `clients` opens its sessions with `clients_dial`.
-    pub async fn start_through(
-        &self,
-        start: &WorkloadStart,
-        clients_dial: Arc<dyn Dial>,
-        env: &StepEnv<'_>,
-    ) -> Attempt {
         if self.running().contains(&start.name) {
             return Err(Trouble::NoValue(text!(
                 "нагрузка `{}` уже запущена",
@@ -122,38 +118,7 @@ impl Workloads {
         if let Some(request) = &start.http {
             return self.start_requests(start, request, env).await;
         }
-        let table = expr::render(&start.table, &env.context())?;
-        if !statement::is_table_name(&table) {
-            let words = "is not a valid table name (at most 53 lower-case letters, digits and `_`)";
-            return Err(Trouble::NoValue(text!("`{table}` {words}")));
-        }
-        let resolved = resolve(start, env.world.deployment(), env.topology)?;
-        let leader = match start.clusters.first() {
-            Some(cluster) => target::resolve(&format!("leader@{cluster}"), env.world).await?,
-            None => writable(env.world).await?,
-        };
-        let session = env.world.dial().open(&leader.node, TABLE_LIMIT).await;
-        let session = session.map_err(|error| Trouble::NotThere(Text::of(error)))?;
-        let made = session.run(&statement::prepare(&table, start.registers())).await;
-        made.map_err(|error| {
-            Trouble::NotThere(text!(
-                "таблицу {table} на {} создать не удалось: {error}",
-                "table {table} could not be created on {}: {error}",
-                leader.node
-            ))
-        })?;
-        let output = shown::started(start, &table, &resolved, (start.interval(), give_up(start)));
-        let paths: Vec<&str> = resolved.iter().map(|path| path.name.as_str()).collect();
-        let value = json!({ "name": start.name, "table": table, "paths": paths });
-        self.spawn(start, &table, resolved, &clients_dial, env)?;
-        let source = Source::Workload { name: start.name.clone() };
-        Ok(ActionResult {
-            reply: Reply::Answer,
-            answer: None,
-            caveat: None,
-            observation: Observation { node: None, role: None, source, output, value },
-            unmet: None,
-        })
+        self.start_sql(start, Outsiders { dial: env.world.dial(), sessions: Vec::new() }, env).await
     }
 
     /// Starts clients that send an HTTP request to the current node of its target.
@@ -185,51 +150,6 @@ impl Workloads {
         })
     }
 
-    fn spawn(
-        &self,
-        start: &WorkloadStart,
-        table: &str,
-        resolved: Vec<WorkloadPath>,
-        clients_dial: &Arc<dyn Dial>,
-        env: &StepEnv<'_>,
-    ) -> Result<(), Trouble> {
-        let paths: Vec<String> = resolved.iter().map(|path| path.name.clone()).collect();
-        let kinds = [(Action::Write, start.clients), (Action::Read, start.readers)];
-        let planned: Vec<(WorkloadPath, Action)> = kinds
-            .into_iter()
-            .flat_map(|(action, count)| (0..count).flat_map(|_| resolved.clone()).map(move |path| (path, action)))
-            .filter(|(path, action)| !path.is_read_only || *action == Action::Read)
-            .collect();
-        self.begin(&start.name, table, paths, env, |record, cancel| {
-            let shared = Arc::new(Shared {
-                table: table.to_owned(),
-                registers: start.registers(),
-                schedule: Schedule {
-                    every: start.interval(),
-                    clients: u32::try_from(planned.len()).unwrap_or(u32::MAX),
-                },
-                give_up: give_up(start),
-                connect: connect(start),
-                dial: env.world.dial(),
-                addresses: Addresses::of(env.world.deployment()),
-                record,
-            });
-            let nodes = env.world.deployment().postgres_nodes().map(|node| node.name.clone());
-            let identities = Arc::new(Identities::new(env.world.dial(), nodes.collect()));
-            let clients = (1..).zip(planned).map(|(number, (WorkloadPath { name: path, nodes, .. }, action))| {
-                let (shared, identities) = (Arc::clone(&shared), Arc::clone(&identities));
-                // All paths must name the servers in the same way.
-                if start.has_entries() {
-                    tokio::spawn(Seeker { number, path, targets: nodes, shared, identities }.run(cancel.clone()))
-                } else {
-                    let dial = Arc::clone(if path == WorkloadStart::CLIENTS { clients_dial } else { &shared.dial });
-                    tokio::spawn(Client { number, path, nodes, action, dial, shared, identities }.run(cancel.clone()))
-                }
-            });
-            clients.collect()
-        })
-    }
-
     /// Begins the history of a workload, whose clients `spawn` starts.
     fn begin(
         &self,
@@ -243,7 +163,8 @@ impl Workloads {
         let begin =
             Line::Begin { workload: name.to_owned(), table: table.clone(), at_us: began_us, paths: paths.clone() };
         self.log.write(begin).map_err(Trouble::Infra)?;
-        let record = Arc::new(Record::new(name, &paths, Arc::clone(&self.recorder), Arc::clone(&self.log)));
+        let last_id = if Kind::of(&table, &paths) == Kind::Commands { self.last_id_of_commands() } else { 0 };
+        let record = Arc::new(Record::new(name, &paths, last_id, Arc::clone(&self.recorder), Arc::clone(&self.log)));
         let (stop, cancel) = cancellation();
         let running = Some(Running { stop, clients: spawn(Arc::clone(&record), cancel) });
         let check = env.scope_name.rsplit_once('/').map_or_else(String::new, |(check, _)| check.to_owned());
@@ -487,10 +408,6 @@ impl Workloads {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Workload>> {
         self.all.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn connect(start: &WorkloadStart) -> Duration {
-    start.connect.map_or_else(|| CONNECT.min(give_up(start)), |span| span.0)
 }
 
 fn give_up(start: &WorkloadStart) -> Duration {

@@ -50,8 +50,14 @@ struct Counts {
 }
 
 impl Record {
-    /// An empty record of `workload` with these paths.
-    pub fn new(workload: &str, paths: &[String], recorder: Arc<Recorder>, log: Arc<HistoryLog>) -> Record {
+    /// An empty record of `workload` with these paths. The ids of its operations follow `last_id`.
+    pub fn new(
+        workload: &str,
+        paths: &[String],
+        last_id: u64,
+        recorder: Arc<Recorder>,
+        log: Arc<HistoryLog>,
+    ) -> Record {
         let counts = paths.iter().map(|path| (path.clone(), Counts::default())).collect();
         let state = Arc::new(Mutex::new(State { counts, ..State::default() }));
         Record {
@@ -59,7 +65,7 @@ impl Record {
             began_us: recorder.now_us(),
             recorder,
             log,
-            last_id: AtomicU64::new(0),
+            last_id: AtomicU64::new(last_id),
             stalled_us: AtomicU64::new(0),
             state,
         }
@@ -68,6 +74,11 @@ impl Record {
     /// The time since the start of the run, in µs.
     pub fn now_us(&self) -> u64 {
         self.recorder.now_us()
+    }
+
+    /// The id of the latest operation.
+    pub fn last_id(&self) -> u64 {
+        self.last_id.load(Ordering::Relaxed)
     }
 
     /// Records that an operation is about to be sent, and returns it with an unknown outcome.
@@ -195,7 +206,7 @@ mod tests {
     async fn only_the_first_fault_divides_the_counts() {
         let log = Arc::new(HistoryLog::over(Box::new(std::io::sink())));
         let record =
-            Record::new("w", &["proxy".into(), "direct".into()], Arc::new(Recorder::new(vec![])), Arc::clone(&log));
+            Record::new("w", &["proxy".into(), "direct".into()], 0, Arc::new(Recorder::new(vec![])), Arc::clone(&log));
         record.end(acked(1, "proxy", 1, 2, "a", 1)).unwrap();
         record.mark_fault(5_000, "a").unwrap();
         record.mark_fault(50_000, "b").unwrap();

@@ -95,7 +95,7 @@ impl Seeker {
     /// Sends one write, and returns the session for the next one.
     async fn write(&self, found: Found, spacing: Option<Duration>) -> Result<Option<Found>, Text> {
         let op = self.invoke()?;
-        let statement = statement::identified_write(&self.shared.table, op.id, &self.path);
+        let statement = statement::identified_write(&self.shared.table, &self.shared.tag, op.id, &self.path);
         let other = async {
             sleep(spacing.unwrap_or(RETRY)).await;
             self.find(Some(found.node.as_str()), spacing).await
@@ -272,12 +272,13 @@ mod tests {
 
     async fn history(dial: impl Dial + 'static, targets: &[&str], nodes: &[&str]) -> Vec<Op> {
         let log = Arc::new(HistoryLog::over(Box::new(std::io::sink())));
-        let record = Arc::new(Record::new("w", &[], Arc::new(Recorder::new(vec![])), Arc::clone(&log)));
+        let record = Arc::new(Record::new("w", &[], 0, Arc::new(Recorder::new(vec![])), Arc::clone(&log)));
         let dial: Arc<dyn Dial> = Arc::new(dial);
         let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         let identities = Arc::new(Identities::new(Arc::clone(&dial), names(nodes)));
         let shared = Arc::new(Shared {
             table: "t".to_owned(),
+            tag: statement::Tag::unique(),
             registers: 0,
             schedule: Schedule { every: Duration::from_millis(50), clients: 1 },
             give_up: Duration::from_secs(5),

@@ -1,6 +1,7 @@
 //! The SQL statements of a workload's clients, and the meaning of the answers.
 
 use std::collections::BTreeMap;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use labrun_deploy::Deployment;
 use labrun_lab::locale::english;
@@ -12,12 +13,43 @@ use labrun_topology::Service;
 /// 63 bytes.
 const LONGEST_NAME: usize = 53;
 
+/// Tells the writes of one workload from those of all others, also in other runs.
+///
+/// A write that a partition has held up can arrive minutes later, when another workload has created a table of the same name.
+/// There it would look like a duplicate, or take the place of a lost write. So each write has its workload's tag in a
+/// comment, and the table rejects other tags. A column would do the same, but labs copy and replicate this table.
+#[derive(Debug, Clone)]
+pub struct Tag(String);
+
+/// What stands before the tag in the comment.
+const TAG_PREFIX: &str = "labrun-workload:";
+
+impl Tag {
+    pub fn unique() -> Tag {
+        let nanoseconds = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
+        Tag(format!("{nanoseconds:x}"))
+    }
+
+    fn comment(&self) -> String {
+        format!("/* {TAG_PREFIX}{} */", self.0)
+    }
+
+    /// A statement without any tag passes, because the condition is then NULL.
+    fn constraint(&self) -> String {
+        format!(
+            "CONSTRAINT of_this_workload CHECK (substring(current_query(), '{TAG_PREFIX}([0-9a-f]+) ') = '{}')",
+            self.0
+        )
+    }
+}
+
 /// The statements that recreate the workload's table and, if needed, its registers. The ids have no unique key, so that
 /// a write stored twice can be detected.
-pub fn prepare(table: &str, registers: u32) -> String {
+pub fn prepare(table: &str, tag: &Tag, registers: u32) -> String {
     let rows = format!(
         "DROP TABLE IF EXISTS {table}; CREATE TABLE {table} \
-         (id bigint NOT NULL, path text NOT NULL, at timestamptz NOT NULL DEFAULT clock_timestamp())"
+         (id bigint NOT NULL, path text NOT NULL, at timestamptz NOT NULL DEFAULT clock_timestamp(), {})",
+        tag.constraint()
     );
     if registers == 0 {
         return rows;
@@ -31,12 +63,13 @@ pub fn prepare(table: &str, registers: u32) -> String {
 
 /// The statements of one write, as one transaction: they set the register to the id and store the id. The answer
 /// has the same columns as that to a read.
-pub fn write(table: &str, id: u64, path: &str, key: Option<u32>) -> String {
+pub fn write(table: &str, tag: &Tag, id: u64, path: &str, key: Option<u32>) -> String {
     let set = key.map(|key| format!("UPDATE {table}_registers SET value = {id} WHERE key = {key}; "));
     format!(
         "{}INSERT INTO {table} (id, path) VALUES ({id}, '{path}') RETURNING host(inet_server_addr()), \
-         inet_server_port(), pg_walfile_name(pg_current_wal_insert_lsn()), NULL, false, {STARTED}",
-        set.unwrap_or_default()
+         inet_server_port(), pg_walfile_name(pg_current_wal_insert_lsn()), NULL, false, {STARTED} {}",
+        set.unwrap_or_default(),
+        tag.comment()
     )
 }
 
@@ -44,12 +77,13 @@ pub fn write(table: &str, id: u64, path: &str, key: Option<u32>) -> String {
 const STARTED: &str = "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint";
 
 /// The statement of one write whose answer contains the start time of the server and its timeline.
-pub fn identified_write(table: &str, id: u64, path: &str) -> String {
+pub fn identified_write(table: &str, tag: &Tag, id: u64, path: &str) -> String {
     // Users choose the names of entry points.
     let path = path.replace(['\'', '\\'], "_");
     format!(
         "INSERT INTO {table} (id, path) VALUES ({id}, '{path}') \
-         RETURNING {STARTED}, pg_walfile_name(pg_current_wal_insert_lsn())"
+         RETURNING {STARTED}, pg_walfile_name(pg_current_wal_insert_lsn()) {}",
+        tag.comment()
     )
 }
 
@@ -240,7 +274,7 @@ mod tests {
 
     #[test]
     fn the_name_of_an_entry_point_cannot_contain_a_statement() {
-        assert!(identified_write("t", 1, r"entry:a\'); DROP").contains("(1, 'entry:a__); DROP')"));
+        assert!(identified_write("t", &Tag::unique(), 1, r"entry:a\'); DROP").contains("(1, 'entry:a__); DROP')"));
     }
 
     #[test]

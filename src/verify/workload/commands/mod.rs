@@ -3,7 +3,7 @@
 mod client;
 mod outcome;
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
@@ -30,9 +30,18 @@ pub(super) struct Commands {
     /// The node on which they run.
     on: String,
     context: Value,
+    /// The ids up to this one belong to earlier workloads of the run.
+    last_earlier_id: u64,
 }
 
 impl Workloads {
+    /// The next workload of commands goes on from this id. A write that a partition has held up can still arrive, and
+    /// labrun cannot make the lab's store reject it.
+    pub(super) fn last_id_of_commands(&self) -> u64 {
+        let last = self.last_commands.lock().unwrap_or_else(PoisonError::into_inner);
+        last.as_ref().map_or(0, |record| record.last_id())
+    }
+
     /// Prepares the store, makes sure that it is empty, and starts the clients.
     pub(super) async fn start_commands(
         &self,
@@ -42,7 +51,8 @@ impl Workloads {
     ) -> Attempt {
         let (world, deployment, context) = (env.world, env.world.deployment(), env.context());
         let on = target::resolve(&expr::render(&written.on, &context)?, world).await?.node;
-        let commands = Commands { written: written.clone(), on: on.clone(), context: context.clone() };
+        let last_earlier_id = self.last_id_of_commands();
+        let commands = Commands { written: written.clone(), on: on.clone(), context: context.clone(), last_earlier_id };
         let to = commands.prepare(world).await?;
         let (selector, services) =
             (expr::render(written.to.as_deref().unwrap_or_default(), &context)?, world.service_roles());
@@ -58,13 +68,14 @@ impl Workloads {
             give_up: give_up(start),
             recorder: Arc::clone(&self.recorder),
         });
-        let output = described(&writers, &on)?;
+        let output = described(&writers, last_earlier_id + 1, &on)?;
         let backend = Arc::<dyn Backend>::from(deployment.backend());
         let mut shells: Vec<Shell> = (0..start.clients).map(|_| Shell::new(Arc::clone(&backend), &on)).collect();
         try_join_all(shells.iter_mut().map(Shell::open)).await.map_err(Trouble::NoValue)?;
         let paths = vec![WorkloadStart::COMMANDS_PATH.to_owned()];
         let value = json!({ "name": start.name, "node": on, "to": to, "paths": paths });
         self.begin(&start.name, "", paths, env, |record, cancel| {
+            *self.last_commands.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&record));
             let run = |(number, shell)| Arc::clone(&writers).run(number, shell, Arc::clone(&record), cancel.clone());
             (1..).zip(shells).map(run).map(tokio::spawn).collect()
         })?;
@@ -90,19 +101,17 @@ impl Commands {
         }
     }
 
-    /// The node that `to` selects now, and the stored ids.
+    /// The node that `to` selects now, and the stored ids without those of earlier workloads.
     pub async fn list(&self, world: &dyn World) -> Result<(Option<String>, Vec<u64>), Trouble> {
         let (to, output) = self.run("list", &self.written.list, world).await?;
-        let ids = outcome::ids(&output);
-        Ok((
-            to,
-            ids.map_err(|line| {
-                Trouble::NoValue(text!(
-                    "`list` должна выводить только идентификаторы, а вывела `{line}`",
-                    "`list` must print only ids, but it printed `{line}`"
-                ))
-            })?,
-        ))
+        let mut ids = outcome::ids(&output).map_err(|line| {
+            Trouble::NoValue(text!(
+                "`list` должна выводить только идентификаторы, а вывела `{line}`",
+                "`list` must print only ids, but it printed `{line}`"
+            ))
+        })?;
+        ids.retain(|id| !(1..=self.last_earlier_id).contains(id));
+        Ok((to, ids))
     }
 
     async fn run(
@@ -148,11 +157,11 @@ fn used_by(templates: &[String], context: Value) -> Value {
 }
 
 /// The first command and the settings. A template without a value is thus an error of the step, and not of a client.
-fn described(writers: &Writers, on: &str) -> Result<String, ExprError> {
+fn described(writers: &Writers, first_id: u64, on: &str) -> Result<String, ExprError> {
     let Schedule { every, clients } = writers.schedule;
     let mut text = format!(
         "first write, on {on}: {}\nclients: {clients}; one write every {} ms, time limit {} ms",
-        writers.command(1, &writers.first)?.join(" "),
+        writers.command(first_id, &writers.first)?.join(" "),
         every.as_millis(),
         writers.give_up.as_millis()
     );
