@@ -1,10 +1,8 @@
 //! What the clients did in the last phase of an outage: after the last observed event, until a write was acknowledged.
 
-use std::collections::BTreeMap;
-
 use super::marks::Observed;
 use super::phases::Phase;
-use crate::history::{Op, Outcome};
+use crate::history::{Op, Outcome, most_frequent_error};
 
 /// The words with which the history records that a connection was given up.
 pub const NO_ANSWER: &str = "no answer within";
@@ -18,7 +16,7 @@ pub enum Clients {
     WaitedForStandby(String),
     /// PgBouncer rejected them, and named `server_login_retry`.
     LoginRetry,
-    /// `all` attempts were rejected or got no connection, and `count` of them had the most frequent error.
+    /// `all` attempts failed, and `count` of them had the most frequent error.
     Rejected { error: String, count: usize, all: usize },
 }
 
@@ -38,32 +36,38 @@ pub fn in_last_phase(writes: &[Op], phase: &Phase, observed: &Observed<'_>) -> O
         }
         total_us
     };
+    if is_long(login_retry_us(&writes)) {
+        return Some(Clients::LoginRetry);
+    }
     if is_long(waited_us(|outcome| !matches!(outcome, Outcome::Rejected { .. }))) {
         let standby = observed.removed_standby(from_us, to_us).filter(|_| observed.dcs.is_some());
         let is_unanswered = is_long(waited_us(|outcome| matches!(outcome, Outcome::Indeterminate { .. })));
         let standby = standby.map(|node| Clients::WaitedForStandby(node.to_owned()));
         return standby.or(is_unanswered.then_some(Clients::Unanswered));
     }
-    let errors = writes.iter().filter_map(|op| match &op.outcome {
-        Outcome::Rejected { error, .. } => Some((op.done_us, error.as_str())),
-        _ => None,
-    });
-    // Until its next attempt, PgBouncer rejects some clients and holds others, so only another answer ends this state.
-    let (mut retry_us, mut since_us) = (0, None);
-    for (at_us, error) in errors.clone() {
-        let lasts = error.contains("server_login_retry") || (since_us.is_some() && error.contains(NO_ANSWER));
-        retry_us += since_us.filter(|_| lasts).map_or(0, |since_us| at_us.saturating_sub(since_us));
-        since_us = lasts.then_some(at_us);
-    }
-    if is_long(retry_us) {
-        return Some(Clients::LoginRetry);
-    }
-    let mut counts = BTreeMap::<&str, usize>::new();
-    errors.clone().for_each(|(_, error)| *counts.entry(error).or_default() += 1);
-    let (error, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+    let errors = writes.iter().filter_map(|op| Some((op.done_us, op.outcome.error()?)));
+    let (error, count) = most_frequent_error(writes.iter().copied())?;
     // The history has only the end of a failed connection, so failures count as lasting until the last of them.
     let is_lasting = errors.clone().any(|(at_us, _)| is_long(at_us - from_us));
     is_lasting.then(|| Clients::Rejected { error: error.replace(char::is_control, " "), count, all: errors.count() })
+}
+
+/// For how long PgBouncer named `server_login_retry`. Until its next attempt, it rejects some clients and holds others, so
+/// only another answer ends this state. In transaction mode, it rejects a statement, whose outcome then counts as unknown.
+fn login_retry_us(writes: &[&Op]) -> u64 {
+    let mut total_us = 0;
+    let mut since_us = None;
+    for op in writes {
+        let Some(error) = op.outcome.error() else { continue };
+        let lasts = error.contains("server_login_retry") || (since_us.is_some() && error.contains(NO_ANSWER));
+        if let Some(since_us) = since_us
+            && lasts
+        {
+            total_us += op.done_us.saturating_sub(since_us);
+        }
+        since_us = lasts.then_some(op.done_us);
+    }
+    total_us
 }
 
 #[cfg(test)]
@@ -115,6 +119,15 @@ mod tests {
     fn a_server_that_did_not_answer_is_recognized() {
         let writes = [unknown(1, "proxy", 900, 2_900), acked(2, "proxy", 2_990, 3_000, "pg-slave", 2)];
         assert_eq!(found(&writes, &[], &[]), Some(Clients::Unanswered));
+    }
+
+    #[test]
+    fn an_error_names_its_cause_even_if_the_outcome_of_the_write_is_unknown() {
+        let write = |n: u64| {
+            let why = "try again later (server_login_retry) (SQLSTATE 08P01)".to_owned();
+            Op { outcome: Outcome::Indeterminate { why }, ..unknown(n, "clients", 1_000 + n * 100, 1_001 + n * 100) }
+        };
+        assert_eq!(found(&Vec::from_iter((0..19).map(write)), &[], &[]), Some(Clients::LoginRetry));
     }
 
     #[test]

@@ -51,7 +51,10 @@ pub fn has_lease_expired(outage: &Outage, timing: &Timing) -> bool {
     };
     // The lease was renewed at most one cycle before the fault; a session of ZooKeeper, at most a third of ttl before it.
     let earliest = timing.ttl_ms.saturating_sub(timing.loop_wait_ms.max(timing.ttl_ms / 3) + 2 * NOTICED_MS);
-    (earliest..=timing.ttl_ms + 3 * NOTICED_MS).contains(&waited_ms)
+    // A store that elects its own leader starts all leases again, and a busy one deletes keys late. A key that was not seen
+    // free may have been so for long, while no candidate took it.
+    let delay_ms = if outage.mark("lock_free").is_some() { timing.ttl_ms / 2 } else { 0 };
+    (earliest..=timing.ttl_ms + delay_ms + 3 * NOTICED_MS).contains(&waited_ms)
         && !releases_the_key(&outage.fault)
         && !can_be_early_takeover(waited_ms, timing)
         && knows_settings_of("lock_free", timing)
@@ -144,6 +147,16 @@ mod tests {
         assert_eq!(of("proxy_up", "stop", "proxy"), Some((6_000, "rise × inter")));
         assert_eq!(of("proxy_up", "stop", "direct"), None);
         assert_eq!(of("first_ack", "kill", "proxy"), None);
+    }
+
+    #[test]
+    fn a_lease_that_was_seen_to_end_can_be_late() {
+        let expired = |mark, at_ms| {
+            let seen = Outage { fault: "kill".to_owned(), ..outage((0, 90_000), Some(0), &[(mark, at_ms)]) };
+            has_lease_expired(&seen, &timing())
+        };
+        assert!(expired("lock_free", 38_000));
+        assert!(!expired("lock_taken", 38_000) && !expired("lock_free", 60_000));
     }
 
     #[test]

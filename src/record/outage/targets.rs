@@ -37,7 +37,7 @@ pub fn took_too_long(outage_ms: u64, limit_ms: u64) -> Text {
     text!(
         "перерыв длился {}, а `max_outage` допускает {}",
         "the outage took {}, and `max_outage` allows {}",
-        time(outage_ms),
+        time_beside_limit(outage_ms, limit_ms),
         time(limit_ms)
     )
 }
@@ -45,9 +45,11 @@ pub fn took_too_long(outage_ms: u64, limit_ms: u64) -> Text {
 /// The longest phase with its remedy, and as many further ones as must become shorter to meet the limit.
 pub fn longest_phases(evidence: &Evidence<'_>, limit_ms: u64, design: &Design) -> Vec<Text> {
     let mut phases = phases_with_causes(evidence);
-    phases.sort_by_key(|(phase, _)| Reverse(phase.took()));
+    // PgBouncer's wait begins at its first failed connection, so shorter phases before it would gain nothing.
+    phases.sort_by_key(|(phase, cause)| (!is_login_retry(cause.as_ref()), Reverse(phase.took())));
 
     let mut lines = Vec::new();
+    let mut ranked = 0;
     let mut left_ms = evidence.outage.gap_ms;
     for (phase, cause) in phases {
         let is_needed = phase.took() >= NOTICED_MS && left_ms + REST_MS > limit_ms;
@@ -56,7 +58,10 @@ pub fn longest_phases(evidence: &Evidence<'_>, limit_ms: u64, design: &Design) -
         }
         left_ms = left_ms.saturating_sub(phase.took());
 
-        let rank = if lines.is_empty() {
+        let rank = if is_login_retry(cause.as_ref()) {
+            text!("последняя фаза", "the last phase")
+        } else if ranked == 0 {
+            ranked += 1;
             text!("самая долгая фаза", "the longest phase")
         } else {
             text!("следующая по длине", "the next longest")
@@ -66,6 +71,10 @@ pub fn longest_phases(evidence: &Evidence<'_>, limit_ms: u64, design: &Design) -
         lines.push(text!("{rank} — {name}, {}: {remedy}", "{rank} was {name}, {}: {remedy}", time(phase.took())));
     }
     lines
+}
+
+fn is_login_retry(cause: Option<&Cause>) -> bool {
+    cause == Some(&Cause::Clients(Clients::LoginRetry))
 }
 
 /// The wait for the end of a lease is one phase here, even if an event such as the old leader's stop divides it.
@@ -86,7 +95,10 @@ fn remedy(phase: &Phase, cause: Option<Cause>, evidence: &Evidence<'_>, limit_ms
     let Evidence { outage, timing, .. } = evidence;
     let with_least_ttl_ms = outage.gap_ms.saturating_sub(timing.ttl_ms.saturating_sub(LEAST_TTL_MS));
     let is_after_promotion = outage.mark("promoted").is_some_and(|at| at <= phase.from);
-    let waits_for_checks = outage.path != "direct" && design.routes.has_unrouted_haproxy();
+    // Only the first HAProxy is sampled. Its checks explain a wait that was not seen to end only if they can take that long.
+    let can_be_checks = matches!(cause, Some(Cause::HealthChecks | Cause::OldLeaderUp { .. }))
+        || phase.took() <= u64::from(timing.rise + timing.fall) * timing.inter_ms + NOTICED_MS;
+    let waits_for_checks = outage.path != "direct" && design.routes.has_unrouted_haproxy() && can_be_checks;
 
     match cause {
         Some(Cause::Lease) if with_least_ttl_ms + REST_MS > limit_ms => early_takeover(design),
@@ -134,4 +146,9 @@ fn replace_standby(node: &str, design: &Design) -> Text {
         "записи ждали синхронную реплику {node}; {remedy}",
         "commits waited for the synchronous standby {node}; {remedy}"
     )
+}
+
+/// A time beside its limit. Rounding must not make one that exceeds the limit look the same.
+pub fn time_beside_limit(ms: u64, limit_ms: u64) -> Text {
+    if ms > limit_ms && time(ms) == time(limit_ms) { text!("{ms} мс", "{ms} ms") } else { time(ms) }
 }
