@@ -289,6 +289,7 @@ mod tests {
             check_status: "L7OK".into(),
             check_code: Some(code),
             sessions: 2,
+            is_backup: false,
         }
     }
 

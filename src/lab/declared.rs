@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use crate::design::routes::Route;
 use crate::design::{Design, Member, SyncMode};
 use crate::kinds::postgres::effective::delayed_standbys;
-use crate::model::{Expects, LabFile, Node, ReplicationMode};
+use crate::model::{Expects, LabFile, ReplicationMode};
 use crate::settings::{self, at};
 use crate::types::{Type, field};
 use crate::{clusters, entry_points, released};
@@ -28,6 +28,7 @@ pub struct Declared {
     paused: bool,
     pub slots: bool,
     proxy: bool,
+    proxy_is_relay: bool,
     only_delayed_standbys: bool,
     own_entry_points: bool,
     client_chains: Vec<Vec<String>>,
@@ -53,7 +54,16 @@ pub(crate) fn type_of() -> Type {
         field("strict", Type::Bool, "whether commits wait if there is no synchronous standby"),
         field("paused", Type::Bool, "whether the cluster is in pause mode"),
         field("slots", Type::Bool, "whether standbys have replication slots"),
-        field("proxy", Type::Bool, "whether there is an HAProxy node"),
+        field(
+            "proxy",
+            Type::Bool,
+            "whether there is an HAProxy node, and the first one chooses among the PostgreSQL nodes",
+        ),
+        field(
+            "proxy_is_relay",
+            Type::Bool,
+            "whether the servers of the first HAProxy are other entry points, which choose the node",
+        ),
         field(
             "only_delayed_standbys",
             Type::Bool,
@@ -110,6 +120,8 @@ impl Declared {
             first.is_some_and(|(proxy, _)| proxy == route.at)
         };
         let has_servers = |route: &Route| route.balancer.as_ref().is_some_and(|it| it.settings.servers.is_some());
+        let first_proxy = entry_points::find(&lab.topology, "proxy");
+        let proxy_is_relay = first_proxy.as_ref().is_some_and(|point| point.is_relay(&lab.topology));
         let declared = Declared {
             features: features::Features::of(&lab.topology, &dynamic),
             mode,
@@ -122,7 +134,8 @@ impl Declared {
             paused: design.settings.pause,
             slots: flag(at(&dynamic, &["postgresql", "use_slots"]).or(at(&fragment, &["postgresql", "use_slots"])))
                 .unwrap_or(true),
-            proxy: lab.topology.nodes.values().any(|node| matches!(node, Node::Haproxy(_))),
+            proxy: first_proxy.is_some() && !proxy_is_relay,
+            proxy_is_relay,
             only_delayed_standbys: standbys().count() > 0 && standbys().all(|it| delayed.contains(&it.node)),
             own_entry_points: routes.all().iter().any(|route| !is_usual(route) || has_servers(route)),
             client_chains: routes.client_chains(),
@@ -162,7 +175,12 @@ impl Declared {
             "strict" => dynamic(&["synchronous_mode_strict"]),
             "paused" => dynamic(&["pause"]),
             "slots" => dynamic(&["postgresql", "use_slots"]),
-            "proxy" | "only_delayed_standbys" | "own_entry_points" | "client_chains" | "clients_use_proxy" => None,
+            "proxy"
+            | "proxy_is_relay"
+            | "only_delayed_standbys"
+            | "own_entry_points"
+            | "client_chains"
+            | "clients_use_proxy" => None,
             _ => self.obstacle.as_ref().map(|(node, tag)| (node.as_str(), vec!["tags", tag])),
         }
     }

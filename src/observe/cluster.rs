@@ -327,6 +327,7 @@ pub(crate) mod tests {
             check_status: "L7OK".into(),
             check_code: Some(code),
             sessions: 0,
+            is_backup: false,
         };
         let proxy = ProxyView {
             servers: vec![server("pg-master", "UP", 200), server("pg-slave", "DOWN", 503)],

@@ -13,7 +13,7 @@ use super::{ObserveError, http};
 use labrun_lab::{Text, text};
 
 /// A backend server as HAProxy sees it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServerView {
     /// Its name in haproxy.cfg, which is the node's name.
     pub name: String,
@@ -28,6 +28,9 @@ pub struct ServerView {
     pub check_code: Option<u16>,
     /// The number of open sessions.
     pub sessions: u64,
+    /// Whether it gets sessions only while no other server is up.
+    #[serde(skip)]
+    pub is_backup: bool,
 }
 
 impl ServerView {
@@ -111,6 +114,10 @@ pub struct Page {
     /// Additional servers of nodes behind the main entry point, with their nodes. They have other health checks.
     #[serde(skip)]
     pub second_servers: Vec<(String, String)>,
+    /// Whether a backup server behind the main entry point counts as up only while it gets sessions. It does not in a
+    /// project, where no later check would show what its health check does after a failover.
+    #[serde(skip)]
+    pub omits_idle_backups: bool,
     /// Which nodes should be up behind the main entry point.
     #[serde(default)]
     pub selects: Selects,
@@ -140,6 +147,7 @@ impl Default for Page {
             section: None,
             servers: BTreeMap::new(),
             second_servers: Vec::new(),
+            omits_idle_backups: false,
             selects: Selects::Leader,
             ports: BTreeMap::new(),
         }
@@ -167,10 +175,20 @@ impl Page {
                 None => {}
             }
         }
+        if self.omits_idle_backups {
+            let idle: Vec<String> = idle_backups(&main.servers).map(|server| server.name.clone()).collect();
+            main.down.extend(main.up.extract_if(.., |name| idle.contains(name)));
+        }
         self.second_servers.iter().for_each(|(second, node)| main.combine(second, node));
         let PoolView { servers, up, down } = main;
         ProxyView { servers, up, down, ports }
     }
+}
+
+/// The servers that are up but get no sessions. HAProxy uses the first backup, and only while no other server is up.
+pub fn idle_backups(servers: &[ServerView]) -> impl Iterator<Item = &ServerView> {
+    let has_usual = servers.iter().any(|server| server.is_up() && !server.is_backup);
+    servers.iter().filter(|server| server.is_up() && server.is_backup).skip(usize::from(!has_usual))
 }
 
 /// Requests the statistics page at `address`.
@@ -218,6 +236,7 @@ pub fn parse(csv: &str) -> Result<ProxyView, Text> {
             check_status: cell(check).trim_start_matches("* ").to_owned(),
             check_code: cell(code).parse().ok(),
             sessions: cell(sessions).parse().unwrap_or(0),
+            is_backup: column("bck").is_ok_and(|backup| cell(backup) == "1"),
         };
         if server.is_up() { &mut view.up } else { &mut view.down }.push(server.name.clone());
         view.servers.push(server);

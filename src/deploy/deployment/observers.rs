@@ -29,10 +29,11 @@ impl Deployment {
         if let Placement::Attached(placement) = &self.placement {
             return placement.page.clone();
         }
-        let mut page = Page::default();
+        let mut page = Page { omits_idle_backups: true, ..Page::default() };
         let mut nodes = self.plan.nodes.iter().filter(|node| matches!(node.service, Service::Haproxy { .. }));
         if let Some((main, _)) = nodes.next().and_then(|node| node.entry_points.split_first()) {
             page.selects = selects(main);
+            page.omits_idle_backups = page.selects == Selects::Leader;
         }
         // Several HAProxy nodes can have an entry point with the same name. They only need to be told apart from the main
         // one.

@@ -139,6 +139,7 @@ mod tests {
             check_status: "L7OK".into(),
             check_code: Some(200),
             sessions: 0,
+            is_backup: false,
         };
         let member = MemberView {
             node: "pg-slave".into(),

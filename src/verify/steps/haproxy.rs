@@ -94,6 +94,7 @@ mod tests {
             check_status: if code == 200 { "L7OK".into() } else { "L7STS".into() },
             check_code: Some(code),
             sessions: 2,
+            is_backup: false,
         };
         let view = ProxyView {
             servers: vec![server("pg-master", "UP", 200), server("pg-slave", "DOWN", 503)],

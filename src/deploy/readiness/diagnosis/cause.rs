@@ -279,6 +279,7 @@ mod tests {
             check_status: "L7OK".into(),
             check_code: Some(code),
             sessions: 0,
+            is_backup: false,
         };
         ClusterView {
             leader: Some("a".into()),

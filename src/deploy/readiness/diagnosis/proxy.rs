@@ -5,6 +5,7 @@ use labrun_formats::haproxy::{self, Check};
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_observe::ProxyView;
+use labrun_observe::haproxy::idle_backups;
 use labrun_topology::Service;
 
 /// The parts of HAProxy's configuration that determine where sessions go.
@@ -16,6 +17,8 @@ pub struct ProxyConfig {
     expects_http: bool,
     /// Whether the lab uses it for reading, so that it need not lead to the leader.
     is_for_readers: bool,
+    /// Whether its servers are other entry points, which choose the node.
+    is_relay: bool,
     servers: Vec<Server>,
     /// The nodes to which sessions should go.
     nodes: Vec<Ports>,
@@ -49,7 +52,13 @@ impl ProxyConfig {
     /// The configuration that labrun wrote. `None` for a cluster that labrun did not create.
     pub fn of(deployment: &Deployment) -> Option<ProxyConfig> {
         let is_for_readers = deployment.reads_only("proxy").is_some();
-        Some(ProxyConfig { is_for_readers, ..ProxyConfig::written(deployment)? })
+        let written = ProxyConfig::written(deployment)?;
+        let is_entry_point = |server: &Server| {
+            let node = deployment.node(&server.node);
+            node.is_some_and(|node| node.console().is_some() || matches!(node.service, Service::Haproxy { .. }))
+        };
+        let is_relay = !written.servers.is_empty() && written.servers.iter().all(is_entry_point);
+        Some(ProxyConfig { is_for_readers, is_relay, ..written })
     }
 
     /// The same without the purpose of the entry point, which the file does not contain.
@@ -104,7 +113,7 @@ impl ProxyConfig {
 
     /// Why HAProxy does not send all sessions to `leader`, according to its statistics.
     pub fn misrouted(&self, leader: &str, view: &ProxyView) -> Option<Text> {
-        if self.is_for_readers {
+        if self.is_for_readers || self.is_relay {
             return None;
         }
         let others: Vec<&str> = view.up.iter().map(String::as_str).filter(|node| *node != leader).collect();
@@ -132,12 +141,18 @@ impl ProxyConfig {
                     ),
                 ),
                 None => (
-                    "HAProxy проверяет только соединение, а его принимает и реплика. Нужен `option httpchk`".to_owned(),
-                    "HAProxy only checks the connection, and a replica accepts it, too. Use `option httpchk`"
+                    "HAProxy проверяет только соединение, а его принимает и реплика. Нужен `check: http` (в haproxy.cfg — `option httpchk`)".to_owned(),
+                    "HAProxy only checks the connection, and a replica accepts it, too. Use `check: http` (`option httpchk` in haproxy.cfg)"
                         .to_owned(),
                 ),
             };
             let list = others.join(", ");
+            if others.iter().all(|node| idle_backups(&view.servers).any(|server| server.name == *node)) {
+                return Some(text!(
+                    "после смены лидера HAProxy отправлял бы записи на {leader}, как только тот вернётся репликой: {why_ru}",
+                    "after a failover, HAProxy would send writes to {leader} as soon as that is back as a standby: {why_en}"
+                ));
+            }
             return Some(text!(
                 "HAProxy отправляет часть записей на {list}, где данные доступны только для чтения: {why_ru}",
                 "HAProxy sends some writes to {list}, which is read-only: {why_en}"
@@ -200,7 +215,7 @@ impl ProxyConfig {
                 ));
             }
         }
-        if self.is_for_readers {
+        if self.is_for_readers || self.is_relay {
             return None;
         }
         let missing = self.nodes.iter().find(|ports| !self.servers.iter().any(|server| server.node == ports.node))?;
@@ -250,6 +265,7 @@ mod tests {
             check_status: "L7STS".to_owned(),
             check_code: Some(503),
             sessions: 0,
+            is_backup: false,
         };
         let up = up.iter().map(|name| (*name).to_owned()).collect();
         let view = ProxyView { servers: vec![server("a"), server("b")], up, ..ProxyView::default() };

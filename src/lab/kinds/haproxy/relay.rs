@@ -1,5 +1,6 @@
 //! Validates an entry point of HAProxy whose servers are other entry points.
 
+use crate::design::routes::Routes;
 use crate::diagnostic::Code;
 use crate::entry_points::{self, EntryPoint};
 use crate::meaning::Meaning;
@@ -27,10 +28,12 @@ impl Meaning<'_> {
         }
 
         let is_first = entry_points::find_with_node(topology, "proxy").is_some_and(|(first, _)| first == name);
-        if is_first && point.is_main() && point.is_relay(topology) {
+        let has_choosing_proxy =
+            Routes::new(topology).all().iter().any(|route| route.balancer.is_some() && !route.is_relay);
+        if is_first && point.is_main() && point.is_relay(topology) && has_choosing_proxy {
             let message = text!(
-                "`{name}` — первый HAProxy, поэтому проверки будут искать лидера среди его серверов, а это другие точки входа",
-                "`{name}` is the first HAProxy, so checks will look for the leader among its servers, which are other entry points"
+                "`{name}` — первый HAProxy, поэтому проверки читают его статистику, но его серверы — другие точки входа",
+                "`{name}` is the first HAProxy, so checks read its statistics, but its servers are other entry points"
             );
             self.warning(Code::ProxyCheck, message, place).with_help(text!(
                 "поставьте перед ним в `nodes` HAProxy, который ведёт на узлы PostgreSQL",

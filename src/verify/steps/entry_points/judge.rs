@@ -6,6 +6,7 @@ use labrun_lab::design::routes::{Goal, Route, Routes};
 use labrun_lab::entry_points::EntryPoint;
 use labrun_lab::model::Topology;
 use labrun_lab::{HealthPath, Text, text};
+use labrun_observe::haproxy::idle_backups;
 use labrun_observe::ready::role_in_checks;
 use labrun_observe::{ClusterView, ServerView};
 
@@ -30,9 +31,28 @@ impl Design<'_> {
         let leaders = self.view.possible_leaders();
         let mut leaders = leaders.into_iter().filter(|_| route.is_for_writes);
         leaders.find_map(|node| self.no_way_to(node, route, seen)).or_else(|| match &seen.reached {
-            Ok(nodes) => nodes.iter().find_map(|node| self.astray(node, &route.goal)),
+            Ok(nodes) => {
+                let astray = nodes.iter().find_map(|node| self.astray(node, &route.goal));
+                astray.or_else(|| self.prefers_standby_later(route, seen))
+            }
             Err(why) => Some(no_session(route, seen, why)),
         })
+    }
+
+    /// A health check that passes on a standby does no harm while that is a backup server, but the roles can change.
+    fn prefers_standby_later(&self, route: &Route, seen: &Seen) -> Option<Text> {
+        if route.goal != Goal::Leader || route.is_relay {
+            return None;
+        }
+        let leader = self.view.leader.as_ref()?;
+        let is_standby = |server: &&ServerView| server.name != *leader && self.view.member(&server.name).is_some();
+        let standby = &idle_backups(seen.servers.as_ref().ok()?).find(is_standby)?.name;
+        Some(text!(
+            "после смены лидера вела бы на {leader}, как только тот вернётся репликой: её проверка проходит и на реплике \
+             {standby}; нужна проверка `/primary` с `check: http`",
+            "would lead to {leader} after a failover, as soon as that is back as a standby: its health check also passes on \
+             the standby {standby}; check `/primary` with `check: http`"
+        ))
     }
 
     /// Why a session should not have reached this node.

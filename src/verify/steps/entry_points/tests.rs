@@ -18,6 +18,7 @@ fn problem(mut nodes: Value, reached: &[&str], servers: &[(&str, Option<u16>)]) 
         check_status: "L4CON".into(),
         check_code,
         sessions: 0,
+        is_backup: false,
     });
     let reached = BTreeSet::from_iter(reached.iter().map(ToString::to_string));
     let reached = if reached.is_empty() { Err("closed".into()) } else { Ok(reached) };

@@ -304,6 +304,7 @@ impl Cluster {
                 check_status: if up { "L7OK" } else { "L7STS" }.to_owned(),
                 check_code: Some(if up { 200 } else { 503 }),
                 sessions: 0,
+                is_backup: false,
             }
         };
         let servers: Vec<ServerView> = self.nodes.iter().enumerate().map(server).collect();
