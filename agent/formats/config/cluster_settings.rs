@@ -69,6 +69,8 @@ pub struct ClusterSettings {
     pub is_standby_cluster: bool,
     pub failsafe_mode: bool,
     pub pause: bool,
+    /// `None` if early takeovers are off.
+    pub takeover_after: Option<Duration>,
 }
 
 impl ClusterSettings {
@@ -86,6 +88,7 @@ impl ClusterSettings {
             is_standby_cluster,
             failsafe_mode: flag(dynamic.get("failsafe_mode")).unwrap_or(false),
             pause: flag(dynamic.get("pause")).unwrap_or(false),
+            takeover_after: super::takeover_after::of(dynamic, SyncMode::written_in(dynamic)),
         }
     }
 

@@ -13,7 +13,6 @@ use super::scripts::{Hooks, ReplicaMethod};
 use super::section::Section;
 use super::slots::{self, PermanentSlot, SlotMatcher};
 use super::standby::StandbyCluster;
-use super::takeover_after;
 use super::units::{Quantity, whole};
 use crate::cluster::MemberRole;
 
@@ -115,7 +114,7 @@ impl Settings {
             maximum_lag_on_syncnode: size("maximum_lag_on_syncnode").filter(|lag| *lag > 0),
             check_timeline: flag(dynamic.get("check_timeline")).unwrap_or(false),
             failsafe_mode: cluster.failsafe_mode,
-            takeover_after: takeover_after::of(dynamic, SyncMode::written_in(dynamic)),
+            takeover_after: cluster.takeover_after,
             primary_start_timeout: Duration::from_secs(
                 either("primary_start_timeout", "master_start_timeout").unwrap_or(300),
             ),

@@ -82,21 +82,12 @@ impl Design {
         }
 
         let name = self.store_name;
-        let elsewhere = elsewhere(lost);
         let reason = match (left, all) {
             (0, 1) => text!("потерян единственный сервер {name}", "the only {name} server is lost"),
             (1, _) => text!("остался 1 из {all} серверов {name}", "1 of {all} {name} servers is left"),
             _ => text!("осталось {left} из {all} серверов {name}", "{left} of {all} {name} servers are left"),
         };
-        let remedy = match lost.kind {
-            _ if (left, all) == (1, 2) => text!("добавьте третий {elsewhere}", "add a third {elsewhere}"),
-            GroupKind::Host => {
-                text!("разместите по серверу {name} на трёх хостах", "put one {name} server on each of three hosts")
-            }
-            GroupKind::Zone => {
-                text!("разместите по серверу {name} в трёх зонах", "put one {name} server in each of three zones")
-            }
-        };
+        let remedy = self.more_servers(lost.kind);
         Some(Flaw { missing: Missing::StoreMajority, reason, remedy })
     }
 
@@ -168,12 +159,19 @@ impl Design {
         standbys.retain(|member| member.node != leader);
 
         if self.settings.sync_mode.is_strict() && !standbys.iter().any(|standby| standby.tags.may_confirm()) {
+            let add_node = text!("добавьте узел PostgreSQL {}", "add a PostgreSQL node {}", elsewhere(lost));
             return flaw(
                 text!(
                     "в строгом режиме не осталось реплики для подтверждения записей",
                     "strict mode has no standby left to confirm writes"
                 ),
-                text!("добавьте узел PostgreSQL {}", "add a PostgreSQL node {}", elsewhere(lost)),
+                match names(&standbys) {
+                    tagged if tagged.is_empty() => add_node,
+                    tagged => text!(
+                        "разрешите {tagged} быть синхронной репликой (тег `nosync`) или {add_node}",
+                        "let {tagged} be a synchronous standby (the tag `nosync`), or {add_node}"
+                    ),
+                },
             );
         }
 

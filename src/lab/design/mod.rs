@@ -3,8 +3,11 @@
 
 mod broken_routes;
 mod flaws;
+mod more_servers;
 pub mod routes;
+mod sessions;
 mod tags;
+mod targets;
 #[cfg(test)]
 mod tests;
 
@@ -17,9 +20,10 @@ use serde_json::Value;
 pub use self::flaws::{Flaw, Missing};
 use self::routes::Routes;
 pub use self::tags::{Tags, never_leads};
-use crate::model::Topology;
+pub use self::targets::UnreachableTarget;
+use crate::model::{AgentKind, Topology};
 use crate::places::Group;
-use crate::{clusters, settings, stores};
+use crate::{Text, clusters, settings, stores, text};
 
 /// The nodes and settings on which writes depend.
 #[derive(Debug)]
@@ -30,6 +34,7 @@ pub struct Design {
     pub routes: Routes,
     store_name: &'static str,
     store: Vec<String>,
+    groups: Vec<Group>,
 }
 
 /// A PostgreSQL node.
@@ -39,6 +44,10 @@ pub struct Member {
     /// Its name in the cluster.
     pub name: String,
     pub tags: Tags,
+    /// Whether its `pg_hba` is known to have no rule for standbys.
+    pub refuses_standbys: bool,
+    /// Whether its agent is labrun-agent, which can take over early.
+    has_labrun_agent: bool,
     /// The standbys that its commits wait for without `synchronous_mode`.
     named_standbys: Option<StandbyNames>,
     /// The only servers of the store that its agent can use; `None` if it can use all.
@@ -65,6 +74,8 @@ impl Design {
                 node: name.to_owned(),
                 name: node.member(name).to_owned(),
                 tags: Tags::read(&file["tags"]),
+                refuses_standbys: refuses_standbys(&file, dynamic),
+                has_labrun_agent: settings::agent(&topology.defaults, node) == AgentKind::Labrun,
                 named_standbys: if cluster.sync_mode.is_on() { None } else { StandbyNames::written_in(&file, dynamic) },
                 known_servers: stores::known_servers(topology, &file),
             }
@@ -77,6 +88,7 @@ impl Design {
             routes: Routes::new(topology),
             store_name: topology.dcs().map_or("DCS", |kind| kind.name()),
             store: store.into_iter().map(str::to_owned).collect(),
+            groups: topology.groups(),
         }
     }
 
@@ -107,4 +119,31 @@ impl Design {
     pub fn cascades(&self, standby: &Member, leader: &str) -> bool {
         self.members.iter().any(|other| standby.tags.upstream.as_ref() == Some(&other.name) && other.node != leader)
     }
+}
+
+/// The node's own rules replace those of the cluster. Those of `bootstrap` are only added to what initdb has written.
+fn refuses_standbys(file: &Value, dynamic: &Value) -> bool {
+    let lists = [&file["postgresql"]["pg_hba"], &dynamic["postgresql"]["pg_hba"]];
+    let Some(rules) = lists.into_iter().filter_map(Value::as_array).find(|rules| !rules.is_empty()) else {
+        return false;
+    };
+    let may_admit = |rule: &Value| {
+        let rule = rule.as_str().unwrap_or_default().trim_start();
+        rule.starts_with("include")
+            || (rule.starts_with("host") && (rule.contains("replication") || rule.contains('@')))
+    };
+    !rules.iter().any(may_admit)
+}
+
+/// What follows from a `pg_hba` without a rule for standbys, and the remedy.
+pub fn refused_standbys(leader: &str) -> (Text, Text) {
+    let reason = text!(
+        "пока лидер — {leader}, ни одна реплика не может подключиться",
+        "while {leader} leads, no standby can connect"
+    );
+    let remedy = text!(
+        "добавьте в его `pg_hba` правило для репликации, например `host replication all all md5`",
+        "add a replication rule to its `pg_hba`, such as `host replication all all md5`"
+    );
+    (reason, remedy)
 }

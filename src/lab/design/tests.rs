@@ -174,3 +174,34 @@ fn the_options_of_survival_and_the_targets_are_validated() {
     let loaded = load("survival", json!({"faults": ["isolate"], "only": "p1", "max_outage": "30s"})).unwrap();
     assert!(loaded.lab.faults().any(|kind| kind.is_of_network()));
 }
+
+/// The warnings with this code about a lab with these options of `survival`, each with its help.
+fn survival_warnings(code: Code, nodes: &str, dynamic: Value, options: Value) -> Vec<String> {
+    let part = json!({"id": "a", "checks": [{"use": "survival", "with": options}]});
+    let found = lab(nodes, dynamic, part).unwrap().warnings.into_iter().filter(|it| it.code == code);
+    found.map(|it| format!("{}; {}", it.message.en(), it.help.unwrap().en())).collect()
+}
+
+#[test]
+fn a_target_that_the_settings_cannot_meet_gets_a_warning() {
+    let missed = |dynamic, options| {
+        survival_warnings(Code::UnreachableTarget, "e1@a e2@b e3@c p1@a p2@b l1@a l2@c", dynamic, options).concat()
+    };
+    let asynchronous = || json!({"synchronous_mode": false});
+    assert!(missed(asynchronous(), json!({"max_lost_writes": 0})).contains("set `synchronous_mode: true`"));
+    assert!(missed(json!({}), json!({"max_outage": "10s"})).contains("the leader key stays for at least 20 s"));
+    assert!(missed(json!({"takeover_after": 2}), json!({"max_outage": "2s"})).contains("`route: store`"));
+
+    assert_eq!(missed(asynchronous(), json!({"max_lost_writes": 500})), "");
+    assert_eq!(missed(json!({}), json!({"max_outage": "30s", "max_lost_writes": 0})), "");
+    assert_eq!(missed(json!({"takeover_after": 2}), json!({"max_outage": "10s"})), "");
+    assert_eq!(missed(json!({}), json!({"max_outage": "1s", "only": ["c"]})), "");
+}
+
+#[test]
+fn the_remedy_for_a_store_only_adds_servers() {
+    let remedy = |nodes| survival_warnings(Code::FatalLoss, nodes, json!({}), json!({})).pop().unwrap();
+    assert!(remedy("e1@a@x e2@b@x e3@c@y e4@d@y p1@a p2@c").contains("add one etcd server in a new zone"));
+    assert!(remedy("e1@a p1@a p2@b p3@c").contains("add 2 etcd servers: one on host b, one on host c"));
+    assert!(remedy("e1@a e2@a e3@b p1@a p2@b").contains("one on host b, one on a new host"));
+}

@@ -96,6 +96,8 @@ pub enum Code {
     NotCrashSafe = 146,
     /// LR0147: a student's SQL file that runs as the superuser.
     FileAsSuperuser = 147,
+    /// LR0148: a target that the settings cannot meet.
+    UnreachableTarget = 148,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -168,7 +170,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 79] = [
+    pub const ALL: [Code; 80] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -214,6 +216,7 @@ impl Code {
         Code::FatalLoss,
         Code::NotCrashSafe,
         Code::FileAsSuperuser,
+        Code::UnreachableTarget,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,

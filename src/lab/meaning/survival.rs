@@ -1,7 +1,8 @@
-//! Validates the options of the steps `survival` and `targets`, and warns of losses that will be fatal.
+//! Validates the options of the steps `survival` and `targets`, and warns of losses that will be fatal and of targets
+//! that will be missed.
 
 use super::Meaning;
-use crate::design::Design;
+use crate::design::{Design, UnreachableTarget, refused_standbys};
 use crate::diagnostic::{Code, listed};
 use crate::model::{LossFault, OptionError, StepAction, SurvivalOptions, Topology};
 use crate::places::Group;
@@ -46,6 +47,22 @@ impl Meaning<'_> {
         let design = Design::new(topology, None);
         for group in groups.iter().filter(|group| options.selects(group) && !options.tolerated.contains(&group.name)) {
             self.fatal_loss(&design, group);
+        }
+
+        let selected: Vec<&Group> = groups.iter().filter(|group| options.selects(group)).collect();
+        for UnreachableTarget { option, reason, remedy } in design.unreachable_targets(options, &selected) {
+            let message = text!(
+                "с этими настройками `{option}` недостижим: {reason}",
+                "these settings cannot meet `{option}`: {reason}"
+            );
+            let place = self.value(&[path, &["with", option]].concat());
+            self.warning(Code::UnreachableTarget, message, place).with_help(remedy);
+        }
+
+        for member in design.possible_leaders().filter(|member| member.refuses_standbys && design.members.len() > 1) {
+            let (reason, remedy) = refused_standbys(&member.node);
+            let place = self.setting_of(&member.node, &["postgresql", "pg_hba"]);
+            self.warning(Code::CannotPass, reason, place).with_help(remedy);
         }
         Ok(())
     }

@@ -130,6 +130,9 @@ pub struct PgbouncerSettings {
     /// The time that a client waits for a connection to PostgreSQL before it is disconnected; 0 for no limit [default: 120].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query_wait_timeout: Option<u32>,
+    /// The time after which a statement without an answer fails; 0 for no limit [default: 0].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query_timeout: Option<u32>,
     /// The time after which a client is disconnected if it is idle in a transaction; 0 for no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_transaction_timeout: Option<u32>,
