@@ -53,9 +53,19 @@ params:
     default: "{{ none }}"
   max_lost_writes:
     about:
-      ru: сколько подтверждённых записей можно потерять при одном сбое
-      en: how many acknowledged writes one fault may lose
+      ru: сколько подтверждённых записей можно потерять при одном сбое; с этим параметром лидер ещё и отрезается от сети
+      en: how many acknowledged writes one fault may lose; with it, the leader is also isolated
     default: "{{ none }}"
+  client_timeout:
+    about:
+      ru: через какое время ваши клиенты перестают ждать и подключаются снова; без него они ждут ответа или ошибки
+      en: the time after which your clients give up and connect again; without it, they wait for an answer or an error
+    default: "{{ none }}"
+  full_wait:
+    about:
+      ru: ждать ли в каждом случае весь `ttl`, даже если последствий потери уже не видно
+      en: whether each case lasts for at least `ttl`, even if nothing is seen that could still take effect
+    default: false
 
 steps:
   - id: losses
@@ -68,5 +78,7 @@ steps:
       faults: "{{ params.faults }}"
       max_outage: "{{ params.max_outage }}"
       max_lost_writes: "{{ params.max_lost_writes }}"
+      client_timeout: "{{ params.client_timeout }}"
+      full_wait: "{{ params.full_wait }}"
     capture:
       fatal: result.fatal

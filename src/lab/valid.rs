@@ -97,6 +97,13 @@ impl Check {
         serde_json::json!({"params": self.known_params(), "vars": *self.vars})
     }
 
+    fn adds_isolation(&self) -> bool {
+        self.check.steps.iter().any(|step| match &step.action {
+            StepAction::Survival(step) => step.options(&self.known_values()).is_ok_and(|it| it.adds_isolation()),
+            _ => false,
+        })
+    }
+
     fn faults(&self) -> impl Iterator<Item = FaultKind> {
         let steps = self.check.steps.iter().chain(&self.check.finally);
         steps.filter(|step| !step.is_optional_fault()).flat_map(|step| match &step.action {
@@ -115,6 +122,12 @@ impl Lab {
     /// The kinds of faults that a deployment must support for its checks.
     pub fn faults(&self) -> impl Iterator<Item = FaultKind> {
         self.parts.iter().flat_map(|part| &part.checks).flat_map(Check::faults)
+    }
+
+    /// Whether `survival` isolates the leader by itself. Where that is impossible, the lab still runs.
+    pub fn adds_isolation(&self) -> bool {
+        let mut checks = self.parts.iter().flat_map(|part| &part.checks);
+        checks.any(Check::adds_isolation)
     }
 
     /// The part with this name.

@@ -35,4 +35,5 @@ mod sites;
 mod steps;
 mod storage;
 mod survival;
+mod survival_limits;
 mod watched;

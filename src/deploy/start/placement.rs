@@ -183,9 +183,9 @@ fn free_site(
     Err(DeployError::NoAddresses { address, holder: addresses::held_by(address) })
 }
 
-/// Whether the lab cannot run as local processes without a network for its nodes.
+/// Whether the lab cannot run as local processes, or cannot reach a verdict, without a network for its nodes.
 pub fn needs_own_network(loaded: &Loaded) -> bool {
-    wanted_network(loaded) == NetworkKind::Separate
+    wanted_network(loaded) == NetworkKind::Separate || loaded.lab.adds_isolation()
 }
 
 /// The network that the lab selects. Network faults and limited disks need a separate one.

@@ -1,9 +1,11 @@
 //! The step `survival`: the loss of each host and each zone.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::prelude::*;
 use super::{FaultKind, OptionError, Targets};
+use crate::model::Span;
 use crate::places::Group;
 use crate::{expr, text};
 
@@ -25,9 +27,15 @@ pub struct SurvivalStep {
     /// The longest allowed time without writes, such as `30s` [default: no limit].
     #[serde(default)]
     pub max_outage: Value,
-    /// The most acknowledged writes that one case may lose [default: no limit].
+    /// The most acknowledged writes that one case may lose [default: no limit]. With it, the leader is also isolated.
     #[serde(default)]
     pub max_lost_writes: Value,
+    /// The time after which your clients give up and connect again, such as `5s` [default: they wait for an answer or an error].
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub client_timeout: Value,
+    /// Whether each case lasts for at least `ttl`, even if nothing is seen that could still take effect [default: false].
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub full_wait: Value,
 }
 
 /// How a host or a zone is lost.
@@ -64,9 +72,17 @@ pub struct SurvivalOptions {
     only: Vec<String>,
     pub faults: Vec<LossFault>,
     pub targets: Targets,
+    pub client_timeout: Option<Duration>,
+    pub full_wait: bool,
 }
 
 impl SurvivalOptions {
+    /// Whether the leader is isolated although `faults` does not ask for that. A leader that is killed has usually sent all
+    /// its WAL, so a kill cannot refute a target for lost writes.
+    pub fn adds_isolation(&self) -> bool {
+        self.targets.max_lost_writes.is_some() && !self.faults.contains(&LossFault::Isolate)
+    }
+
     /// Whether this host or zone is to be tested.
     pub fn selects(&self, group: &Group) -> bool {
         self.only.is_empty() || self.only.contains(&group.name)
@@ -88,7 +104,29 @@ impl SurvivalStep {
             only: names(&expr::eval_all(&self.only, context)?),
             faults: self.faults(context)?,
             targets: Targets::read(&self.max_outage, &self.max_lost_writes, context)?,
+            client_timeout: self.client_timeout(context)?,
+            full_wait: self.full_wait(context)?,
         })
+    }
+
+    fn client_timeout(&self, context: &Value) -> Result<Option<Duration>, OptionError> {
+        let given = expr::eval_all(&self.client_timeout, context)?;
+        match Option::<Span>::deserialize(&given) {
+            Ok(None) => Ok(None),
+            Ok(Some(Span(time))) if !time.is_zero() => Ok(Some(time)),
+            _ => {
+                let expected = text!("длительность больше нуля, например `5s`", "a duration above zero, such as `5s`");
+                Err(OptionError::expected("client_timeout", &expected, &given))
+            }
+        }
+    }
+
+    fn full_wait(&self, context: &Value) -> Result<bool, OptionError> {
+        match expr::eval_all(&self.full_wait, context)? {
+            Value::Null => Ok(false),
+            Value::Bool(is_full) => Ok(is_full),
+            other => Err(OptionError::expected("full_wait", &text!("`true` или `false`", "`true` or `false`"), &other)),
+        }
     }
 
     /// The faults in the order in which they are tried.
@@ -120,7 +158,7 @@ fn names(given: &Value) -> Vec<String> {
 
 impl Action for SurvivalStep {
     fn properties(&self) -> Properties {
-        let templates = &["tolerate", "only", "faults", "max_outage", "max_lost_writes"];
+        let templates = &["tolerate", "only", "faults", "max_outage", "max_lost_writes", "client_timeout", "full_wait"];
         Properties {
             templates,
             needs: Needs::cluster(1),
@@ -136,6 +174,11 @@ impl Action for SurvivalStep {
             field("outcome", Type::Word(&["survived", "fatal", "untested"]), "whether reads went on"),
             field("outage_ms", Type::Number, "the longest time without an answer"),
         ]);
+        let session = Type::record([
+            field("entry", Type::Text, "the entry point or node at which it began"),
+            field("outage_ms", Type::Number, "its longest time without writes"),
+            field("resumed", Type::Bool, "whether it wrote again; otherwise that time is a lower bound"),
+        ]);
         let loss = Type::record([
             field("kind", Type::Word(&["host", "zone"]), "what was lost"),
             field("name", Type::Text, "its name"),
@@ -149,6 +192,8 @@ impl Action for SurvivalStep {
                 Type::Number,
                 "the longest time without writes; after a fatal loss, until labrun gave up",
             ),
+            or_none("session", session, "the worst result of the clients that keep their sessions"),
+            field("stopped_before", Type::Bool, "whether writes had already stopped while labrun prepared the case"),
             field("acked", Type::Number, "the number of acknowledged writes"),
             or_none("lost_count", Type::Number, "how many of them were missing after the nodes had returned"),
             field("reasons", Type::list(Type::Any), "why it was fatal, each with its remedy, or why it was not tested"),
@@ -158,10 +203,22 @@ impl Action for SurvivalStep {
             field("facts", Type::list(Type::Text), "the ids of its evidence"),
         ]);
         Type::record([
-            field("losses", Type::list(loss), "the worst case of each host, and then of each zone"),
+            field(
+                "losses",
+                Type::list(loss),
+                "the worst case of each host, and then of each zone, with the worst figures of all its cases",
+            ),
             field("cases", Type::list(Type::Any), "all cases in their order, with the fields of `losses`"),
             field("left_out", Type::list(Type::Text), "the hosts and zones that `only` has left out"),
             field("targets", Targets::result_type(), "the limits"),
+            or_none("client_timeout_ms", Type::Number, "`client_timeout` in ms"),
+            field(
+                "clients",
+                Type::Any,
+                "the addresses of the clients, and whether they must find the leader themselves",
+            ),
+            or_none("no_isolation", Type::Any, "why the leader could not be isolated for `max_lost_writes`"),
+            or_none("left_without_writes", Type::Any, "why the cluster accepted no writes after the last case"),
             field("synchronous", Type::Bool, "whether `synchronous_mode` was on"),
             field("fatal", Type::list(Type::Text), "the names of those whose loss stopped writes"),
             field("tolerated", Type::list(Type::Text), "the names in `tolerate`"),

@@ -16,6 +16,8 @@ pub fn of(run: &Run) -> Vec<Text> {
 
     let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
     all.extend(run.facts.iter().find_map(forced_stop));
+    all.extend(tables.iter().filter_map(left_without_writes));
+    all.extend(tables.iter().flat_map(Survival::client_needs));
     all.extend(tables.iter().filter_map(left_out));
     all.extend(tables.iter().find_map(only_kills));
     all.extend(lost_writes::lines(run, &tables));
@@ -38,6 +40,14 @@ fn forced_stop(fact: &Fact) -> Option<Text> {
     ))
 }
 
+fn left_without_writes(table: &Survival) -> Option<Text> {
+    let why = table.left_without_writes.as_ref()?;
+    Some(text!(
+        "после проверки `survival` кластер не принимал записи, и вернуть их labrun не удалось: {why}",
+        "the cluster accepted no writes when `survival` ended, and labrun could not restore them: {why}"
+    ))
+}
+
 fn left_out(table: &Survival) -> Option<Text> {
     let names = table.left_out.join(", ");
     (!names.is_empty()).then(|| {
@@ -48,6 +58,12 @@ fn left_out(table: &Survival) -> Option<Text> {
 /// A leader that is killed has usually sent all its WAL, because its standbys are on the same machine.
 fn only_kills(table: &Survival) -> Option<Text> {
     let has_isolation = table.cases.iter().any(|case| case.fault == LossFault::Isolate && case.is_complete());
+    if let Some(why) = &table.no_isolation {
+        return Some(text!(
+            "потерю записей проверяли только после `kill`, потому что отрезать лидера не удалось: {why}",
+            "lost writes were tested only with kills, because the leader could not be isolated: {why}"
+        ));
+    }
     if table.synchronous != Some(false) || has_isolation {
         return None;
     }

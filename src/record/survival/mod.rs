@@ -1,5 +1,7 @@
 //! The result of the step `survival`: the cases that were tried, and the worst one of each host and zone.
 
+mod clients;
+mod summary;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -10,6 +12,7 @@ use labrun_lab::places::Group;
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
+pub use self::clients::{Clients, SessionOutage, session_path};
 pub use self::table::{Row, Table};
 pub use self::verdict::violations;
 use crate::{Fact, Source};
@@ -49,6 +52,11 @@ pub struct Case {
     pub fault: LossFault,
     pub outcome: Outcome,
     pub outage_ms: Option<u64>,
+    #[serde(default)]
+    pub session: Option<SessionOutage>,
+    /// Whether writes had already stopped while labrun prepared this case.
+    #[serde(default)]
+    pub stopped_before: bool,
     pub acked: u64,
     pub lost_count: Option<u64>,
     #[serde(serialize_with = "labrun_lab::bilingual")]
@@ -72,6 +80,8 @@ impl Case {
             fault,
             outcome: Outcome::Untested,
             outage_ms: None,
+            session: None,
+            stopped_before: false,
             acked: 0,
             lost_count: None,
             reasons: Vec::new(),
@@ -100,6 +110,33 @@ impl Case {
         self.outcome != Outcome::Untested && self.lost_count.is_some()
     }
 
+    fn session_outage_ms(&self) -> Option<u64> {
+        self.session.as_ref().map(|session| session.outage_ms)
+    }
+
+    /// Replaces each figure that is worse in another case of the same loss.
+    fn take_worse_figures(&mut self, other: &Case) {
+        let before = (self.outage_ms, self.session_outage_ms(), self.lost_count, self.reads);
+        if self.outcome == Outcome::Survived && other.outcome == Outcome::Survived {
+            self.outage_ms = self.outage_ms.max(other.outage_ms);
+            // A case whose address is lost has no open session. A harmless case must not speak for it.
+            if other.session_outage_ms() > self.session_outage_ms().or(self.outage_ms) {
+                self.session = other.session.clone();
+            }
+        }
+        // A count that is unknown stays so, unless writes are known to be lost.
+        if other.lost_count > self.lost_count.max(Some(0)) {
+            self.lost_count = other.lost_count;
+            self.acked = other.acked;
+        }
+        self.reads = self.reads.max(other.reads);
+
+        if before != (self.outage_ms, self.session_outage_ms(), self.lost_count, self.reads) {
+            // Its last fact is the evaluated history.
+            self.facts.extend(other.facts.last().cloned());
+        }
+    }
+
     /// The greater of two is that of the worse case.
     fn severity(&self) -> impl Ord + use<> {
         let failures = [self.outcome == Outcome::Fatal, !self.violations.is_empty(), !self.missed.is_empty()];
@@ -112,7 +149,7 @@ impl Case {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Survival {
-    /// The worst case of each group.
+    /// The worst case of each group, with the worst figures of all its cases.
     pub losses: Vec<Case>,
     pub fatal: Vec<String>,
     pub tolerated: Vec<String>,
@@ -120,6 +157,15 @@ pub struct Survival {
     pub left_out: Vec<String>,
     pub targets: Targets,
     pub synchronous: Option<bool>,
+    pub client_timeout_ms: Option<u64>,
+    /// Released versions did not record this.
+    pub clients: Option<Clients>,
+    /// Why the leader could not be isolated, although there is a target for lost writes.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
+    pub no_isolation: Option<Text>,
+    /// Why the cluster accepted no writes when the step ended.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
+    pub left_without_writes: Option<Text>,
 }
 
 impl Survival {
@@ -138,15 +184,23 @@ impl Survival {
 
     /// Selects the worst case of each group.
     pub fn summarize(&mut self, groups: &[Group]) {
-        let worst_case = |group: &Group| {
-            // Of equal cases, the first one has the original reason.
-            let worst = self.cases_of(group).rev().max_by_key(|case| case.severity())?;
-            Some(Case { group: group.clone(), ..worst.clone() })
-        };
-        self.losses = groups.iter().filter_map(worst_case).collect();
+        self.losses = groups.iter().filter_map(|group| self.worst_figures(group)).collect();
 
         let fatal = self.losses.iter().filter(|loss| loss.outcome == Outcome::Fatal);
         self.fatal = fatal.map(|loss| loss.group.name.clone()).collect();
+    }
+
+    fn worst_case<'s>(&'s self, group: &'s Group) -> Option<&'s Case> {
+        // Of equal cases, the first one has the original reason.
+        self.cases_of(group).rev().max_by_key(|case| case.severity())
+    }
+
+    fn worst_figures(&self, group: &Group) -> Option<Case> {
+        let mut loss = Case { group: group.clone(), ..self.worst_case(group)?.clone() };
+        for case in self.cases_of(group) {
+            loss.take_worse_figures(case);
+        }
+        Some(loss)
     }
 
     /// A zone with one host shares its cases with that host.

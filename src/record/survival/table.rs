@@ -36,7 +36,7 @@ impl Table {
     }
 }
 
-fn time(ms: u64) -> Text {
+pub(super) fn time(ms: u64) -> Text {
     Text::each(|lang| texts::time(ms, lang))
 }
 
@@ -46,7 +46,7 @@ impl Case {
     }
 
     /// Whether writes went on, the outage, and the lost writes.
-    fn write_cells(&self) -> [Text; 3] {
+    pub(super) fn write_cells(&self) -> [Text; 3] {
         let outage = self.outage_ms.map(time);
         let lost = match self.lost_count {
             Some(count) => text!("{count} из {}", "{count} of {}", self.acked),
@@ -57,6 +57,9 @@ impl Case {
             Outcome::Survived => [text!("продолжилась", "went on"), outage.unwrap_or_default(), lost],
             Outcome::Fatal => {
                 [text!("остановилась", "stopped"), outage.map(|time| text!("> {time}")).unwrap_or_default(), lost]
+            }
+            Outcome::Untested if self.stopped_before => {
+                [text!("остановилась ещё до потери", "stopped before the loss"), Text::default(), lost]
             }
             Outcome::Untested => [text!("не проверено", "not tested"), Text::default(), lost],
         }
@@ -74,7 +77,7 @@ impl Case {
     pub fn brief(&self) -> Text {
         let [writes, outage, lost] = self.write_cells();
         match self.outcome {
-            Outcome::Untested => text!("{writes}: {}", Text::join(&self.reasons, "; ")),
+            Outcome::Untested => text!("{writes}: {}", Text::join(&self.remarks(), "; ")),
             _ => text!(
                 "запись {writes}, перерыв {outage}, потеряно записей: {lost}",
                 "writes {writes}, outage {outage}, lost writes: {lost}"
@@ -94,7 +97,8 @@ impl Survival {
             } else {
                 text!("{}: {}", group.title(), group.nodes.join(", "))
             };
-            let remarks = [loss.remarks(), self.findings_beside(loss)].concat();
+            let beside = self.worst_case(group).map(|worst| self.findings_beside(worst)).unwrap_or_default();
+            let remarks = [loss.remarks(), beside].concat();
             Row { remarks, ..self.row(lost, loss.circumstances(), loss) }
         });
         Table { header: self.header(text!("худший случай", "worst case")), rows: rows.collect() }
@@ -153,14 +157,16 @@ impl Survival {
         self.cases.iter().any(|case| case.reads.is_some())
     }
 
+    fn has_sessions(&self) -> bool {
+        self.cases.iter().any(|case| case.session.is_some())
+    }
+
     fn header(&self, case: Text) -> Vec<Text> {
-        let mut header = vec![
-            text!("потеря", "lost"),
-            case,
-            text!("запись", "writes"),
-            text!("перерыв", "outage"),
-            text!("потеряно записей", "lost writes"),
-        ];
+        let mut header = vec![text!("потеря", "lost"), case, text!("запись", "writes"), text!("перерыв", "outage")];
+        if self.has_sessions() {
+            header.push(text!("открытый сеанс", "open session"));
+        }
+        header.push(text!("потеряно записей", "lost writes"));
         if self.has_reads() {
             header.push(text!("чтение", "reads"));
         }
@@ -168,8 +174,16 @@ impl Survival {
     }
 
     fn row(&self, lost: Text, circumstances: Text, case: &Case) -> Row {
-        let mut cells = vec![lost, circumstances];
-        cells.extend(case.write_cells());
+        let [writes, outage, lost_writes] = case.write_cells();
+        let mut cells = vec![lost, circumstances, writes, outage];
+        if self.has_sessions() {
+            cells.push(match &case.session {
+                Some(session) => session.time(),
+                None if case.outcome == Outcome::Survived => text!("адрес потерян", "address lost"),
+                None => Text::default(),
+            });
+        }
+        cells.push(lost_writes);
         if self.has_reads() {
             cells.push(case.read_cell());
         }

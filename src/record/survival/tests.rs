@@ -81,3 +81,52 @@ fn a_history_that_is_evaluated_again_can_change_the_verdict() {
         [Verdict::Pass, Verdict::Fail, Verdict::Fail]
     );
 }
+
+#[test]
+fn each_column_has_its_own_worst_value() {
+    let reading = |outage_ms| Some(Reads { outcome: Outcome::Survived, outage_ms });
+    let cases = [
+        Case { reads: reading(200), ..case("p1", Outcome::Survived, 1_000, 3) },
+        Case { reads: reading(100), ..case("p2", Outcome::Survived, 25_000, 0) },
+        Case { reads: reading(2_400), ..case("p3", Outcome::Survived, 50, 0) },
+    ];
+    let loss = &result(&cases, "").losses[0];
+    assert_eq!((loss.outage_ms, loss.lost_count, loss.reads), (Some(25_000), Some(3), reading(2_400)));
+}
+
+fn with_session(outage_ms: u64, resumed: bool) -> Case {
+    let session = Some(SessionOutage { entry: "lb".into(), outage_ms, resumed });
+    Case { session, fault: LossFault::Isolate, ..case("p1", Outcome::Survived, 25_000, 0) }
+}
+
+#[test]
+fn the_outage_of_an_open_session_counts() {
+    assert_eq!(reason(&[with_session(26_000, true)], ""), "");
+    assert_eq!(reason(&[with_session(31_000, false)], ""), "losses that exceeded `max_outage`: a");
+
+    let targets = result(&[with_session(31_000, false)], "").table_of_targets().plain_text(Lang::En);
+    let row = |measure: &str| targets.lines().find(|line| line.contains(measure)).unwrap();
+    assert!(row("Worst outage  ").contains("✓ met") && row("open session").contains("✗ missed"), "{targets}");
+}
+
+#[test]
+fn the_verdict_says_what_it_needs_from_clients() {
+    let needs = |case: Case, addresses: &[&str], must_find_leader| {
+        let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
+        let clients = Some(Clients { addresses, must_find_leader, give_up_ms: 2_000 });
+        Text::join(&Survival { clients, ..result(&[case], "") }.client_needs(), "; ").en().to_owned()
+    };
+    let sound = || with_session(25_000, true);
+    assert_eq!(needs(sound(), &["lb"], false), "clients must connect again after an error");
+    assert!(
+        needs(with_session(50_000, false), &["lb"], false).contains("a session through lb could not write for > 50")
+    );
+    assert!(needs(sound(), &["lb", "lb2"], false).contains("need a list of addresses (lb, lb2)"));
+    assert!(
+        needs(Case { fault: LossFault::Kill, ..sound() }, &["lb"], false)
+            .contains("not tested whether open sessions hang")
+    );
+
+    let direct = needs(sound(), &["p1", "p2"], true);
+    assert!(direct.contains("the host of their address (p1)") && direct.contains("must find the leader"), "{direct}");
+}

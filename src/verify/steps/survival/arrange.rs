@@ -17,10 +17,7 @@ impl Trial<'_> {
 
         let leader = &self.planned.leader;
         if view.leader.as_ref() != Some(leader) {
-            // In synchronous mode, only a standby in the sync key can take over.
-            let is_candidate = !view.synchronous || view.sync_standbys.contains(leader);
-            let stopped = if is_candidate { Vec::new() } else { rivals(&view, std::slice::from_ref(leader)) };
-            self.without(&stopped, self.move_leader(leader)).await?;
+            self.make_leader(leader, &view).await?;
             view = self.until_ready().await.map_err(unready)?;
         }
 
@@ -29,6 +26,13 @@ impl Trial<'_> {
             self.until_ready().await.map_err(unready)?;
         }
         Ok(())
+    }
+
+    pub(super) async fn make_leader(&self, node: &String, view: &ClusterView) -> Result<(), Trouble> {
+        // In synchronous mode, only a standby in the sync key can take over.
+        let is_candidate = !view.synchronous || view.sync_standbys.contains(node);
+        let stopped = if is_candidate { Vec::new() } else { rivals(view, std::slice::from_ref(node)) };
+        self.without(&stopped, self.move_leader(node)).await
     }
 
     async fn until_synchronous(&self) -> Result<(), Text> {
@@ -48,6 +52,7 @@ impl Trial<'_> {
         self.inject(FaultKind::Stop, standbys).await?;
         let done = work.await;
         self.inject(FaultKind::Start, standbys).await?;
+        self.until_checked_again(standbys).await;
         done.map_err(Trouble::NotThere)
     }
 

@@ -10,30 +10,34 @@ use super::outside::Outside;
 use super::plan::Planned;
 use super::reads::{Reader, while_reading};
 use super::reasons::Aftermath;
+use super::trial::LOOK_EVERY;
 use crate::outages;
 use crate::steps::{Trouble, cluster, targets};
-use crate::workload::Judged;
+use crate::workload::{Judged, Outsiders};
 use labrun_lab::design::Roles;
 use labrun_lab::model::{Budget, LossFault};
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
+use labrun_record::history::most_frequent_error;
 use labrun_record::outage::words::why_no_election;
-use labrun_record::survival::{CLIENTS, Case, Outcome, violations};
+use labrun_record::survival::{CLIENTS, Case, Outcome, SessionOutage, violations};
 
 /// The acknowledged writes that show that a path works.
 const ENOUGH_WRITES: u64 = 20;
+/// Those of them that must come after the last effect of a loss.
+const FINAL_WRITES: u64 = 3;
 /// Writes have stopped if none was acknowledged for this long, in ms.
 const SILENCE_MS: u64 = 3_000;
 /// PgBouncer's default `server_login_retry`.
 const POOLER_RETRY: Duration = Duration::from_secs(15);
 
 impl Trial<'_> {
-    fn workload(&self) -> String {
+    pub(super) fn workload(&self) -> String {
         let Planned { group, fault, leader, .. } = self.planned;
         format!("{}-{}-{}-{leader}", group.kind.key(), group.name, fault.kind().word())
     }
 
-    fn counter(&self, path: &str, name: &str) -> Option<u64> {
+    pub(super) fn counter(&self, path: &str, name: &str) -> Option<u64> {
         self.env.workloads.counts()[self.workload()][path][name].as_u64()
     }
 
@@ -55,7 +59,8 @@ impl Trial<'_> {
             json!({"name": self.workload(), "table": "labrun_survival", "paths": [CLIENTS, "each"], "every": "50ms"});
         let start = serde_json::from_value(start).map_err(|error| Trouble::Infra(Text::of(error)))?;
         let outside = Outside::new(self.env.world.dial());
-        self.env.workloads.start_through(&start, outside.clone(), self.env).await?;
+        let outsiders = Outsiders { dial: outside.clone(), sessions: self.kept_sessions() };
+        self.env.workloads.start_sql(&start, outsiders, self.env).await?;
 
         let readers = self.readers();
         let done = async {
@@ -71,6 +76,7 @@ impl Trial<'_> {
         let env = self.env;
         let Planned { group, fault, leader, .. } = self.planned;
         self.until_writing().await?;
+        self.until_sessions_write().await;
         self.until_reading(readers).await;
         env.world.begin_fault().await;
 
@@ -85,7 +91,10 @@ impl Trial<'_> {
         if *fault == LossFault::Isolate {
             outside.cut_off(&group.nodes);
         }
-        case.outcome = self.watch_writes().await;
+        case.outcome = self.watch_writes(lost).await;
+        if case.outcome == Outcome::Survived {
+            self.watch_sessions().await;
+        }
 
         let looked_ms = env.recorder.now_ms();
         let after = env.world.cluster().await;
@@ -128,21 +137,44 @@ impl Trial<'_> {
         )))
     }
 
-    /// Waits for writes as long as the settings allow, whatever the design predicts.
-    async fn watch_writes(&self) -> Outcome {
-        // Without its store, a leader still writes until its lease ends. Only later writes count.
-        let lease = Duration::from_millis(self.timing.ttl_ms);
-        self.let_pass(&text!("идёт срок ключа лидера", "waiting for the lease to pass"), lease).await;
+    /// Waits for writes as long as the settings allow, whatever the design predicts. Only those count that come after the
+    /// last effect of the loss: without its store, for example, a leader still writes until its lease ends.
+    async fn watch_writes(&self, lost: Instant) -> Outcome {
+        let positions = self.positions_after_loss().await;
+        let allowed = Duration::from_millis(self.options.targets.max_outage_ms.unwrap_or(0));
+        let limit = allowed.max(self.limit(Budget::Failover) + self.routing_limit());
+        let has_no_entry = self.surviving_addresses().is_empty();
 
-        let enough = self.counter(CLIENTS, "acked").map(|acked| acked + ENOUGH_WRITES);
-        let missing =
-            || async { (self.counter(CLIENTS, "acked") < enough || !self.is_writing(CLIENTS)).then(Text::default) };
-        let allowed = Duration::from_millis(self.targets.max_outage_ms.unwrap_or(0));
-        let limit = allowed.max(self.limit(Budget::Failover) + self.routing_limit()).saturating_sub(lease);
-        match self.wait(&text!("ожидание записей", "waiting for writes"), limit, missing).await {
-            Ok(()) => Outcome::Survived,
-            Err(_) if self.is_writing(CLIENTS) => Outcome::Untested,
-            Err(_) => Outcome::Fatal,
+        let mut acked_at_last_effect = None;
+        let mut shown_s = None;
+        loop {
+            let pending = self.pending_effect(lost, &positions).await;
+            let acked = self.counter(CLIENTS, "acked_after_fault").unwrap_or(0);
+            let is_writing = self.is_writing(CLIENTS);
+            if pending.is_some() {
+                acked_at_last_effect = None;
+            } else if acked >= ENOUGH_WRITES.max(*acked_at_last_effect.get_or_insert(acked) + FINAL_WRITES)
+                && is_writing
+            {
+                return Outcome::Survived;
+            } else if has_no_entry && !is_writing {
+                return Outcome::Fatal;
+            }
+
+            let waited = lost.elapsed();
+            if waited >= limit {
+                return match (is_writing, pending.is_some() && acked >= ENOUGH_WRITES) {
+                    (false, _) => Outcome::Fatal,
+                    // A health check that never comes to rest has had its time.
+                    (true, true) => Outcome::Survived,
+                    (true, false) => Outcome::Untested,
+                };
+            }
+            if shown_s.replace(waited.as_secs()) != Some(waited.as_secs()) {
+                let status = pending.unwrap_or_else(|| text!("ожидание записей", "waiting for writes"));
+                self.show_progress(&status, waited, limit);
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
         }
     }
 
@@ -167,7 +199,16 @@ impl Trial<'_> {
                 .await
                 .unwrap_or_else(|| text!("в журналах причина не найдена", "no cause was found in the logs")),
         };
-        vec![text!("{}; {cause}", seen.symptom())]
+        let found = [Some(seen.symptom()), self.error_of_clients(), Some(cause)];
+        vec![Text::join(&found.into_iter().flatten().collect::<Vec<_>>(), "; ")]
+    }
+
+    /// What the clients got most often while they could not write.
+    fn error_of_clients(&self) -> Option<Text> {
+        let judged = self.env.workloads.result(&self.workload())?;
+        let (error, _) = most_frequent_error(&judged.judgement.paths.get(CLIENTS)?.during_gap)?;
+        let error = self.env.recorder.masked(error.replace(char::is_control, " "));
+        Some(text!("клиенты чаще всего получали «{error}»", "clients mostly got “{error}”"))
     }
 
     /// What kept each standby from taking over.
@@ -185,6 +226,10 @@ impl Trial<'_> {
             Err(Trouble::NotThere(why)) => Err(why),
             Err(trouble) => return Err(trouble),
         };
+
+        if returned.is_ok() {
+            self.until_checked_again(&self.planned.group.nodes).await;
+        }
 
         let (fact, seen) = self.record(env.workloads.stop(&self.workload(), env)).await?;
         case.facts.push(fact);
@@ -209,10 +254,15 @@ impl Trial<'_> {
         case.acked = judged.judgement.acked();
         case.lost_count = judged.lost_count();
 
-        let mut targets = self.targets;
+        if case.outcome == Outcome::Survived {
+            case.session = SessionOutage::longest(&judged.judgement);
+        }
+
+        let mut targets = self.options.targets;
         if self.planned.is_tolerated || case.outcome != Outcome::Survived {
             targets.max_outage_ms = None;
         }
         case.missed = targets::missed(targets, judged, CLIENTS, Some(self.design), self.env);
+        case.missed.extend(self.missed_by_session(targets, judged, case));
     }
 }

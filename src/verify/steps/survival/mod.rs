@@ -3,22 +3,27 @@
 mod arrange;
 mod loss;
 mod outside;
+mod pending;
 mod plan;
 mod reads;
 mod reasons;
+mod sessions;
+mod stopped;
 mod trial;
 
 use serde_json::json;
 
 use self::plan::Plan;
-use self::trial::Trial;
+use self::trial::{Setup, Trial};
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::deadlines::millis;
+use crate::workload::GIVE_UP;
 use labrun_lab::design::Design;
-use labrun_lab::model::{Lang, SurvivalStep, Targets};
+use labrun_lab::design::routes::Goal;
+use labrun_lab::model::{FaultKind, Lang, SurvivalStep};
 use labrun_lab::{Text, text};
-use labrun_record::survival::{self, Case, Outcome, Survival};
+use labrun_record::survival::{self, Case, Clients, Outcome, Survival};
 use labrun_record::{Event, Source};
 
 pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
@@ -32,19 +37,34 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     options.check_names(&groups)?;
     let (groups, left_out): (Vec<_>, Vec<_>) = groups.into_iter().partition(|group| options.selects(group));
 
-    let leaders = plan::leaders(&env.world.cluster().await);
+    let view = env.world.cluster().await;
+    let leaders = plan::leaders(&view);
     if leaders.is_empty() {
         return Err(Trouble::NotThere(text!("ни один узел не может стать лидером", "no node may lead")));
     }
-    let plan = Plan::new(&groups, &leaders, &options);
-    announce(plan.announcement(design.settings.ttl), env);
+    let no_isolation = if options.adds_isolation() { env.world.lacks(FaultKind::Isolate) } else { None };
+    let mut plan = Plan::new(&groups, &leaders, &options);
+    if no_isolation.is_some() {
+        plan.drop_isolation();
+    }
+    announce(plan.announcement(&design, &options), env);
+
+    let mut timing = env.world.deployment().timing().clone();
+    timing.ttl_ms = timing.ttl_ms.max(millis(design.settings.ttl));
+    let clients = clients(&design, env);
+    let setup = Setup { env, design: &design, timing: &timing, options: &options, clients: &clients };
+    let (cases, left_without_writes) = try_cases(plan, setup, view.leader.as_ref()).await?;
 
     let mut result = Survival {
-        cases: try_cases(plan, &design, options.targets, env).await?,
+        cases,
         tolerated: options.tolerated,
         left_out: left_out.into_iter().map(|group| group.name).collect(),
         targets: options.targets,
         synchronous: Some(design.settings.sync_mode.is_on()),
+        client_timeout_ms: options.client_timeout.map(millis),
+        clients: Some(clients),
+        no_isolation,
+        left_without_writes,
         ..Survival::default()
     };
     result.summarize(&groups);
@@ -61,41 +81,65 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None })
 }
 
-async fn try_cases(mut plan: Plan, design: &Design, targets: Targets, env: &StepEnv<'_>) -> Result<Vec<Case>, Trouble> {
-    let mut timing = env.world.deployment().timing().clone();
-    timing.ttl_ms = timing.ttl_ms.max(millis(design.settings.ttl));
+/// Where the clients connect in order to write.
+fn clients(design: &Design, env: &StepEnv<'_>) -> Clients {
+    // labrun cannot reach every port of an attached cluster.
+    let deployment = env.world.deployment();
+    let mut routes = design.routes.for_writes();
+    routes.retain(|route| deployment.node(&route.at).is_some() || deployment.entry_point(&route.at).is_ok());
 
+    let addresses = match routes.is_empty() {
+        true => deployment.members_of(&deployment.plan.scope).map(|node| node.name.clone()).collect(),
+        false => routes.iter().map(|route| route.at.clone()).collect(),
+    };
+    let must_find_leader = routes.is_empty() || routes.iter().any(|route| route.goal != Goal::Leader);
+    Clients { addresses, must_find_leader, give_up_ms: millis(GIVE_UP) }
+}
+
+/// Returns the cases, and why the cluster accepts no writes after them, if it does not.
+async fn try_cases(
+    mut plan: Plan,
+    setup: Setup<'_>,
+    first_leader: Option<&String>,
+) -> Result<(Vec<Case>, Option<Text>), Trouble> {
+    let env = setup.env;
     let mut cases = Vec::new();
-    while let Some(planned) = plan.take_next(&env.world.cluster().await, design) {
+    while let Some(planned) = plan.take_next(&env.world.cluster().await, setup.design) {
         let mut case = planned.untested();
         let number = cases.len() + 1;
         let label = text!("{number} из {}, {}", "{number} of {}, {}", number + plan.len(), case.title());
-        let trial = Trial { env, design, timing: &timing, targets, planned: &planned, label };
+        let trial = setup.trial(&planned, label);
         match Box::pin(trial.run(&mut case)).await {
             Ok(()) => {}
-            Err(Trouble::NotThere(why) | Trouble::NoValue(why)) => case.reasons.push(trial.with_diagnosis(why).await),
+            Err(Trouble::NotThere(why) | Trouble::NoValue(why)) => {
+                Box::pin(trial.explain_failed_start(why, &mut case)).await
+            }
             Err(trouble) => return Err(trouble),
         }
         announce(text!("{}: {}", trial.label, case.brief()), env);
-
         if case.outcome == Outcome::Fatal {
             plan.skip_after_fatal(&planned);
         }
+
+        // The next loss would add to what this one has left.
         let had_trouble = !case.is_complete() || !case.violations.is_empty();
+        let is_broken = case.stopped_before || (had_trouble && trial.unready_reason().await.is_some());
+        if !is_broken && !plan.is_empty() {
+            cases.push(case);
+            continue;
+        }
+
+        let left_without_writes = Box::pin(trial.leave_working(first_leader, &mut case)).await?;
         let reason = text!(
             "кластер не был готов после случая «{}»",
             "the cluster was not ready after the case of {}",
             case.title()
         );
         cases.push(case);
-
-        // The next loss would add to what this one has left.
-        if had_trouble && trial.unready_reason().await.is_some() {
-            cases.extend(plan.give_up(&reason));
-            break;
-        }
+        cases.extend(plan.give_up(&reason));
+        return Ok((cases, left_without_writes));
     }
-    Ok(cases)
+    Ok((cases, None))
 }
 
 fn announce(text: Text, env: &StepEnv<'_>) {

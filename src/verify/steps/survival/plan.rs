@@ -10,7 +10,7 @@ use labrun_observe::ClusterView;
 use labrun_record::survival::Case;
 
 /// About how long a case takes besides the lease: the roles move, HAProxy follows, and the nodes return.
-const OVERHEAD: Duration = Duration::from_secs(15);
+const OVERHEAD: Duration = Duration::from_secs(10);
 
 /// A case that is still to be tried.
 pub(super) struct Planned {
@@ -24,6 +24,20 @@ pub(super) struct Planned {
 impl Planned {
     pub fn untested(&self) -> Case {
         Case::untested(&self.group, self.fault, &self.leader)
+    }
+
+    /// Whether the design alone shows that this loss stops writes.
+    fn is_suspect(&self, design: &Design) -> bool {
+        let roles = design.roles_with_standbys_in(&self.group, &self.leader);
+        let leader_after = if self.group.has(&self.leader) { None } else { Some(self.leader.as_str()) };
+        !design.flaws(&self.group, &roles, leader_after).is_empty()
+    }
+
+    /// Whether the case will probably last until a lease has ended.
+    fn waits_for_lease(&self, design: &Design) -> bool {
+        let loses_standby = self.fault == LossFault::Isolate && design.settings.sync_mode.is_on();
+        let is_waited_for = self.group.has(&self.leader) || loses_standby;
+        self.is_suspect(design) || (is_waited_for && !design.takes_over_early())
     }
 
     /// Whether the group could have more of the synchronous standbys than it has.
@@ -52,13 +66,15 @@ impl Plan {
             }
 
             let is_tolerated = same.iter().all(|other| options.tolerated.contains(&other.name));
-            for &fault in &options.faults {
-                cases.extend(leaders.iter().map(|leader| Planned {
-                    group: group.clone(),
-                    fault,
-                    leader: leader.clone(),
-                    is_tolerated,
-                }));
+            for leader in leaders {
+                let mut faults = options.faults.clone();
+                // Only a leader can acknowledge writes that no other node gets.
+                if options.adds_isolation() && group.has(leader) {
+                    faults.push(LossFault::Isolate);
+                }
+                for fault in faults {
+                    cases.push(Planned { group: group.clone(), fault, leader: leader.clone(), is_tolerated });
+                }
             }
         }
         Plan(cases)
@@ -68,22 +84,39 @@ impl Plan {
         self.0.len()
     }
 
-    pub fn announcement(&self, ttl: Duration) -> Text {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn drop_isolation(&mut self) {
+        self.0.retain(|case| case.fault != LossFault::Isolate);
+    }
+
+    pub fn announcement(&self, design: &Design, options: &SurvivalOptions) -> Text {
         let count = self.len();
-        let minutes = ((ttl + OVERHEAD).as_secs() * count as u64).div_ceil(60);
+        let long = self.0.iter().filter(|case| options.full_wait || case.waits_for_lease(design)).count();
+        let minutes = (OVERHEAD.as_secs() * count as u64 + design.settings.ttl.as_secs() * long as u64).div_ceil(60);
         text!(
             "случаев для проверки: {count}, это займёт около {minutes} мин",
             "cases to try: {count}, which takes about {minutes} min"
         )
     }
 
-    /// The case that needs the fewest changes of roles. Those that cost the current leader its role come after its others.
+    /// A suspect case, because a fatal one makes others needless, or else the one that needs the fewest changes of roles.
+    /// Those that cost the current leader its role come after its others.
     pub fn take_next(&mut self, view: &ClusterView, design: &Design) -> Option<Planned> {
         let effort = |case: &Planned| {
             let needs_switchover = view.leader.as_ref() != Some(&case.leader);
             let needs_candidate = needs_switchover && !view.sync_standbys.contains(&case.leader);
             let loses_leader = case.group.has(&case.leader);
-            (needs_switchover, needs_candidate, loses_leader, case.lacks_sync_standby(view, design), case.fault)
+            (
+                !case.is_suspect(design),
+                needs_switchover,
+                needs_candidate,
+                loses_leader,
+                case.lacks_sync_standby(view, design),
+                case.fault,
+            )
         };
         let (place, _) = self.0.iter().enumerate().min_by_key(|(_, case)| effort(case))?;
         Some(self.0.remove(place))
@@ -128,6 +161,30 @@ mod tests {
     #[test]
     fn each_loss_is_tried_under_each_leader_beginning_with_the_deployed_one() {
         assert_eq!(order(json!({}), ""), ["kill a under b", "kill z under b", "kill z under a", "kill a under a"]);
+    }
+
+    #[test]
+    fn a_target_for_lost_writes_adds_the_isolation_of_each_leader() {
+        let mut isolations = order(json!({"max_lost_writes": 0}), "");
+        isolations.retain(|case| case.starts_with("isolate"));
+        assert_eq!(isolations, ["isolate z under b", "isolate a under a"]);
+    }
+
+    #[test]
+    fn a_suspect_case_comes_first_even_if_it_needs_another_leader() {
+        let nodes = json!({
+            "a": {"kind": "postgres"}, "b": {"kind": "postgres"},
+            "pool-a": {"kind": "pgbouncer", "to": "a"}, "pool-b": {"kind": "pgbouncer", "to": "b"},
+        });
+        let topology: Topology = serde_json::from_value(json!({"nodes": nodes})).unwrap();
+        let options = serde_json::from_value::<SurvivalStep>(json!({})).unwrap().options(&json!({})).unwrap();
+        let view = ClusterView { leader: Some("b".into()), ..ClusterView::default() };
+        let mut groups = topology.groups();
+        groups.retain(|group| group.name != "pool-b");
+
+        let mut plan = Plan::new(&groups, &["a".into(), "b".into()], &options);
+        let first = plan.take_next(&view, &Design::new(&topology, None)).unwrap();
+        assert_eq!((first.group.name.as_str(), first.leader.as_str()), ("pool-a", "a"));
     }
 
     #[test]

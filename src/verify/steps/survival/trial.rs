@@ -8,21 +8,40 @@ use super::plan::Planned;
 use crate::deadlines::{allowed, millis};
 use crate::steps::{ActionResult, Attempt, StepEnv, Trouble};
 use labrun_deploy::Concern;
-use labrun_lab::design::Design;
-use labrun_lab::model::{Budget, Deadline, FaultKind, FaultStep, Targets};
+use labrun_lab::design::{Design, refused_standbys};
+use labrun_lab::model::{Budget, Deadline, FaultKind, FaultStep, SurvivalOptions};
 use labrun_lab::{Text, text};
 use labrun_observe::{ClusterView, not_ready};
 use labrun_record::Event;
+use labrun_record::survival::Clients;
 use labrun_topology::{Service, Timing};
 
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// What all cases of a step share.
+#[derive(Clone, Copy)]
+pub(super) struct Setup<'a> {
+    pub env: &'a StepEnv<'a>,
+    pub design: &'a Design,
+    pub timing: &'a Timing,
+    pub options: &'a SurvivalOptions,
+    pub clients: &'a Clients,
+}
+
+impl<'a> Setup<'a> {
+    pub fn trial(self, planned: &'a Planned, label: Text) -> Trial<'a> {
+        let Setup { env, design, timing, options, clients } = self;
+        Trial { env, design, timing, options, clients, planned, label }
+    }
+}
 
 /// The test of one case.
 pub(super) struct Trial<'a> {
     pub env: &'a StepEnv<'a>,
     pub design: &'a Design,
     pub timing: &'a Timing,
-    pub targets: Targets,
+    pub options: &'a SurvivalOptions,
+    pub clients: &'a Clients,
     pub planned: &'a Planned,
     /// Its number and its title, for the terminal.
     pub label: Text,
@@ -33,7 +52,7 @@ impl Trial<'_> {
         allowed(Deadline::Budget(budget), self.timing).time
     }
 
-    fn show_progress(&self, status: &Text, waited: Duration, limit: Duration) {
+    pub fn show_progress(&self, status: &Text, waited: Duration, limit: Duration) {
         let not_yet = text!("{}: {status}", self.label);
         let scope = self.env.scope_name.to_owned();
         self.env.recorder.publish(Event::Waiting {
@@ -80,7 +99,16 @@ impl Trial<'_> {
         let faulted = self.env.faults.in_effect().iter().flat_map(|fault| fault.spec().nodes.clone()).collect();
         let follows_fault = !self.env.faults.injected().is_empty();
         let concern = Concern { node: None, uses_proxy: false, follows_fault, faulted };
-        Some(self.env.world.diagnose(&concern).await?.brief())
+        let found = self.env.world.diagnose(&concern).await?.brief();
+
+        // The error names the leader only by its address.
+        if found.en().contains("no pg_hba.conf entry for replication connection")
+            && let Some(leader) = self.env.world.cluster().await.leader
+        {
+            let (reason, remedy) = refused_standbys(&leader);
+            return Some(text!("{reason} ({found}); {remedy}"));
+        }
+        Some(found)
     }
 
     pub async fn with_diagnosis(&self, symptom: Text) -> Text {
