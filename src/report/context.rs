@@ -11,7 +11,7 @@ use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
 use super::names::{agents, programs, source_word};
 use super::siblings::{self, Sibling};
 use super::words::{Words, sign};
-use super::{key_figures, project_commands, roles, sentences, settings, shown};
+use super::{key_figures, project_commands, roles, sentences, settings, shown, survival};
 use labrun_lab::declared::Declared;
 use labrun_lab::kinds::Layer;
 use labrun_lab::locale::within;
@@ -78,6 +78,7 @@ impl Layout<'_> {
                     "labrun_version": run.labrun_version,
                     "deployment": run.deployment,
                     "backend": run.backend,
+                    "is_design": survival::is_of_design(run),
                     "is_own_project": self.evidence.own_project().is_some(),
                     "changes_in_copy": self.changes_in_copy(),
                     "compose_file": self.evidence.project().compose,
@@ -121,6 +122,10 @@ impl Layout<'_> {
     /// The files of the parts that have run, in order.
     fn files_of_parts(&self) -> Vec<&ConfigFile> {
         let run = self.run();
+        // A design's files stand in the evidence.
+        if survival::is_of_design(run) {
+            return Vec::new();
+        }
         let has_run = |id: &str| run.parts.iter().any(|part| part.id == id && part.verdict != Verdict::Skipped);
         let paths = run.lab.parts.iter().filter(|part| has_run(&part.id)).flat_map(|part| &part.files);
         paths.filter_map(|path| run.project.iter().find(|file| file.path == *path)).collect()

@@ -114,6 +114,10 @@ impl CheckFigures<'_> {
     /// The number of fatal losses and the worst outage, whatever the verdict is.
     fn survival_figures(&self) -> Vec<Row> {
         let mut rows = Vec::new();
+        // The table of targets has them.
+        if super::survival::is_of_design(self.evidence.run()) {
+            return rows;
+        }
         for fact in self.check.steps.iter().flat_map(|step| &step.facts).filter_map(|id| self.evidence.fact(id)) {
             let Some(survival) = Survival::from_fact(fact) else { continue };
             let mut add = |title: Text, value| rows.push(self.row(title.get(self.lang).to_owned(), value, fact));

@@ -6,8 +6,8 @@ use super::markdown::{self, escape};
 use labrun_lab::design::routes::Routes;
 use labrun_lab::model::{Lang, LossFault};
 use labrun_lab::{Text, text};
-use labrun_record::Fact;
 use labrun_record::survival::{Outcome, Survival, Table};
+use labrun_record::{Fact, Run};
 
 /// The worst case of each loss, for the top of the report. Reasons and remedies follow their table.
 pub fn losses(evidence: &Evidence, lang: Lang) -> String {
@@ -28,11 +28,41 @@ pub fn losses(evidence: &Evidence, lang: Lang) -> String {
     text
 }
 
+/// Whether the run has tested somebody's design, and is no assignment. Reports of released versions keep their form.
+pub fn is_of_design(run: &Run) -> bool {
+    let is_assignment = run.lab.title_page.is_some() || run.lab.submission.is_some() || !run.answers.is_empty();
+    !is_assignment && run.facts.iter().filter_map(Survival::from_fact).any(|survival| survival.clients.is_some())
+}
+
+/// The targets beside the worst values, and the single points of failure.
+pub fn targets(evidence: &Evidence, lang: Lang) -> String {
+    let mut text = String::new();
+    for fact in &evidence.run().facts {
+        let Some(survival) = Survival::from_fact(fact) else { continue };
+        let mut table = survival.table_of_targets();
+        for row in table.rows.iter_mut().filter(|row| row.facts.is_empty()) {
+            row.facts.push(fact.id.clone());
+        }
+        if !table.rows.is_empty() {
+            text += &as_markdown(&table, evidence, lang);
+        }
+
+        let title = text!("Единые точки отказа", "Single points of failure");
+        let found = escape(survival.single_points_of_failure().get(lang));
+        text += &format!("**{}:** {found}. {}\n\n", title.get(lang), link(&reference(&fact.id)));
+    }
+    text
+}
+
 /// All cases and how they were tested, if this is the fact of such a step.
 pub fn cases(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
     let survival = Survival::from_fact(fact)?;
     let table = as_markdown(&survival.table_of_cases(), evidence, lang);
-    Some(format!("{table}{} {}\n\n", escape(method(&survival, evidence).get(lang)), link(&reference(&fact.id))))
+    Some(format!(
+        "{table}{} {}\n\n",
+        markdown::with_code_spans(method(&survival, evidence).get(lang)),
+        link(&reference(&fact.id))
+    ))
 }
 
 fn as_markdown(table: &Table, evidence: &Evidence, lang: Lang) -> String {
@@ -58,18 +88,41 @@ fn method(survival: &Survival, evidence: &Evidence) -> Text {
         0 => {
             text!("Клиент подключался к узлам PostgreSQL по очереди.", "The client tried the PostgreSQL nodes in turn.")
         }
+        2.. if survival.clients.is_some() => {
+            text!("Клиент пробовал {names} по очереди.", "The client tried {names} in turn.")
+        }
         1 => text!("Клиент подключался через {names}.", "The client connected through {names}."),
         _ => text!(
             "Клиент пробовал {names} по очереди. Это заменяет виртуальный адрес; время на его перенос в перерыв не входит.",
             "The client tried {names} in turn. This imitates a virtual IP address; the time to move a real one is not included."
         ),
     };
-    let rule = text!(
-        "Запись считается продолжившейся, только если она шла и после срока ключа лидера (ttl).",
-        "Writes count as going on only if they outlasted the leader's lease (ttl)."
-    );
+    let rule = match survival.clients {
+        Some(_) => text!(
+            "Запись считается продолжившейся, только если она шла и после всех последствий потери: когда истёк срок ключа \
+             лидера (ttl) или все оставшиеся агенты снова связались с хранилищем, а HAProxy закончил проверки.",
+            "Writes count as going on only if they outlasted every effect of the loss: the lease (ttl) had passed or all \
+             remaining agents could still reach the store, and HAProxy had finished its health checks."
+        ),
+        None => text!(
+            "Запись считается продолжившейся, только если она шла и после срока ключа лидера (ttl).",
+            "Writes count as going on only if they outlasted the leader's lease (ttl)."
+        ),
+    };
 
     let mut sentences = vec![rule, client];
+    if survival.cases.iter().any(|case| case.session.is_some()) {
+        sentences.push(match survival.client_timeout_ms {
+            Some(_) => text!(
+                "В столбце «открытый сеанс» — клиенты, которые подключались снова только после ошибки или по истечении `client_timeout`.",
+                "The column “open session” is for clients that connected again only after an error, or after `client_timeout`."
+            ),
+            None => text!(
+                "В столбце «открытый сеанс» — клиенты на уцелевших адресах, которые подключались снова только после ошибки.",
+                "The column “open session” is for clients at the remaining addresses that connected again only after an error."
+            ),
+        });
+    }
     if survival.cases.iter().any(|case| case.fault == LossFault::Isolate && case.outcome != Outcome::Untested) {
         sentences.push(text!(
             "Отрезанные узлы были ему недоступны, но другие клиенты продолжали отправлять записи напрямую на каждый узел PostgreSQL.",

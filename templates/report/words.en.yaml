@@ -69,6 +69,9 @@ page:
   contents: Contents
   goal: Goal
   outcome: Result
+  assumptions: Assumptions and limits
+  one_computer: All hosts were simulated on one computer, without the delays of a real network.
+  losses: Each loss
   outcome_parts: "parts passed:"
   of: of
   points: points

@@ -249,6 +249,7 @@ fn run() -> Type {
         or_none("help", Type::Text, "what to do"),
     ]);
     Type::record([
+        field("is_design", Type::Bool, "whether the run has tested a design with `survival`, and is no assignment"),
         field("mistakes", Type::list(mistake), "the errors that `labrun check` has found in the project's files"),
         field("id", Type::Text, "its id"),
         field("labrun_version", Type::Text, "labrun's version"),
