@@ -23,7 +23,7 @@ use crate::{Text, text};
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
 /// The small labs to start from, which are not in the catalogue.
-const SMALL: [&str; 6] = ["cluster", "three-hosts", "minimal", "grading", "app-db", "sql"];
+const SMALL: [&str; 7] = ["cluster", "three-hosts", "fast-hosts", "minimal", "grading", "app-db", "sql"];
 /// Those that only grade projects.
 pub const FOR_GRADING: [&str; 3] = ["grading", "app-db", "sql"];
 /// The first line of a file for editors, up to the schema's path.
@@ -205,7 +205,7 @@ mod tests {
             assert_eq!(target.join("broken").is_dir(), !SMALL.contains(&from));
             let most = match from {
                 "cluster" | "grading" => 20,
-                "three-hosts" => 30,
+                "three-hosts" | "fast-hosts" => 30,
                 _ => 50,
             };
             assert!(!SMALL.contains(&from) || loaded.source_text.lines().count() <= most, "{from}");
