@@ -1,11 +1,7 @@
 //! Gives the nodes the roles of a case: its leader, and synchronous standbys among the nodes that are about to be lost.
 
-use std::collections::BTreeSet;
-
-use serde_json::json;
-
 use super::Trial;
-use crate::steps::{Trouble, operate};
+use crate::steps::Trouble;
 use labrun_lab::model::{Budget, FaultKind};
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
@@ -54,36 +50,6 @@ impl Trial<'_> {
         self.inject(FaultKind::Start, standbys).await?;
         self.until_checked_again(standbys).await;
         done.map_err(Trouble::NotThere)
-    }
-
-    async fn move_leader(&self, to: &String) -> Result<(), Text> {
-        let limit = self.limit(Budget::Failover);
-        let missing = || async {
-            let view = self.env.world.cluster().await;
-            if view.members.iter().any(|member| member.primary && member.node == *to) {
-                return None;
-            }
-            let candidates = if view.synchronous { &view.sync_standbys } else { &view.replicas };
-            if !candidates.contains(to) {
-                return Some(text!("он не готов принять роль", "it is not ready to take over"));
-            }
-
-            let step = match serde_json::from_value(json!({"do": "switchover", "on": "leader", "to": to})) {
-                Ok(step) => step,
-                Err(error) => return Some(Text::of(error)),
-            };
-            let began_ms = self.env.recorder.now_ms();
-            match Box::pin(operate::run(&step, &BTreeSet::new(), self.env, limit)).await {
-                Ok(seen) if seen.unmet.is_some() => seen.unmet.map(|unmet| unmet.text()),
-                Ok(seen) => {
-                    self.env.recorder.observed(self.env.scope_name, began_ms, seen.observation);
-                    None
-                }
-                Err(trouble) => Some(Trouble::into_text(trouble)),
-            }
-        };
-        let moved = self.wait(&text!("лидером становится {to}", "making {to} the leader"), limit, missing).await;
-        moved.map_err(|why| text!("не удалось сделать {to} лидером: {why}", "{to} could not be made the leader: {why}"))
     }
 }
 

@@ -6,12 +6,11 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::Trial;
-use super::outside::Outside;
 use super::plan::Planned;
 use super::reads::{Reader, while_reading};
 use super::reasons::Aftermath;
-use super::trial::LOOK_EVERY;
 use crate::outages;
+use crate::steps::stage::{LOOK_EVERY, Outside};
 use crate::steps::{Trouble, cluster, targets};
 use crate::workload::{Judged, Outsiders};
 use labrun_lab::design::Roles;
@@ -28,8 +27,6 @@ const ENOUGH_WRITES: u64 = 20;
 const FINAL_WRITES: u64 = 3;
 /// Writes have stopped if none was acknowledged for this long, in ms.
 const SILENCE_MS: u64 = 3_000;
-/// PgBouncer's default `server_login_retry`.
-const POOLER_RETRY: Duration = Duration::from_secs(15);
 
 impl Trial<'_> {
     pub(super) fn workload(&self) -> String {
@@ -43,11 +40,6 @@ impl Trial<'_> {
 
     fn is_writing(&self, path: &str) -> bool {
         self.counter(path, "silent_ms").is_some_and(|ms| ms < SILENCE_MS)
-    }
-
-    /// The longest time until clients reach a new leader.
-    pub(super) fn routing_limit(&self) -> Duration {
-        self.limit(Budget::Proxy) + self.env.world.deployment().pooler().map_or(Duration::ZERO, |_| POOLER_RETRY)
     }
 
     /// Fills in `case` as far as it gets.

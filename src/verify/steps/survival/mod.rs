@@ -2,7 +2,6 @@
 
 mod arrange;
 mod loss;
-mod outside;
 mod pending;
 mod plan;
 mod reads;
@@ -15,16 +14,14 @@ use serde_json::json;
 
 use self::plan::Plan;
 use self::trial::{Setup, Trial};
+use super::stage::{announce, clients};
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::deadlines::millis;
-use crate::workload::GIVE_UP;
-use labrun_lab::design::Design;
-use labrun_lab::design::routes::Goal;
 use labrun_lab::model::{FaultKind, Lang, SurvivalStep};
 use labrun_lab::{Text, text};
-use labrun_record::survival::{self, Case, Clients, Outcome, Survival};
-use labrun_record::{Event, Source};
+use labrun_record::Source;
+use labrun_record::survival::{self, Case, Outcome, Survival};
 
 pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
@@ -81,21 +78,6 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     Ok(ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None })
 }
 
-/// Where the clients connect in order to write.
-fn clients(design: &Design, env: &StepEnv<'_>) -> Clients {
-    // labrun cannot reach every port of an attached cluster.
-    let deployment = env.world.deployment();
-    let mut routes = design.routes.for_writes();
-    routes.retain(|route| deployment.node(&route.at).is_some() || deployment.entry_point(&route.at).is_ok());
-
-    let addresses = match routes.is_empty() {
-        true => deployment.members_of(&deployment.plan.scope).map(|node| node.name.clone()).collect(),
-        false => routes.iter().map(|route| route.at.clone()).collect(),
-    };
-    let must_find_leader = routes.is_empty() || routes.iter().any(|route| route.goal != Goal::Leader);
-    Clients { addresses, must_find_leader, give_up_ms: millis(GIVE_UP) }
-}
-
 /// Returns the cases, and why the cluster accepts no writes after them, if it does not.
 async fn try_cases(
     mut plan: Plan,
@@ -140,8 +122,4 @@ async fn try_cases(
         return Ok((cases, left_without_writes));
     }
     Ok((cases, None))
-}
-
-fn announce(text: Text, env: &StepEnv<'_>) {
-    env.recorder.publish(Event::Progress { scope: env.scope_name.to_owned(), text });
 }
