@@ -4,6 +4,10 @@ mod entry_points;
 mod losses;
 mod lost_writes;
 
+use serde::Deserialize;
+
+use crate::application::{Application, Ending};
+use crate::clients::Clients;
 use crate::survival::Survival;
 use crate::{CheckResult, Fact, Run, Source, StepResult, Verdict};
 use labrun_lab::model::LossFault;
@@ -16,6 +20,9 @@ pub fn of(run: &Run) -> Vec<Text> {
 
     let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
     all.extend(run.facts.iter().find_map(forced_stop));
+    all.extend(run.facts.iter().filter_map(ended_service));
+    all.extend(run.facts.iter().filter_map(Clients::from_fact).flat_map(|clients| clients.findings()));
+    all.extend(run.facts.iter().filter_map(Application::from_fact).flat_map(|application| application.limits));
     all.extend(tables.iter().filter_map(left_without_writes));
     all.extend(tables.iter().flat_map(Survival::client_needs));
     all.extend(tables.iter().filter_map(left_out));
@@ -38,6 +45,15 @@ fn forced_stop(fact: &Fact) -> Option<Text> {
         "{event}; its `command` is `{command}`; if a shell or a script starts the server, put `exec` before it, or the \
          signal does not reach it"
     ))
+}
+
+fn ended_service(fact: &Fact) -> Option<Text> {
+    if !matches!(&fact.source, Source::Step { action, .. } if action == Ending::ACTION) {
+        return None;
+    }
+    let ending = Ending::deserialize(&fact.value).ok()?.text();
+    let check = fact.scope.split('/').nth(1)?;
+    Some(text!("во время проверки `{check}` {ending}", "during the check `{check}`, {ending}"))
 }
 
 fn left_without_writes(table: &Survival) -> Option<Text> {

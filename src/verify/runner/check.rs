@@ -8,6 +8,8 @@ use indexmap::IndexMap;
 use serde_json::Value;
 
 use super::explain::Explainer;
+use super::params::checks_read;
+use super::side_notes;
 use super::{ActiveRun, collect};
 use crate::control::{AfterFailure, BeforeStep, StepPosition};
 use crate::entry::unread;
@@ -183,8 +185,8 @@ fn prepare<'a>(
         ..Scope::default()
     };
     let context = scope.context(&run.workloads.counts());
-    for (name, value) in &check.params {
-        let value = expr::eval_all(value, &context);
+    for name in check.params.keys() {
+        let value = check.param(name, &context);
         let value = value.map_err(|error| (Verdict::Inconclusive, texts::no_value(error)))?;
         scope.params.insert(name.clone(), value);
     }
@@ -199,25 +201,6 @@ fn prepare<'a>(
         sessions: KeptSessions::default(),
         step_began_ms: 0,
     })
-}
-
-/// The checks whose captured values the parameters use: `checks.ID.NAME`.
-fn checks_read(params: &IndexMap<String, Value>) -> Vec<String> {
-    fn templates<'a>(value: &'a Value, into: &mut Vec<&'a str>) {
-        match value {
-            Value::String(text) => into.push(text),
-            Value::Array(items) => items.iter().for_each(|item| templates(item, into)),
-            Value::Object(map) => map.values().for_each(|item| templates(item, into)),
-            _ => {}
-        }
-    }
-    let mut texts = Vec::new();
-    params.values().for_each(|value| templates(value, &mut texts));
-    let names = texts.iter().filter_map(|text| expr::check_template(text).ok()).flatten();
-    let after_dots = names.filter_map(|name| Some(name.strip_prefix("checks.")?.split('.').next()?.to_owned()));
-    // A name with a dash is written in brackets.
-    let in_brackets = texts.iter().flat_map(|text| text.split("checks['").skip(1)).filter_map(|it| it.split_once('\''));
-    after_dots.chain(in_brackets.map(|(id, _)| id.to_owned())).collect()
 }
 
 /// The current end of each node's log, if the check reads logs.
@@ -239,6 +222,7 @@ impl CheckRun<'_> {
     /// Runs the steps, and then the `finally` steps. Returns the check that the run has to restart, if any.
     async fn steps(&mut self, result: &mut CheckResult, keep: &mut Keep<'_>) -> Option<String> {
         let running_before = self.run.workloads.running();
+        let mut services = side_notes::watch_services(&self.check, self.run).await;
         let mut progress = CheckProgress::default();
         while progress.decided.is_none() && progress.back.is_none() {
             if let Some(why) = stopped(&self.run.recorder, &self.run.cancel) {
@@ -248,7 +232,9 @@ impl CheckRun<'_> {
             let text = Arc::clone(&self.check.check);
             let Some((step, id)) = named_steps(&text.steps, "").nth(progress.at) else { break };
             self.next(step, &id, &mut progress, result, keep).await;
+            services.look(self.run.world, &self.run.faults).await;
         }
+        side_notes::record_endings(&services, &self.name, self.run).await;
         // Before `finally`, whose end of a transaction would let them take effect.
         sql::abandon(&self.sessions, &self.run.recorder, &self.name).await;
         if progress.back.is_none() {
@@ -259,7 +245,10 @@ impl CheckRun<'_> {
                 result.diagnosis = self.diagnose(result).await;
             }
             (result.verdict, result.reason) = match decided {
-                Some((verdict, reason)) => (verdict, Some(self.with_mistake(verdict, reason))),
+                Some((verdict, reason)) => {
+                    let reason = side_notes::with_workload_errors(reason, &self.name, self.run);
+                    (verdict, Some(self.with_mistake(verdict, reason)))
+                }
                 None => (Verdict::Pass, None),
             };
         }

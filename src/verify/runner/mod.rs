@@ -17,11 +17,13 @@ mod needs;
 #[cfg(test)]
 mod operate_tests;
 mod outcome;
+mod params;
 mod recovery;
 mod repeat;
 mod review;
 #[cfg(test)]
 mod schema_tests;
+mod side_notes;
 mod step;
 #[cfg(test)]
 mod temporal_tests;

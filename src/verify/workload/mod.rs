@@ -40,7 +40,7 @@ use labrun_lab::model::{HttpStep, WorkloadStart};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
-use labrun_record::history::{Kind, Line, Outcome};
+use labrun_record::history::{Kind, Line, Outcome, most_frequent_error};
 
 pub use self::judged::Judged;
 pub use self::kept::KeptSession;
@@ -369,6 +369,20 @@ impl Workloads {
     /// The workloads with running clients.
     pub fn running(&self) -> Vec<String> {
         self.lock().iter().filter(|(_, workload)| workload.running.is_some()).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// The workloads of a check in which no operation has succeeded, each with its most frequent error.
+    pub fn errors_without_success(&self, check: &str) -> Vec<(String, String)> {
+        let mut found = Vec::new();
+        for (name, workload) in self.lock().iter().filter(|(_, workload)| workload.check == check) {
+            let ops = workload.record.ops();
+            if ops.iter().all(|op| op.outcome.error().is_some())
+                && let Some((error, _)) = most_frequent_error(&ops)
+            {
+                found.push((name.clone(), error.to_owned()));
+            }
+        }
+        found
     }
 
     /// The result of the last workload with this name, once it is stopped.
