@@ -98,6 +98,8 @@ pub enum Code {
     FileAsSuperuser = 147,
     /// LR0148: a target that the settings cannot meet.
     UnreachableTarget = 148,
+    /// LR0149: a setting that labrun overrides.
+    Overridden = 149,
     /// LR0701: a health check of HAProxy that passes on a node that does not accept writes.
     HealthCheckPassesOnReplicas = 701,
     /// LR0702: a server of HAProxy that is not checked, or not through the REST API.
@@ -170,7 +172,7 @@ pub enum Code {
 
 impl Code {
     /// All codes, in order.
-    pub const ALL: [Code; 80] = [
+    pub const ALL: [Code; 81] = [
         Code::Unreadable,
         Code::TooLarge,
         Code::NotYaml,
@@ -217,6 +219,7 @@ impl Code {
         Code::NotCrashSafe,
         Code::FileAsSuperuser,
         Code::UnreachableTarget,
+        Code::Overridden,
         Code::HealthCheckPassesOnReplicas,
         Code::NotChecked,
         Code::SessionsOutlive,
