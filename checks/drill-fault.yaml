@@ -123,6 +123,14 @@ steps:
       synchronous_commit: first
       lossless: synchronous and first not in ['off', 'local']
 
+  - id: clients-before
+    title:
+      ru: Кто подключён к узлам
+      en: Who is connected to the nodes
+    clients: {}
+    capture:
+      sessions_before: sessions
+
   - id: writers
     title:
       ru: Клиенты начинают писать
@@ -328,6 +336,12 @@ steps:
     expect: *healthy
     capture:
       new_leader: cluster.leader
+
+  - id: clients
+    title:
+      ru: Вернулись ли клиенты прежнего лидера
+      en: Whether the clients of the former leader have returned
+    clients: {before: "{{ sessions_before }}"}
 
   - id: judge
     title:

@@ -12,7 +12,7 @@ use labrun_drill::{Drill, DrillError, Ending, Request, discover, plan, prepare, 
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_observe::table::table;
-use labrun_record::drill::{ClusterFacts, history, losses};
+use labrun_record::drill::{ClusterFacts, history, losses, misplaced_clients};
 use labrun_record::outage::words;
 use labrun_record::{Run, Verdict, texts};
 use labrun_report::{Templates, Written, outputs};
@@ -186,6 +186,8 @@ fn result_as_json(drill: &Drill, verified: &Verified, written: &Written, not_res
     all["differences"] = json!(verified.run.drill.as_ref().map(|facts| &facts.differences));
     all["run"] = verified.dir.display().to_string().into();
     all["report"] = written.html.display().to_string().into();
+    let clients = misplaced_clients(&verified.run).into_iter();
+    all["clients"] = clients.map(|(fault, finding)| json!({"fault": fault, "finding": finding.en()})).collect();
     all["outages"] = json!(verified.run.outages);
     all
 }
@@ -217,6 +219,7 @@ fn summary(run: &Run, is_restored: bool, lang: Lang, colours: bool) -> String {
             }
         }
     }
+    lines.extend(misplaced_clients(run).iter().map(|(part, finding)| format!("{part}: {}", finding.get(lang))));
     let counted = run.parts.iter().filter_map(|part| losses(history(run, &part.id)?));
     if let Some((lost, acked)) = counted.reduce(|sum, one| (sum.0 + one.0, sum.1 + one.1)) {
         lines.push(localized!(

@@ -194,7 +194,7 @@ impl Cluster {
     }
 }
 
-fn psql(database: &str, statements: &str) -> String {
+pub fn psql(database: &str, statements: &str) -> String {
     format!("runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 {database} <<'END'\n{statements}\nEND")
 }
 

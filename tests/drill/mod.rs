@@ -19,7 +19,7 @@ use std::process::Command;
 use cluster::Agent::{Labrun, Patroni};
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 19] = [
+const TESTS: [(&str, fn()); 20] = [
     ("json::of_a_drill", json::of_a_drill),
     ("advice::only_what_was_observed", advice::only_what_was_observed),
     ("switchover::asynchronous_with_patroni", || switchover::measured("async", Patroni)),
@@ -28,6 +28,7 @@ const TESTS: [(&str, fn()); 19] = [
     ("switchover::asynchronous_with_labrun_agent", || switchover::measured("async", Labrun)),
     ("switchover::synchronous_with_labrun_agent", || switchover::measured("sync", Labrun)),
     ("switchover::quorum_with_labrun_agent", || switchover::measured("quorum", Labrun)),
+    ("switchover::a_client_that_stays_on_the_former_leader_is_named", switchover::client_that_stays),
     ("refusals::each_mistake_has_its_message_and_changes_nothing", refusals::each_mistake),
     ("faults::all_are_measured_and_undone", faults::all),
     ("faults::the_cluster_recovers_if_labrun_is_killed_at_any_moment", faults::killed_at_any_moment),

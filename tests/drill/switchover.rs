@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::client::{Client, is_measuring, outage_ms};
-use super::cluster::{Agent, Cluster, OWN_LOGINS};
+use super::cluster::{Agent, Cluster, OWN_LOGINS, psql};
 
 pub fn measured(mode: &str, agent: Agent) {
     let cluster = Cluster::start(mode, agent);
@@ -25,4 +25,21 @@ pub fn measured(mode: &str, agent: Agent) {
     cluster.assert_no_password_in(&cluster.path("junit.xml"));
     assert_eq!(cluster.leader_when_healthy(), "db1");
     assert_eq!(cluster.tables("db1"), tables);
+}
+
+pub fn client_that_stays() {
+    let cluster = Cluster::quick("sync");
+    // It always connects to the same node, like a pool behind a name that has not moved.
+    let session = psql("postgres", "SET application_name = shop; SELECT pg_sleep(600)");
+    cluster.on("db1", &format!("(while :; do {session}\nsleep 0.2; done) >/dev/null 2>&1 </dev/null &"));
+    cluster.until_sql("db1", "SELECT count(*) FROM pg_stat_activity WHERE application_name = $$shop$$", "1");
+
+    let result = cluster.drill(&format!("https://{{db2}}:8008 {OWN_LOGINS} --json --yes")).ends(0).json();
+    let clients = result["clients"].as_array().unwrap();
+    assert_eq!(clients.len(), 1, "{result:#}");
+    assert_eq!(clients[0]["fault"], "switchover");
+    assert!(clients[0]["finding"].as_str().unwrap().contains("connected to the standby db1"), "{clients:?}");
+
+    let report = cluster.read(result["report"].as_str().unwrap());
+    assert!(report.contains("the client shop") && !report.contains("pg_sleep"));
 }

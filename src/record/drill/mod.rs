@@ -126,6 +126,17 @@ pub struct EntryFacts {
     pub reached_replica: bool,
 }
 
+/// The clients that have not followed the leader, each with the part whose fault that was.
+pub fn misplaced_clients(run: &Run) -> Vec<(&str, Text)> {
+    let mut all = Vec::new();
+    for fact in &run.facts {
+        let Some(clients) = crate::clients::Clients::from_fact(fact) else { continue };
+        let part = fact.scope.split('/').next().unwrap_or_default();
+        all.extend(clients.findings().into_iter().map(|finding| (part, finding)));
+    }
+    all
+}
+
 /// The fact with the evaluated history of a part's clients.
 pub fn history<'r>(run: &'r Run, part: &str) -> Option<&'r Fact> {
     let is_of_part = |fact: &Fact| matches!(&fact.source, Source::Workload { name } if name == part);

@@ -13,6 +13,7 @@ use super::evidence::reference;
 use super::format;
 use faults::Rehearsal;
 use labrun_record::Verdict;
+use labrun_record::clients::Clients;
 use labrun_record::drill::{ClusterFacts, risks};
 use labrun_record::outage::phases;
 use labrun_record::run::Outage;
@@ -113,8 +114,20 @@ fn part(layout: &Layout<'_>, cluster: &ClusterFacts, part: &Rehearsal<'_>, paths
             && checks.clone().next().is_some_and(|of_fault| of_fault.verdict == Verdict::Pass),
         "cells": paths.iter().map(cell).collect::<Vec<_>>(),
         "lost": lost,
+        "clients": misplaced(layout, part.id),
         "reference": part.history.map(|fact| reference(&fact.id)),
         "longest": part.longest().map(longest),
         "steps": checks.flat_map(|check| &check.steps).map(|step| layout.step(step)).collect::<Vec<_>>(),
     })
+}
+
+/// The clients that have not followed the leader after the fault of this part, each with its evidence.
+fn misplaced(layout: &Layout<'_>, part: &str) -> Vec<serde_json::Value> {
+    let mut all = Vec::new();
+    for fact in layout.evidence.run().facts.iter().filter(|fact| fact.scope.split('/').next() == Some(part)) {
+        for finding in Clients::from_fact(fact).map(|clients| clients.findings()).unwrap_or_default() {
+            all.push(json!({"text": finding.get(layout.lang), "reference": reference(&fact.id)}));
+        }
+    }
+    all
 }

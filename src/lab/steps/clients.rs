@@ -1,0 +1,60 @@
+//! The step `clients`.
+
+use super::prelude::*;
+use crate::text;
+
+/// List the clients of each PostgreSQL node of the first cluster, by user, database and `application_name`. It reads no query
+/// texts, and it does not fail because of a client.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ClientsStep {
+    /// The `sessions` of an earlier step of this kind. labrun then gives the clients of that leader 10 s to return, and
+    /// names those that are on a standby or have no session.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub before: Value,
+}
+
+impl ClientsStep {
+    /// Without `pg_read_all_stats`, the `backend_type` of other users' sessions is NULL. The sessions of labrun and of the
+    /// agents are left out.
+    pub const QUERY: &str = "SELECT usename, datname, application_name, count(*), pg_is_in_recovery() FROM pg_stat_activity \
+        WHERE usename IS NOT NULL AND datname IS NOT NULL AND coalesce(backend_type, $$client backend$$) = $$client backend$$ \
+        AND application_name !~ $$^(labrun|Patroni)$$ GROUP BY 1, 2, 3 ORDER BY 1, 2, 3";
+}
+
+impl Action for ClientsStep {
+    fn properties(&self) -> Properties {
+        Properties {
+            templates: &["before"],
+            needs: Needs { postgres: 1, ..default() },
+            runs_once: true,
+            is_long: true,
+            ..default()
+        }
+    }
+
+    fn result_type() -> Type {
+        let sessions = || {
+            Type::list(Type::record([
+                field("node", Type::Text, "the node"),
+                field("on_standby", Type::Bool, "whether that is a standby"),
+                field("user", Type::Text, "the user"),
+                field("database", Type::Text, "the database"),
+                field("application", Type::Text, "its `application_name`"),
+                field("count", Type::Number, "the number of such sessions"),
+            ]))
+        };
+        Type::record([
+            field("sessions", sessions(), "the sessions of each client on each node"),
+            field("unread", Type::list(Type::Text), "the nodes that gave no answer"),
+            field("on_standby", sessions(), "the sessions that clients of the former leader now have on standbys"),
+            field("not_returned", sessions(), "the former sessions of clients that have none now"),
+        ])
+    }
+
+    fn preview(&self, _: Fill<'_>) -> Preview {
+        let summary =
+            text!("перечисляет клиентов каждого узла PostgreSQL", "lists the clients of each PostgreSQL node");
+        Preview::new(summary, json!({"clients": {}}), Some(Self::QUERY.to_owned()))
+    }
+}

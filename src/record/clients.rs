@@ -1,0 +1,133 @@
+//! The result of the step `clients`: who has sessions where, and who has not followed the leader.
+
+use labrun_lab::{Text, text};
+use serde::{Deserialize, Serialize};
+
+use crate::{Fact, Source};
+
+/// The key of the step.
+pub const ACTION: &str = "clients";
+
+/// The sessions of one client on one node. Its address is left out: behind a proxy, that is the proxy's, and can change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sessions {
+    pub node: String,
+    pub on_standby: bool,
+    pub user: String,
+    pub database: String,
+    pub application: String,
+    pub count: u64,
+}
+
+impl Sessions {
+    fn has_same_client(&self, other: &Sessions) -> bool {
+        (&self.user, &self.database, &self.application) == (&other.user, &other.database, &other.application)
+    }
+
+    fn client(&self) -> Text {
+        let Sessions { user, database, application, .. } = self;
+        let login = text!("пользователь {user}, база {database}", "user {user}, database {database}");
+        if application.is_empty() {
+            text!("без имени ({login})", "without a name ({login})")
+        } else {
+            text!("{application} ({login})")
+        }
+    }
+}
+
+/// The value of the step's fact.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Clients {
+    pub sessions: Vec<Sessions>,
+    /// The nodes that gave no answer.
+    pub unread: Vec<String>,
+    pub on_standby: Vec<Sessions>,
+    pub not_returned: Vec<Sessions>,
+}
+
+impl Clients {
+    /// `None` unless this is the fact of such a step.
+    pub fn from_fact(fact: &Fact) -> Option<Clients> {
+        if !matches!(&fact.source, Source::Step { action, .. } if action == ACTION) {
+            return None;
+        }
+        Clients::deserialize(&fact.value).ok()
+    }
+
+    /// Finds the clients that used the leader `before`, and have not followed it.
+    pub fn compare_with(&mut self, before: &[Sessions]) {
+        for former in before.iter().filter(|sessions| !sessions.on_standby) {
+            let now: Vec<&Sessions> = self.sessions.iter().filter(|it| it.has_same_client(former)).collect();
+            if now.is_empty() {
+                self.not_returned.push(former.clone());
+                continue;
+            }
+
+            // A client that also read from standbys is misplaced only if it has no session on the leader.
+            let was_reader = before.iter().any(|it| it.on_standby && it.has_same_client(former));
+            if !was_reader || now.iter().all(|it| it.on_standby) {
+                self.on_standby.extend(now.into_iter().filter(|it| it.on_standby).cloned());
+            }
+        }
+    }
+
+    /// A sentence for each such client.
+    pub fn findings(&self) -> Vec<Text> {
+        let mut all = Vec::new();
+        for sessions in &self.on_standby {
+            all.push(text!(
+                "клиент {} работал с лидером, а теперь подключён к реплике {} (сеансов: {}) и не может там писать",
+                "the client {} used the leader, and is now connected to the standby {} (sessions: {}), where it cannot write",
+                sessions.client(),
+                sessions.node,
+                sessions.count
+            ));
+        }
+        for sessions in &self.not_returned {
+            all.push(match self.unread.join(", ") {
+                nodes if nodes.is_empty() => text!(
+                    "клиент {} работал с лидером и не вернулся; возможно, он подключается только по необходимости",
+                    "the client {} used the leader, and has not returned; it may connect only when it has work",
+                    sessions.client()
+                ),
+                nodes => text!(
+                    "клиент {} работал с лидером; вернулся ли он, неизвестно: нет ответа от {nodes}",
+                    "the client {} used the leader; it is unknown whether it has returned, because {nodes} gave no answer",
+                    sessions.client()
+                ),
+            });
+        }
+        all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each word is a client, with `*` if its sessions are on a standby.
+    fn sessions(words: &str) -> Vec<Sessions> {
+        let one = |word: &str| Sessions {
+            node: "pg".into(),
+            on_standby: word.ends_with('*'),
+            user: "u".into(),
+            database: "d".into(),
+            application: word.trim_end_matches('*').into(),
+            count: 2,
+        };
+        words.split_whitespace().map(one).collect()
+    }
+
+    #[test]
+    fn only_clients_of_the_former_leader_are_named() {
+        let mut clients =
+            Clients { sessions: sessions("good split split* both both* stuck* reports*"), ..Clients::default() };
+        clients.compare_with(&sessions("good split gone both both* stuck stuck* reports* idle*"));
+        assert_eq!(clients.on_standby, sessions("split* stuck*"));
+        assert_eq!(clients.not_returned, sessions("gone"));
+
+        assert!(clients.findings()[2].en().contains("has not returned"));
+        clients.unread.push("pg-2".into());
+        assert!(clients.findings()[2].en().contains("it is unknown whether"));
+    }
+}
