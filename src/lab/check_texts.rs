@@ -10,8 +10,15 @@ impl Check {
     /// The parameters whose values do not depend on a run.
     pub fn known_params(&self) -> IndexMap<String, Value> {
         let context = json!({"vars": *self.vars});
-        let known = |(name, value): (&String, _)| Some((name.clone(), expr::eval_all(value, &context).ok()?));
-        self.params.iter().filter_map(known).collect()
+        let known = |name: &String| Some((name.clone(), self.param(name, &context).ok()?));
+        self.params.keys().filter_map(known).collect()
+    }
+
+    /// The value of a parameter. One that a step fills for each write keeps its templates.
+    pub fn param(&self, name: &str, context: &Value) -> Result<Value, expr::ExprError> {
+        let written = self.params.get(name).unwrap_or(&Value::Null);
+        let is_per_write = self.check.params.get(name).is_some_and(|param| param.per_write);
+        if is_per_write && !written.is_string() { Ok(written.clone()) } else { expr::eval_all(written, context) }
     }
 
     /// Its title before it runs.

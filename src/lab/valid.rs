@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::answers::Answers;
 use super::diagnostic::Diagnostic;
 use super::library::Library;
-use super::model::{CheckFile, FaultKind, LabFile, StepAction, Text};
+use super::model::{ApplicationFault, CheckFile, FaultKind, LabFile, StepAction, Text};
 use super::types::Type;
 
 /// A loaded, valid lab.
@@ -104,13 +104,17 @@ impl Check {
         })
     }
 
-    fn faults(&self) -> impl Iterator<Item = FaultKind> {
+    pub(crate) fn faults(&self) -> impl Iterator<Item = FaultKind> {
         let steps = self.check.steps.iter().chain(&self.check.finally);
         steps.filter(|step| !step.is_optional_fault()).flat_map(|step| match &step.action {
             StepAction::Fault(fault) => vec![fault.kind],
             StepAction::Survival(survival) => {
                 let losses = survival.faults(&self.known_values()).unwrap_or_default();
                 losses.iter().map(|fault| fault.kind()).chain([FaultKind::Stop, FaultKind::Start]).collect()
+            }
+            StepAction::Application(step) => {
+                let faults = step.faults(&self.known_values()).ok().flatten().unwrap_or(ApplicationFault::ALL.to_vec());
+                faults.iter().flat_map(|fault| fault.kinds()).copied().collect()
             }
             StepAction::Chaos(chaos) => chaos.faults().into_iter().flatten().map(|(kind, _)| kind).collect(),
             _ => Vec::new(),

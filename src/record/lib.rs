@@ -1,7 +1,9 @@
 //! The record of a run and its evaluation: facts, events, verdicts and series; the histories of clients and what they
 //! prove; the phases and causes of outages. Nothing here contacts a cluster.
 
+pub mod application;
 pub mod caveats;
+pub mod clients;
 pub mod definition;
 pub mod drill;
 pub mod event;

@@ -21,6 +21,11 @@ pub const RUN_FORMAT: &str = "labrun-run/v1";
 /// The name that replaces a part in the scopes of experiments.
 pub const QUESTIONS: &str = "questions";
 
+/// Whether a step with this action tries several faults, and its table has the results and the evidence of each.
+pub fn has_own_table(action: &str) -> bool {
+    [crate::survival::ACTION, crate::application::ACTION].contains(&action)
+}
+
 /// One verification.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Run {

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::by_hand::Commands;
 use super::commands;
 use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
-use super::names::{agents, programs, source_word};
+use super::names::{agents, language, programs, source_word};
 use super::siblings::{self, Sibling};
 use super::words::{Words, sign};
 use super::{key_figures, project_commands, roles, sentences, settings, shown, survival};
@@ -17,7 +17,7 @@ use labrun_lab::kinds::Layer;
 use labrun_lab::locale::within;
 use labrun_lab::model::{Lang, Text};
 use labrun_lab::types::{Type, described, report};
-use labrun_record::run::QUESTIONS;
+use labrun_record::run::{QUESTIONS, has_own_table};
 use labrun_record::{CheckResult, Fact, Run, Source, StepResult, Verdict, caveats};
 use labrun_topology::{ConfigFile, Service};
 
@@ -254,7 +254,7 @@ impl Layout<'_> {
         let of_steps = |id: &String| check.steps.iter().any(|step| step.facts.contains(id));
         let facts = self.run().facts.iter().filter(|fact| fact.scope.starts_with(&prefix) && !of_steps(&fact.id));
         // The table of losses has the links to the other facts of its step.
-        let tables = Vec::from_iter(check.steps.iter().filter(|step| step.action == labrun_record::survival::ACTION));
+        let tables = Vec::from_iter(check.steps.iter().filter(|step| has_own_table(&step.action)));
         let facts = facts.filter(|fact| tables.iter().all(|step| fact.scope != format!("{prefix}{}", step.id)));
         facts.map(|fact| pair(&reference(&fact.id))).collect()
     }
@@ -476,18 +476,6 @@ fn points((reached, of): (u32, u32)) -> Value {
 fn sum_points(checks: &[CheckResult]) -> (u32, u32) {
     let counted = checks.iter().filter(|check| check.verdict != Verdict::InfraError);
     counted.fold((0, 0), |(reached, of), check| (reached + check.points.0, of + check.points.1))
-}
-
-fn language(path: &str) -> &'static str {
-    match path.rsplit('/').next().unwrap_or(path) {
-        name if name.contains("Dockerfile") => "dockerfile",
-        name if name.ends_with(".yml") || name.ends_with(".yaml") => "yaml",
-        name if name.ends_with(".cfg") && path.contains("proxy") => "haproxy",
-        name if name.ends_with(".sh") => "bash",
-        name if name.ends_with(".sql") => "sql",
-        name if name.ends_with(".json") => "json",
-        _ => "text",
-    }
 }
 
 /// The text up to a limit, cut at a character boundary.

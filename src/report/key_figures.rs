@@ -9,6 +9,7 @@ use super::format;
 use super::words::fill;
 use labrun_lab::model::{Figure, Lang};
 use labrun_lab::{Text, expr, text};
+use labrun_record::run::has_own_table;
 use labrun_record::survival::Survival;
 use labrun_record::{CheckResult, Fact, Source, Verdict};
 
@@ -94,7 +95,9 @@ impl CheckFigures<'_> {
         let prefix = format!("{}/{}/", self.scope.part, self.scope.check);
         let facts = self.evidence.run().facts.iter().filter(|fact| fact.scope.starts_with(&prefix));
         // The table of losses has the figures of its own workloads.
-        let tables = Vec::from_iter(facts.clone().filter(|fact| Survival::from_fact(fact).is_some()));
+        let tables = Vec::from_iter(
+            facts.clone().filter(|fact| matches!(&fact.source, Source::Step { action, .. } if has_own_table(action))),
+        );
         let workloads: Vec<(&String, &Fact)> = facts
             .filter(|fact| tables.iter().all(|table| table.scope != fact.scope))
             .filter_map(|fact| match &fact.source {

@@ -15,6 +15,7 @@
 //! ```
 //! [`hand_in`] writes the same report with a student's name into another folder.
 
+mod application;
 mod by_hand;
 mod captured;
 mod commands;

@@ -48,3 +48,16 @@ pub(super) fn source_word<'s>(source: &'s Source, run: &Run) -> &'s str {
         Source::Workload { .. } => "workload",
     }
 }
+
+/// The language of a file, for the highlighting of its code block.
+pub(super) fn language(path: &str) -> &'static str {
+    match path.rsplit('/').next().unwrap_or(path) {
+        name if name.contains("Dockerfile") => "dockerfile",
+        name if name.ends_with(".yml") || name.ends_with(".yaml") => "yaml",
+        name if name.ends_with(".cfg") && path.contains("proxy") => "haproxy",
+        name if name.ends_with(".sh") => "bash",
+        name if name.ends_with(".sql") => "sql",
+        name if name.ends_with(".json") => "json",
+        _ => "text",
+    }
+}

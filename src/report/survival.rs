@@ -65,7 +65,7 @@ pub fn cases(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
     ))
 }
 
-fn as_markdown(table: &Table, evidence: &Evidence, lang: Lang) -> String {
+pub(super) fn as_markdown(table: &Table, evidence: &Evidence, lang: Lang) -> String {
     let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
     let mut header = Vec::from_iter(table.header.iter().map(|cell| capitalized(cell.get(lang))));
     header.push(escape(evidence.words().label("facts_column")));
@@ -138,6 +138,6 @@ fn method(survival: &Survival, evidence: &Evidence) -> Text {
     Text::join(&sentences, " ")
 }
 
-fn capitalized(text: &str) -> String {
+pub(super) fn capitalized(text: &str) -> String {
     text.chars().take(1).flat_map(char::to_uppercase).chain(text.chars().skip(1)).collect()
 }

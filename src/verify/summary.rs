@@ -33,6 +33,9 @@ pub fn summary(run: &Run, lang: Lang, colours: bool) -> String {
     for survival in run.facts.iter().filter_map(labrun_record::survival::Survival::from_fact) {
         text += &format!("\n{}\n", survival.table_of_losses().plain_text(lang));
     }
+    for application in run.facts.iter().filter_map(labrun_record::application::Application::from_fact) {
+        text += &format!("\n{}\n", application.table().plain_text(lang));
+    }
     text.extend(words::of_run(run, lang).iter().map(|line| format!("{line}\n")));
     text.extend(run.notes.iter().chain(&caveats::of(run)).map(|note| format!("{}\n", note.get(lang))));
     text.push_str(&failures(run, lang, colours));

@@ -16,7 +16,7 @@ fn steps(run: &Run) -> impl Iterator<Item = &StepResult> {
 }
 
 fn is_fault(step: &StepResult) -> bool {
-    matches!(&*step.action, "fault" | "chaos" | "survival")
+    matches!(&*step.action, "fault" | "chaos" | "survival" | "application")
 }
 
 pub fn passed_steps(run: &Run) -> usize {

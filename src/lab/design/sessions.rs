@@ -46,4 +46,33 @@ impl Routes {
             ),
         })
     }
+
+    /// The mistakes of an application that it cannot show while it connects through the routes for writes.
+    pub fn hidden_mistakes_of_clients(&self) -> Vec<Text> {
+        let used = self.reached_from(&self.for_writes(), &[]);
+        let names = |is_meant: fn(&Route) -> bool| -> String {
+            let meant: Vec<&str> = used.iter().filter(|route| is_meant(route)).map(|route| route.node()).collect();
+            meant.join(", ")
+        };
+
+        let mut hidden = Vec::new();
+        let closing =
+            names(|route| route.balancer.is_some() && !route.is_relay && route.keeps_sessions_for().is_none());
+        if !closing.is_empty() {
+            hidden.push(text!(
+                "HAProxy ({closing}) закрывает сеансы прежнего лидера, и не видно, остаётся ли приложение на реплике и зависает \
+                 ли оно; виртуальный адрес или имя DNS их не закрывает, и для такой проверки задайте `shutdown_sessions: false` без `route: store`",
+                "HAProxy ({closing}) closes the sessions of a former leader, which hides an application that stays on a standby \
+                 or hangs; a virtual address or a DNS name does not, so to test for those, set `shutdown_sessions: false` without `route: store`"
+            ));
+        }
+        let poolers = names(|route| route.balancer.is_none());
+        if !poolers.is_empty() {
+            hidden.push(text!(
+                "PgBouncer ({poolers}) сам заменяет соединения с сервером и может скрывать ошибки в пуле приложения",
+                "PgBouncer ({poolers}) replaces connections to the server itself, which can hide mistakes in the application's pool"
+            ));
+        }
+        hidden
+    }
 }

@@ -2,6 +2,7 @@
 //! ports, and settings of Patroni and HAProxy. All findings are reported at once.
 
 mod about;
+mod application;
 mod assumptions;
 mod braces;
 mod certificates;
@@ -11,6 +12,7 @@ mod constants;
 mod figures;
 mod names;
 mod needs;
+mod overridden;
 mod parts;
 mod places;
 mod questions;
@@ -100,6 +102,7 @@ pub fn lab(
         }
         meaning.access_rules(&lab.topology, &used);
         meaning.braces(&lab.topology);
+        meaning.overridden_network(&lab.topology, resolved);
     }
     meaning.parts(lab, has_own_topology.then_some(&site));
     meaning.questions(lab, library, around);

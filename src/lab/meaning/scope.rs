@@ -210,3 +210,20 @@ impl Captured {
         Type::Record(Arc::clone(&self.0))
     }
 }
+
+/// The names for a parameter that a step fills for each write.
+pub struct PerWriteScope<'a>(pub ParamScope<'a>);
+
+impl Scope for PerWriteScope<'_> {
+    fn get(&self, name: &str) -> Option<Type> {
+        match name {
+            "id" => Some(Type::Number),
+            "nodes" => Some(nodes()),
+            _ => self.0.get(name),
+        }
+    }
+
+    fn names(&self) -> Vec<String> {
+        ["id", "nodes"].map(str::to_owned).into_iter().chain(self.0.names()).collect()
+    }
+}

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Meaning;
 use super::check::CheckSource;
-use super::scope::{Captured, ParamScope, Surroundings};
+use super::scope::{Captured, ParamScope, PerWriteScope, Surroundings};
 use crate::clusters::{self, STANDBY_LEADER};
 use crate::diagnostic::{Code, did_you_mean, listed, nearest};
 use crate::entry_points;
@@ -123,6 +123,7 @@ impl Meaning<'_> {
                     self.assumptions(resolved, source, path);
                     self.survival_and_targets(&resolved.check, &uses.lab.topology, path);
                 }
+                self.application(&resolved.check, &uses.lab.topology, path);
             }
             Err(why) => self.unresolved(why, &source.check, path),
         }
@@ -235,7 +236,12 @@ impl Meaning<'_> {
                 .with_help(help);
             }
             let around = Surroundings { vars: uses.vars.clone(), checks: uses.captured.is() };
-            self.values(value, &at, &ParamScope { around: &around });
+            let scope = ParamScope { around: &around };
+            if check.params.get(name).is_some_and(|param| param.per_write) {
+                self.values(value, &at, &PerWriteScope(scope));
+            } else {
+                self.values(value, &at, &scope);
+            }
         }
     }
 

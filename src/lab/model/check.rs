@@ -99,6 +99,9 @@ pub struct Param {
     /// The possible values [default: any].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<String>,
+    /// Whether its value is a request, which a step fills for each write. Its templates can then use `id` and `nodes`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub per_write: bool,
 }
 
 /// One step: exactly one action, with its preconditions and expectations.

@@ -5,7 +5,9 @@
 //! `ROLE@CLUSTER` selects a role in another one.
 
 mod action;
+mod application;
 mod chaos;
+mod clients;
 mod cluster;
 mod container;
 mod dcs;
@@ -30,9 +32,9 @@ use std::ops::{Deref, DerefMut};
 
 use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
 pub use self::{
-    action::*, chaos::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*, exec::*, fault::*, haproxy::*,
-    http::*, logs::*, model_query::*, operate::*, roles::*, setting::*, sql::*, survival::*, targets::*, wait::*,
-    workload::*,
+    action::*, application::*, chaos::*, clients::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*,
+    exec::*, fault::*, haproxy::*, http::*, logs::*, model_query::*, operate::*, roles::*, setting::*, sql::*,
+    survival::*, targets::*, wait::*, workload::*,
 };
 
 /// What the file of a step uses.
@@ -142,6 +144,10 @@ register! {
     Chaos(ChaosStep) = "chaos",
     /// Lose each host and each zone under each possible leader, while clients write.
     Survival(SurvivalStep) = "survival",
+    /// Send requests to an application while its database fails over, and compare the answers with the stored rows.
+    Application(ApplicationStep) = "application",
+    /// List the clients of each PostgreSQL node, and compare them with those before a fault.
+    Clients(ClientsStep) = "clients",
     /// Compare the outage and the lost writes of a workload with their limits.
     Targets(TargetsStep) = "targets",
     /// Wait until conditions hold for the cluster.

@@ -147,7 +147,7 @@ impl SurvivalStep {
 }
 
 /// The items of a list, or a single value.
-fn names(given: &Value) -> Vec<String> {
+pub(super) fn names(given: &Value) -> Vec<String> {
     match given {
         Value::Null => Vec::new(),
         Value::Array(items) => items.iter().flat_map(names).collect(),

@@ -44,7 +44,7 @@ fn source() -> Type {
         optional("argv", Type::list(Type::Text), "a program with its arguments"),
         optional("fault", Type::Text, "a fault"),
         optional("operation", Type::Text, "an operation"),
-        optional("command", Type::Text, "the command with the same effect"),
+        optional("command", Type::Any, "the command with the same effect, or none"),
         optional("action", Type::Text, "the kind of a step that has no source of its own"),
         optional("name", Type::Text, "the name of a workload"),
     ])

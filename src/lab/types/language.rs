@@ -304,6 +304,7 @@ const REPORT_FUNCTIONS: &[Function] = &[
         "a picture of forked timelines: the position, the rows from before, and two branches with `name`, `rows` and `note`",
     ),
     function("topology_picture", "a picture of the nodes"),
+    function("application_tables", "what each fault of `application` did to the cluster and to the application"),
     function("survival_targets", "the targets of `survival` beside the worst values, and the single points of failure"),
     function("survival_tables", "the worst case of each loss that `survival` has tested"),
     function("fence", "a text as a code block, with an optional language"),

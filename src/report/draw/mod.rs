@@ -97,6 +97,10 @@ impl Artist {
         let artist = self.clone();
         env.add_function("topology_picture", move || Value::from_safe_string(artist.topology()));
         let artist = self.clone();
+        env.add_function("application_tables", move || {
+            Value::from_safe_string(super::application::tables(&artist.evidence, artist.lang))
+        });
+        let artist = self.clone();
         env.add_function("survival_targets", move || {
             Value::from_safe_string(super::survival::targets(&artist.evidence, artist.lang))
         });

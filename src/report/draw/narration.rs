@@ -21,7 +21,7 @@ impl Artist {
         let steps = &self.check(scope)?.steps;
         let failed = steps.iter().position(|step| step.verdict != Verdict::Pass)?;
         // Its table already has the result of each workload.
-        if steps[failed].action == labrun_record::survival::ACTION {
+        if labrun_record::run::has_own_table(&steps[failed].action) {
             return Some(self.steps(scope, &steps[failed + 1..]));
         }
         let prefix = format!("{}/{}/", scope.part, scope.check);

@@ -116,7 +116,12 @@ async fn send(call: &Call, is_safe: bool, node: &str, env: &StepEnv<'_>, time: D
 
 /// Fills the templates and resolves the target. From now on, the run hides the secrets of the request.
 pub(crate) async fn prepare(step: &HttpStep, env: &StepEnv<'_>) -> Result<Prepared, Trouble> {
-    let request = step.filled(&env.context())?;
+    prepare_with(step, &env.context(), env).await
+}
+
+/// The same with these values for its templates.
+pub(crate) async fn prepare_with(step: &HttpStep, context: &Value, env: &StepEnv<'_>) -> Result<Prepared, Trouble> {
+    let request = step.filled(context)?;
     let (mut shown, mut headers) = (request.clone(), request.sent_headers());
     let credentials = request.basic_login().map(|(user, password)| basic_credentials(user, password));
     headers.extend(credentials.iter().map(|credentials| ("Authorization".to_owned(), format!("Basic {credentials}"))));

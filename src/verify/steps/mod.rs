@@ -1,6 +1,8 @@
 //! The actions of steps, one file each. This module tries an action once; the runner repeats it if the step may wait.
 
 mod absent;
+mod application;
+mod clients;
 mod cluster;
 mod container;
 mod dcs;
@@ -15,9 +17,11 @@ mod logs;
 mod operate;
 mod roles;
 pub mod running;
+pub mod service_ends;
 pub mod sessions;
 mod setting;
 pub(crate) mod sql;
+mod stage;
 mod survival;
 pub mod target;
 mod targets;
@@ -227,6 +231,8 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         StepAction::Operate(operate) => limit.unless_stopped(operate::run(operate, &asked, env, limit.time)).await?,
         StepAction::Chaos(step) => limit.unless_stopped(Box::pin(chaos::run(step, env))).await?,
         StepAction::Survival(step) => limit.unless_stopped(Box::pin(survival::run(step, env))).await?,
+        StepAction::Application(step) => limit.unless_stopped(Box::pin(application::run(step, env))).await?,
+        StepAction::Clients(step) => limit.unless_stopped(Box::pin(clients::run(step, env))).await?,
         StepAction::Targets(step) => limit.unless_stopped(Box::pin(targets::run(step, env))).await?,
         StepAction::Wait(wait) => limit.unless_stopped(wait::run(wait, env)).await?,
         StepAction::Workload(WorkloadStep::Start(start)) => {

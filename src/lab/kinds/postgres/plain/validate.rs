@@ -252,6 +252,7 @@ fn mistake(action: &StepAction, topology: &Topology) -> Option<(Diagnostic, Text
         StepAction::Http(_) if is_postgres => ("http", by_sql()),
         StepAction::Dcs(_) => ("dcs", by_sql()),
         StepAction::Survival(_) => ("survival", by_faults()),
+        StepAction::Application(_) => ("application", by_faults()),
         StepAction::Chaos(_) => ("chaos", by_faults()),
         // The step itself reports a node that does not support its fault.
         StepAction::Fault(fault) if fault.kind == FaultKind::Freeze && !topology.nodes.contains_key(on) => {

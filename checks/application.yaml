@@ -1,0 +1,72 @@
+# yaml-language-server: $schema=../schema/check.schema.json
+check: labrun/v1
+name: application
+title:
+  ru: Приложение переживает смену лидера
+  en: The application survives a failover
+proves:
+  ru: >-
+    После каждого сбоя из таблицы приложение само возобновило запись{% if params.max_outage is not none %} не позже чем через
+    {{ params.max_outage }}{% endif %} и ни разу не завершилось. Ни одну запись оно не сохранило дважды. В синхронном режиме
+    сохранена каждая запись, которую оно подтвердило.
+  en: >-
+    After each fault in the table, the application wrote again by itself{% if params.max_outage is not none %} within
+    {{ params.max_outage }}{% endif %}, and it never ended. It stored no write twice. In synchronous mode, every write that it
+    acknowledged is stored.
+text:
+  ru: >-
+    Отправлять приложению запросы, пока база данных меняет лидера или прерывает COMMIT, и сравнить его ответы с сохранёнными строками.
+  en: >-
+    Send requests to the application while its database changes the leader or interrupts a COMMIT, and compare its answers with the
+    stored rows.
+assumes:
+  - holds: not topology.paused
+    ru: кластер не на паузе
+    en: the cluster is not paused
+  - holds: topology.candidates > 0
+    ru: хотя бы одна реплика может стать лидером
+    en: at least one standby can take over
+params:
+  write:
+    about:
+      ru: "запрос, который сохраняет число `id`: параметры шага `http` или `on` и `argv` команды"
+      en: "the request that stores the number `id`: the options of an `http` step, or `on` and `argv` of a command"
+    per_write: true
+  stored:
+    about:
+      ru: SQL-запрос, первый столбец которого — сохранённые числа
+      en: the query whose first column has the stored ids
+  database:
+    about:
+      ru: база данных для этого запроса
+      en: the database of that query
+    default: "{{ none }}"
+  probe:
+    about:
+      ru: второй запрос, который выполняется, только пока работает, например, LISTEN или блокировка
+      en: a second request, which succeeds only while a function such as LISTEN or a lock works
+    per_write: true
+    default: "{{ none }}"
+  faults:
+    about:
+      ru: "список из `switchover`, `partition`, `commit-kept` и `commit-lost`; по умолчанию все, что возможны в режиме кластера"
+      en: "any of `switchover`, `partition`, `commit-kept` and `commit-lost`; by default, all that the cluster's mode allows"
+    default: "{{ none }}"
+  max_outage:
+    about:
+      ru: за какое время после сбоя приложение должно вернуться; по умолчанию за 30 с после кластера
+      en: the time after a fault within which the application must be back; by default, 30 s after the cluster
+    default: "{{ none }}"
+
+steps:
+  - id: faults
+    title:
+      ru: Сбои по очереди, пока приложение получает запросы
+      en: One fault after another, while the application gets requests
+    application:
+      write: "{{ params.write }}"
+      stored: "{{ params.stored }}"
+      database: "{{ params.database }}"
+      probe: "{{ params.probe }}"
+      faults: "{{ params.faults }}"
+      max_outage: "{{ params.max_outage }}"

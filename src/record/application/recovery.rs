@@ -1,0 +1,33 @@
+//! When an application is back. One success proves little, because only a part of its pool may work.
+
+use crate::history::Op;
+
+/// The successes in a row that show that all connections of a pool work, and the least time that they must cover.
+const STEADY_REQUESTS: usize = 40;
+const STEADY_US: u64 = 2_000_000;
+/// A request that took longer has waited for the database.
+const SLOW_US: u64 = 1_000_000;
+
+/// Whether enough requests that were sent after `since_us` have succeeded, with no failure after the first of them.
+pub fn is_steady(requests: &[Op], since_us: u64) -> bool {
+    let failed = requests.iter().filter(|request| request.acked_by().is_none());
+    let from_us = failed.map(|request| request.done_us).max().unwrap_or(0).max(since_us);
+
+    let sent_us: Vec<u64> = requests.iter().map(|request| request.sent_us).filter(|at_us| *at_us > from_us).collect();
+    let first_and_last = sent_us.iter().min().zip(sent_us.iter().max());
+    sent_us.len() >= STEADY_REQUESTS && first_and_last.is_some_and(|(first, last)| last - first >= STEADY_US)
+}
+
+/// When an application that became steady came back: with the first success after its last failure, or with the answer
+/// to the last request that waited for the cluster. Without either, it never noticed the fault.
+pub fn back_at_us(requests: &[Op], fault_us: u64, cluster_back_us: u64) -> u64 {
+    let successes = || requests.iter().filter(|request| request.acked_by().is_some());
+    let failures = requests.iter().filter(|request| request.acked_by().is_none() && request.done_us > fault_us);
+
+    let after_failures = failures.map(|request| request.sent_us).max().and_then(|last_us| {
+        successes().filter(|request| request.sent_us > last_us).map(|request| request.done_us).min()
+    });
+    let waited =
+        successes().filter(|request| request.sent_us < cluster_back_us && request.done_us - request.sent_us > SLOW_US);
+    waited.map(|request| request.done_us).chain(after_failures).fold(fault_us, u64::max)
+}

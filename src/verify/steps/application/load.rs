@@ -1,0 +1,149 @@
+//! The clients of an application during one fault, and what they have sent.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use serde_json::json;
+use tokio::time::MissedTickBehavior;
+
+use super::request::Request;
+use crate::Observation;
+use crate::steps::{StepEnv, Trouble};
+use labrun_lab::Text;
+use labrun_observe::table;
+use labrun_record::history::{Action, Op, Outcome};
+use labrun_record::{Source, texts};
+
+/// They send at the same moments, so that a pool has to use several connections.
+const CLIENTS: u32 = 4;
+const SEND_EVERY: Duration = Duration::from_millis(100);
+/// The most lines of the evidence.
+const MOST_PERIODS: usize = 200;
+
+pub(super) struct Load<'a> {
+    pub request: &'a Request,
+    pub first_id: u64,
+    env: &'a StepEnv<'a>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    next_id: u64,
+    is_paused: bool,
+    /// The requests without an answer yet, by their ids.
+    open: BTreeMap<u64, Op>,
+    ended: Vec<Op>,
+}
+
+impl<'a> Load<'a> {
+    pub fn new(request: &'a Request, first_id: u64, env: &'a StepEnv<'a>) -> Load<'a> {
+        Load { request, first_id, env, state: Mutex::new(State { next_id: first_id, ..State::default() }) }
+    }
+
+    /// Sends requests for as long as `work` takes.
+    pub async fn during(&self, work: impl Future<Output = Result<(), Trouble>>) -> Result<(), Trouble> {
+        tokio::select! {
+            done = work => done,
+            failed = try_join_all((1..=CLIENTS).map(|client| self.send_all(client))) => failed.map(drop).map_err(Trouble::NoValue),
+        }
+    }
+
+    async fn send_all(&self, client: u32) -> Result<(), Text> {
+        let recorder = self.env.recorder;
+        let mut shell = None;
+        let mut ticks = tokio::time::interval(SEND_EVERY);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        loop {
+            ticks.tick().await;
+            let Some(request) = self.begin(client) else { continue };
+            let mut outcome = self.request.send(request.id, &mut shell).await?;
+            if let Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error } = &mut outcome {
+                *error = self.env.world.deployment().plan.masked(&recorder.masked(std::mem::take(error)));
+            }
+
+            let mut state = self.lock();
+            state.open.remove(&request.id);
+            state.ended.push(Op { done_us: recorder.now_us(), outcome, ..request });
+        }
+    }
+
+    fn begin(&self, client: u32) -> Option<Op> {
+        let mut state = self.lock();
+        if state.is_paused {
+            return None;
+        }
+        let id = state.next_id;
+        state.next_id += 1;
+
+        let sent_us = self.env.recorder.now_us();
+        let outcome = Outcome::Indeterminate { why: "labrun stopped waiting".to_owned() };
+        let request = Op {
+            id,
+            path: String::new(),
+            client,
+            action: Action::Write,
+            key: None,
+            sent_us,
+            done_us: sent_us,
+            outcome,
+        };
+        state.open.insert(id, request.clone());
+        Some(request)
+    }
+
+    pub fn set_paused(&self, is_paused: bool) {
+        self.lock().is_paused = is_paused;
+    }
+
+    pub fn next_id(&self) -> u64 {
+        self.lock().next_id
+    }
+
+    /// The requests that have an outcome.
+    pub fn ended(&self) -> Vec<Op> {
+        self.lock().ended.clone()
+    }
+
+    /// Those that have none yet. Their outcome counts as unknown.
+    pub fn open(&self) -> Vec<Op> {
+        self.lock().open.values().cloned().collect()
+    }
+
+    /// The requests as periods in which all had the same outcome. The times count from `fault_us`.
+    pub fn observation(&self, fault_us: u64) -> Observation {
+        let mut requests = self.ended();
+        requests.sort_by_key(|request| request.id);
+
+        let time = |request: &Op| {
+            let sign = if request.sent_us < fault_us { "-" } else { "" };
+            format!("{sign}{}", texts::seconds(request.sent_us.abs_diff(fault_us) / 1000))
+        };
+        let periods: Vec<&[Op]> = requests.chunk_by(|one, next| one.outcome == next.outcome).collect();
+        let mut rows = Vec::new();
+        for period in periods.iter().take(MOST_PERIODS) {
+            let (Some(first), Some(last)) = (period.first(), period.last()) else { continue };
+            let outcome = first.outcome.error().unwrap_or("success").to_owned();
+            rows.push(vec![format!("{}–{}", first.id, last.id), time(first), time(last), outcome]);
+        }
+
+        let mut output = table::table(&["ids", "first sent", "last sent", "outcome"], &rows);
+        if periods.len() > MOST_PERIODS {
+            output += &format!("and {} more such periods\n", periods.len() - MOST_PERIODS);
+        }
+        let acked = requests.iter().filter(|request| request.acked_by().is_some()).count();
+        Observation {
+            node: Some(self.request.node.clone()),
+            role: None,
+            source: Source::Step { action: "requests".to_owned(), command: None },
+            output: format!("{output}{acked} of {} requests succeeded; times are from the fault", requests.len()),
+            value: json!({"requests": requests.len(), "acked": acked}),
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
