@@ -45,6 +45,8 @@ elif [ "$wanted" != reference ]; then
     { command -v nginx >/dev/null 2>&1 || [ -x /usr/sbin/nginx ]; } || missing="$missing nginx"
     # For the lab redis-sentinel. The package brings redis-cli.
     command -v redis-server >/dev/null 2>&1 || missing="$missing redis-server"
+    # For the lab application.
+    [ -d /usr/lib/python3/dist-packages/psycopg2 ] || missing="$missing python3-psycopg2"
     # For nodes with a network of their own.
     { command -v ip >/dev/null 2>&1 || [ -x /usr/sbin/ip ]; } || missing="$missing iproute2"
     # For the agent's conformance tests.

@@ -11,7 +11,7 @@ use labrun_lab::{locale, localized};
 pub struct Args {
     /// The folder for the new lab; it must be empty or not exist yet.
     dir: PathBuf,
-    /// The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
+    /// The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
     #[arg(long, value_name = "LAB", default_value = labrun_lab::REFERENCE, conflicts_with_all = ["course", "ci"])]
     from: String,
     /// Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions.

@@ -33,7 +33,7 @@ pub const INSTRUCTOR: &str = "instructor";
 
 /// The included labs that are not part of a course. Their topic is in the files of their services, such as a playbook. These
 /// files can run any command, so `labrun grade` could not run a student's corrected ones.
-pub const EXCLUDED_LABS: [&str; 4] = ["ansible-web", "monitoring", "nginx-tls", "redis-sentinel"];
+pub const EXCLUDED_LABS: [&str; 5] = ["ansible-web", "application", "monitoring", "nginx-tls", "redis-sentinel"];
 
 /// Creates a course in `dir`, which must be empty or not exist yet. Returns the written files. Students and their CI jobs
 /// get labrun from `source`.

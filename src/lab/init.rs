@@ -22,8 +22,8 @@ use crate::{Text, text};
 
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
-/// The small labs to start from, which are not in the catalogue.
-const SMALL: [&str; 7] = ["cluster", "three-hosts", "fast-hosts", "minimal", "grading", "app-db", "sql"];
+/// The small labs to start from. One with the name of an included lab gets the files of that lab's services.
+const SMALL: [&str; 8] = ["cluster", "three-hosts", "fast-hosts", "application", "minimal", "grading", "app-db", "sql"];
 /// Those that only grade projects.
 pub const FOR_GRADING: [&str; 3] = ["grading", "app-db", "sql"];
 /// The first line of a file for editors, up to the schema's path.
@@ -105,6 +105,11 @@ fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
     if is_small {
         let folder = format!("templates/init/{from}/");
         files.extend(builtin_files(&folder).map(|(path, text)| (path[folder.len()..].to_owned(), text.to_owned())));
+        let lab_folder = format!("labs/{from}/");
+        let of_services = format!("{lab_folder}files/");
+        files.extend(
+            builtin_files(&of_services).map(|(path, text)| (path[lab_folder.len()..].to_owned(), text.to_owned())),
+        );
     } else {
         files.extend(other_files(from, &folder)?);
     }
@@ -197,7 +202,7 @@ mod tests {
     #[test]
     fn every_included_lab_and_the_minimal_one_can_be_the_start() {
         let dir = tempfile::tempdir().expect("a folder");
-        for from in builtin_labs().chain(SMALL) {
+        for from in builtin_labs().filter(|lab| !SMALL.contains(lab)).chain(SMALL) {
             let target = dir.path().join(from).join("mine");
             init(&target, from).expect(from);
             let loaded = load(&target.display().to_string()).expect(from);

@@ -13,6 +13,7 @@ pub fn results(lab: &str) -> &'static [&'static str] {
         "ansible-web" => {
             &["Release 1 on web-2", "changed=0", "Edited by hand", "Release 1 on web-2", "Release 2 on web-"]
         }
+        "application" => &[r"pg-[12] +\| Leader"],
         "asynchronous" => &[r"pg-b +\| Leader", LOSS, r"pg-a +\| Replica +\| streaming"],
         "backup-restore" => {
             &["full backup:", r"is_gone\nt", "recovery stopping before commit", r"guest\nAnna\nBoris\n[^C]", NO_LOSS]
@@ -84,6 +85,7 @@ pub fn results(lab: &str) -> &'static [&'static str] {
 /// The start of each note that says what the commands cannot repeat, in order. The report must have no others.
 pub fn notes(lab: &str) -> &'static [&'static str] {
     match lab {
+        "application" => &["NOT POSSIBLE BY HAND: labrun has no command for the step `application`"],
         "fast-failover" => &["DIFFERENT FROM THE RUN: Patroni ignores takeover_after"; 2],
         "frozen-agent" => &["DIFFERENT FROM THE RUN: Patroni has no watchdog"],
         "monitoring" => &["has values of the run (received_at)", "has values of the run (agent_down_at"],

@@ -4,6 +4,7 @@
 //! `labrun` finds `labrun-agent` in its own folder, so run them without `-p`, which builds both.
 
 mod actions;
+mod application;
 mod bad_agents;
 mod broken;
 mod builtin;

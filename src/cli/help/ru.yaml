@@ -307,8 +307,8 @@
 # init
 "Create a new lab, or a whole course":
   "Создать лабораторную или целый курс"
-"The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists":
-  "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts` или `minimal`; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
+"The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists":
+  "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts` или `minimal`; `application` для своей программы; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
 "Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions":
   "Создать курс: папку для студентов с заданиями из встроенных лабораторных и папку для преподавателей с решениями"
 "Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer. No file is overwritten":
