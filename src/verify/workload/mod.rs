@@ -136,7 +136,7 @@ impl Workloads {
         let value = json!({ "name": start.name, "node": target.node, "paths": paths });
         let expected = Expected { status: request.expect_status, body: pattern, ..Expected::default() };
         let (schedule, recorder) = (Schedule { every, clients: start.clients }, Arc::clone(&self.recorder));
-        self.begin(&start.name, "", paths, env, |record, cancel| {
+        self.begin(&start.name, "", paths, 0, env, |record, cancel| {
             let requests = Arc::new(Requests { call, expected, schedule, give_up, record, recorder });
             (1..=start.clients).map(|number| tokio::spawn(Arc::clone(&requests).run(number, cancel.clone()))).collect()
         })?;
@@ -150,12 +150,13 @@ impl Workloads {
         })
     }
 
-    /// Begins the history of a workload, whose clients `spawn` starts.
+    /// Begins the history of a workload, whose clients `spawn` starts. Its ids follow `last_id`.
     fn begin(
         &self,
         name: &str,
         table: &str,
         paths: Vec<String>,
+        last_id: u64,
         env: &StepEnv<'_>,
         spawn: impl FnOnce(Arc<Record>, Cancel) -> Vec<JoinHandle<Result<(), Text>>>,
     ) -> Result<(), Trouble> {
@@ -163,7 +164,6 @@ impl Workloads {
         let begin =
             Line::Begin { workload: name.to_owned(), table: table.clone(), at_us: began_us, paths: paths.clone() };
         self.log.write(begin).map_err(Trouble::Infra)?;
-        let last_id = if Kind::of(&table, &paths) == Kind::Commands { self.last_id_of_commands() } else { 0 };
         let record = Arc::new(Record::new(name, &paths, last_id, Arc::clone(&self.recorder), Arc::clone(&self.log)));
         let (stop, cancel) = cancellation();
         let running = Some(Running { stop, clients: spawn(Arc::clone(&record), cancel) });

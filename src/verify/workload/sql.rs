@@ -51,7 +51,7 @@ impl Workloads {
 
         let planned = planned_clients(start, &resolved);
         let count = u32::try_from(planned.len() + outsiders.sessions.len()).unwrap_or(u32::MAX);
-        self.begin(&start.name, &table, paths, env, |record, cancel| {
+        self.begin(&start.name, &table, paths, 0, env, |record, cancel| {
             let shared = Shared {
                 table: table.clone(),
                 tag,

@@ -1,6 +1,7 @@
 //! A workload of commands: the lab says how to write an id, and how to list the stored ones.
 
 mod client;
+mod earlier_runs;
 mod outcome;
 
 use std::sync::{Arc, PoisonError};
@@ -30,16 +31,19 @@ pub(super) struct Commands {
     /// The node on which they run.
     on: String,
     context: Value,
-    /// The ids up to this one belong to earlier workloads of the run.
+    /// The ids up to this one belong to earlier workloads.
     last_earlier_id: u64,
 }
 
 impl Workloads {
     /// The next workload of commands goes on from this id. A write that a partition has held up can still arrive, and
     /// labrun cannot make the lab's store reject it.
-    pub(super) fn last_id_of_commands(&self) -> u64 {
+    fn last_id_of_commands(&self, world: &dyn World) -> u64 {
         let last = self.last_commands.lock().unwrap_or_else(PoisonError::into_inner);
-        last.as_ref().map_or(0, |record| record.last_id())
+        match last.as_ref() {
+            Some(record) => record.last_id(),
+            None => earlier_runs::last_id(&world.deployment().dir.join("runs")),
+        }
     }
 
     /// Prepares the store, makes sure that it is empty, and starts the clients.
@@ -51,7 +55,7 @@ impl Workloads {
     ) -> Attempt {
         let (world, deployment, context) = (env.world, env.world.deployment(), env.context());
         let on = target::resolve(&expr::render(&written.on, &context)?, world).await?.node;
-        let last_earlier_id = self.last_id_of_commands();
+        let last_earlier_id = self.last_id_of_commands(world);
         let commands = Commands { written: written.clone(), on: on.clone(), context: context.clone(), last_earlier_id };
         let to = commands.prepare(world).await?;
         let (selector, services) =
@@ -74,7 +78,7 @@ impl Workloads {
         try_join_all(shells.iter_mut().map(Shell::open)).await.map_err(Trouble::NoValue)?;
         let paths = vec![WorkloadStart::COMMANDS_PATH.to_owned()];
         let value = json!({ "name": start.name, "node": on, "to": to, "paths": paths });
-        self.begin(&start.name, "", paths, env, |record, cancel| {
+        self.begin(&start.name, "", paths, last_earlier_id, env, |record, cancel| {
             *self.last_commands.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&record));
             let run = |(number, shell)| Arc::clone(&writers).run(number, shell, Arc::clone(&record), cancel.clone());
             (1..).zip(shells).map(run).map(tokio::spawn).collect()
