@@ -28,9 +28,8 @@ pub(super) struct Design<'a> {
 impl Design<'_> {
     /// What is wrong with an entry point, as the rest of a sentence that begins with its name.
     pub fn problem(&self, route: &Route, seen: &Seen) -> Option<Text> {
-        let leaders = self.view.possible_leaders();
-        let mut leaders = leaders.into_iter().filter(|_| route.is_for_writes);
-        leaders.find_map(|node| self.no_way_to(node, route, seen)).or_else(|| match &seen.reached {
+        let leaders = if route.is_for_writes { self.view.possible_leaders() } else { Vec::new() };
+        leaders.into_iter().find_map(|node| self.no_way_to(node, route, seen)).or_else(|| match &seen.reached {
             Ok(nodes) => {
                 let astray = nodes.iter().find_map(|node| self.astray(node, &route.goal));
                 astray.or_else(|| self.prefers_standby_later(route, seen))
