@@ -64,7 +64,8 @@ fn a_write_can_be_a_command() {
     let command = r#"{on: schema, argv: [psql, -c, "INSERT INTO orders VALUES ({{ id }})"]}"#;
     edit(&sandbox.dir().join("x/lab.yaml"), r#"{on: app, method: POST, path: "/orders/{{ id }}"}"#, command);
     sandbox.labrun(&["deploy", "./x"]).ends(0);
-    assert!(sandbox.labrun(&["verify"]).ends(0).out.contains("switchover: nothing wrong"));
+    let output = sandbox.labrun(&["verify"]).ends(0).all();
+    assert!(output.contains("switchover: nothing wrong"), "{output}");
 }
 
 #[test]

@@ -38,7 +38,8 @@ pub(super) fn verified(sandbox: &Sandbox, code: i32, phrases: &[&str]) -> Value 
     sandbox.labrun(&["report"]).ends(0);
     for text in [out, read(sandbox, "report.en.md").replace('\\', "")] {
         for phrase in phrases {
-            assert!(text.contains(phrase), "{phrase}: {text}");
+            // The report begins each sentence with a capital letter.
+            assert!(text.to_lowercase().contains(&phrase.to_lowercase()), "{phrase}: {text}");
         }
     }
 
