@@ -57,6 +57,23 @@ fn a_fault_that_misses_its_commit_is_inconclusive() {
     assert!(out.contains("verdict: inconclusive") && out.contains("does not find the acknowledged write"), "{out}");
 }
 
+/// Go's standard pool is of this kind. Under parallel requests, newer connections replace the one to the standby.
+#[test]
+#[ignore = "slow"]
+fn a_pool_with_one_idle_connection_stays_on_the_standby() {
+    let sandbox = starting_lab("faults: [switchover]");
+    let program = sandbox.dir().join("x/files/app.py");
+    let pool = "class Pool:\n    idle = None\n\n    def get(self):\n        taken, self.idle = self.idle, None\n        return taken\n\n    \
+                def put(self, connection):\n        self.idle = connection\n\n\npool = Pool()";
+    edit(&program, "pool: \"queue.Queue[Connection | None]\" = queue.Queue()", pool);
+    let keeps = "    if connection is None or connection.closed:\n        return None\n    connection.rollback()\n    return connection";
+    edit(&program, "    if connection is not None:\n        connection.close()\n    return None", keeps);
+    sandbox.labrun(&["deploy", "./x"]).ends(0);
+
+    let out = sandbox.labrun(&["verify"]).ends(1).out;
+    assert!(out.contains("on the standby"), "{out}");
+}
+
 #[test]
 #[ignore = "slow"]
 fn a_write_can_be_a_command() {

@@ -55,9 +55,9 @@ impl FindingKind {
             ),
             Self::Hangs => text!(
                 "ограничьте ожидание ответа на стороне клиента: `statement_timeout` действует только на сервере, а TCP \
-                 keepalive — только до прокси",
+                 keepalive — только до прокси. Или пусть прокси закрывает такие сеансы (`shutdown_sessions: true`)",
                 "limit the wait for an answer in the client: `statement_timeout` works only on the server, and TCP keepalive \
-                 only up to a proxy"
+                 only up to a proxy. Or let the proxy close such sessions (`shutdown_sessions: true`)"
             ),
             Self::KeepsFailing => text!(
                 "убирайте соединение из пула после ошибки или проверяйте его перед использованием",

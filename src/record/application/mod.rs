@@ -10,7 +10,7 @@ use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
 pub use self::findings::{Ending, Finding, FindingKind, Observed};
-pub use self::recovery::{back_at_us, is_steady};
+pub use self::recovery::{back_at_us, is_steady, outage_start_us};
 use crate::survival::{Row, Table};
 use crate::{Fact, Source, texts};
 

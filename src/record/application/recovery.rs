@@ -1,5 +1,7 @@
 //! When an application is back. One success proves little, because only a part of its pool may work.
 
+use std::ops::RangeInclusive;
+
 use crate::history::Op;
 
 /// The successes in a row that show that all connections of a pool work, and the least time that they must cover.
@@ -30,4 +32,16 @@ pub fn back_at_us(requests: &[Op], fault_us: u64, cluster_back_us: u64) -> u64 {
     let waited =
         successes().filter(|request| request.sent_us < cluster_back_us && request.done_us - request.sent_us > SLOW_US);
     waited.map(|request| request.done_us).chain(after_failures).fold(fault_us, u64::max)
+}
+
+/// When a fault was first felt, by the application or by labrun's own client, whose longest pause began at `pause_us`. The
+/// time before that, in which labrun was still injecting it, is no outage.
+pub fn outage_start_us(requests: &[Op], injection_us: RangeInclusive<u64>, pause_us: Option<u64>) -> u64 {
+    let (first_us, last_us) = injection_us.into_inner();
+    let is_affected = |request: &&Op| {
+        request.done_us > first_us && (request.acked_by().is_none() || request.done_us - request.sent_us > SLOW_US)
+    };
+    let of_application = requests.iter().filter(is_affected).map(|request| request.sent_us).min();
+    let of_cluster = pause_us.unwrap_or(first_us);
+    of_application.map_or(of_cluster, |at_us| at_us.min(of_cluster)).clamp(first_us, last_us)
 }

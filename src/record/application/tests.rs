@@ -89,3 +89,14 @@ fn a_pool_of_which_a_part_is_broken_is_not_steady() {
     assert!(!is_steady(&with_failure_every(200), 29_000_000));
     assert_eq!(back_at_us(&with_failure_every(200), 1_000_000, 2_000_000), 20_105_000);
 }
+
+#[test]
+fn the_time_in_which_a_fault_is_still_being_injected_is_no_outage() {
+    let injection_us = 1_000_000..=9_000_000;
+    let start_us = |failed_ms, pause_us| {
+        let requests = [failure(1, 0, "not started yet"), success(2, 2_000), failure(3, failed_ms, "status 500")];
+        outage_start_us(&requests, injection_us.clone(), pause_us)
+    };
+    assert_eq!([start_us(7_000, Some(6_000_000)), start_us(5_000, Some(6_000_000))], [6_000_000, 5_000_000]);
+    assert_eq!([start_us(20_000, Some(20_000_000)), start_us(7_000, None)], [9_000_000, 1_000_000]);
+}

@@ -25,8 +25,11 @@ const WAITING: &str =
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
 
 impl Trial<'_> {
-    /// Waits until no request is open, so that every COMMIT that will wait has begun after the fault.
+    /// Prepares the load. For a COMMIT, it waits until no request is open, so that every COMMIT that will wait has begun
+    /// after the fault.
     pub(super) async fn take_aim(&self) {
+        // Parallel requests push a bad connection out of a pool that keeps few idle ones. A single client meets it forever.
+        self.load.set_light(self.fault == ApplicationFault::Switchover);
         if !self.fault.aims_at_commit() {
             return;
         }

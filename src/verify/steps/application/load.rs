@@ -33,6 +33,8 @@ pub(super) struct Load<'a> {
 struct State {
     next_id: u64,
     is_paused: bool,
+    /// Whether only the first client sends.
+    is_light: bool,
     /// The requests without an answer yet, by their ids.
     open: BTreeMap<u64, Op>,
     ended: Vec<Op>,
@@ -72,7 +74,7 @@ impl<'a> Load<'a> {
 
     fn begin(&self, client: u32) -> Option<Op> {
         let mut state = self.lock();
-        if state.is_paused {
+        if state.is_paused || (state.is_light && client > 1) {
             return None;
         }
         let id = state.next_id;
@@ -96,6 +98,10 @@ impl<'a> Load<'a> {
 
     pub fn set_paused(&self, is_paused: bool) {
         self.lock().is_paused = is_paused;
+    }
+
+    pub fn set_light(&self, is_light: bool) {
+        self.lock().is_light = is_light;
     }
 
     pub fn next_id(&self) -> u64 {
@@ -138,7 +144,10 @@ impl<'a> Load<'a> {
             node: Some(self.request.node.clone()),
             role: None,
             source: Source::Step { action: "requests".to_owned(), command: None },
-            output: format!("{output}{acked} of {} requests succeeded; times are from the fault", requests.len()),
+            output: format!(
+                "{output}{acked} of {} requests succeeded; times count from when labrun began the fault",
+                requests.len()
+            ),
             value: json!({"requests": requests.len(), "acked": acked}),
         }
     }

@@ -55,6 +55,7 @@ impl Request {
                 Form::Http { step: step.clone(), first: call, body: pattern }
             }
             ApplicationRequest::Command(command) => {
+                env.recorder.hide(secrets_in_command(&command.argv));
                 Form::Command { argv: command.argv.clone(), backend: Arc::from(env.world.deployment().backend()) }
             }
         };
@@ -94,6 +95,15 @@ impl Request {
 }
 
 /// After a status from 500, the row may be stored or not: the application may not know that itself.
+/// The passwords in pairs, in URLs, and in the `--user NAME:PASSWORD` of programs such as curl.
+fn secrets_in_command(argv: &[String]) -> Vec<String> {
+    let mut secrets = labrun_lab::kinds::service::secrets_in_text(&argv.join(" "));
+    for pair in argv.windows(2).filter(|pair| pair[0] == "-u" || pair[0] == "--user") {
+        secrets.extend(pair[1].split_once(':').map(|(_, password)| password.to_owned()));
+    }
+    secrets
+}
+
 fn outcome_of_http(
     answer: Result<Answer, Failure>,
     expected_status: Option<u16>,
@@ -141,6 +151,12 @@ fn with_details(summary: String, details: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_passwords_in_a_command_are_found() {
+        let argv = ["curl", "-u", "anna:first-word", "http://app/?token=second-word"].map(str::to_owned);
+        assert_eq!(secrets_in_command(&argv), ["second-word", "first-word"]);
+    }
 
     #[test]
     fn only_a_status_from_400_to_499_is_a_certain_rejection() {

@@ -18,7 +18,7 @@ use labrun_lab::design::Design;
 use labrun_lab::model::{ApplicationFault, ApplicationOptions, Budget, FaultKind};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
-use labrun_record::application::{Case, Finding, FindingKind, Observed, back_at_us, is_steady};
+use labrun_record::application::{Case, Finding, FindingKind, Observed, back_at_us, is_steady, outage_start_us};
 use labrun_record::history::most_frequent_error;
 use labrun_topology::Service;
 
@@ -44,7 +44,10 @@ pub(super) struct Trial<'a> {
 
 /// The fault, once it is injected.
 struct Injected {
+    /// When labrun began it.
     at_us: u64,
+    /// When it was in effect. In containers, or on a busy machine, that can be seconds later.
+    done_us: u64,
     former_leader: String,
 }
 
@@ -98,8 +101,10 @@ impl Trial<'_> {
             let former_leader =
                 view.leader.clone().ok_or_else(|| Trouble::NotThere(text!("лидера нет", "there is no leader")))?;
             self.take_aim().await;
-            let fault = injected.insert(Injected { at_us: env.recorder.now_us(), former_leader });
+            let at_us = env.recorder.now_us();
+            let fault = injected.insert(Injected { at_us, done_us: at_us, former_leader });
             self.inject(&fault.former_leader, &view, outside, case).await?;
+            fault.done_us = env.recorder.now_us();
             self.watch_return(fault, &mut observed, case).await;
             Ok(())
         };
@@ -192,11 +197,16 @@ impl Trial<'_> {
             let _ = self.stage.until_ready().await;
         }
         case.is_back = self.until_application_is_back(fault, cluster_back_us).await;
-        let back_us = if case.is_back {
-            back_at_us(&self.load.ended(), fault.at_us, cluster_back_us)
-        } else {
-            env.recorder.now_us()
-        };
+        let mut back_us = back_at_us(&self.load.ended(), fault.at_us, cluster_back_us);
+
+        // A single client may use only one connection of the pool, so the others are still to be tested.
+        if case.is_back && self.fault == ApplicationFault::Switchover {
+            self.load.set_light(false);
+            case.is_back = self.until_application_is_back(fault, cluster_back_us).await;
+        }
+        if !case.is_back {
+            back_us = env.recorder.now_us();
+        }
         case.application_back_ms = Some((back_us - fault.at_us) / 1000);
 
         if case.is_back {
@@ -230,7 +240,7 @@ impl Trial<'_> {
         let recorder = self.stage.env.recorder;
         let since_us = recorder.now_us();
         let patience = match self.options.max_outage_ms {
-            Some(ms) => Duration::from_millis(ms.saturating_sub((since_us - fault.at_us) / 1000)).max(LEAST_PATIENCE),
+            Some(ms) => Duration::from_millis(ms.saturating_sub((since_us - fault.done_us) / 1000)).max(LEAST_PATIENCE),
             None => {
                 USUAL_PATIENCE.saturating_sub(Duration::from_micros(since_us - cluster_back_us)).max(LEAST_PATIENCE)
             }
@@ -295,7 +305,10 @@ impl Trial<'_> {
             let gap = own.judgement.paths.get(&self.own_client().path()).and_then(|path| path.gap);
             let back_us =
                 gap.map(|gap| gap.to_us).zip(observed.cluster_back_us).map(|(end_us, seen_us)| end_us.min(seen_us));
-            case.cluster_back_ms = back_us.map(|at_us| at_us.saturating_sub(fault.at_us) / 1000);
+            let began_us = outage_start_us(&self.load.ended(), fault.at_us..=fault.done_us, gap.map(|gap| gap.from_us));
+            let injection_ms = (began_us - fault.at_us) / 1000;
+            case.cluster_back_ms = back_us.map(|at_us| at_us.saturating_sub(began_us) / 1000);
+            case.application_back_ms = case.application_back_ms.map(|ms| ms.saturating_sub(injection_ms));
         }
 
         observed.requests = [self.load.ended(), self.load.open()].concat();
