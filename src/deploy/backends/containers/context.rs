@@ -47,7 +47,9 @@ fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgr
             "Dockerfile" => with_handed_in(&adapted(&file.content, !libraries.is_empty()), handed_in),
             _ => file.content.clone(),
         };
-        add(&mut archive, &file.path, text.as_bytes(), file.mode())?;
+        // A user's own Dockerfile expects the usual modes. Its `COPY` gives the files to root, and its `USER` must read them.
+        let mode = if image.agent.is_none() { labrun_lab::kinds::mode(&file.content, false) } else { file.mode() };
+        add(&mut archive, &file.path, text.as_bytes(), mode)?;
     }
     for (path, content) in &handed_in.files {
         add(&mut archive, &format!("{HANDED_IN}/{path}"), content, 0o644)?;
@@ -116,6 +118,12 @@ mod tests {
         let mut archive = tar::Archive::new(bytes);
         let entries = archive.entries().unwrap().map(Result::unwrap);
         entries.map(|entry| (entry.path().unwrap().display().to_string(), entry.header().mode().unwrap())).collect()
+    }
+
+    #[test]
+    fn any_user_of_a_services_image_can_read_its_files() {
+        let packed = archive(&ImagePlan { agent: None, ..image() }, &HandedIn::default(), None).unwrap();
+        assert_eq!(unpacked(&packed)[1], ("a.yml".to_owned(), 0o644));
     }
 
     #[test]
