@@ -27,6 +27,9 @@ pub struct SqlStep {
     /// [default: false].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_missing_semicolons: bool,
+    /// Whether the `file` can have numbers, headings and Markdown between its statements [default: false].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_text: bool,
     /// A query whose rows one of the queries in the `file` must return. Its other statements may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<Box<ModelQuery>>,
@@ -118,6 +121,7 @@ fn file_type() -> Type {
             Type::list(Type::Number),
             "the lines before which a missing semicolon was accepted",
         ),
+        field("text_lines", Type::list(Type::Number), "the lines with text that `allow_text` has skipped"),
         optional("comparison", ModelQuery::result_type(), "the comparison with the `model`"),
     ];
     let common = SqlStep::result_type().fields().map(|fields| (**fields).clone()).unwrap_or_default();
@@ -127,9 +131,11 @@ fn file_type() -> Type {
 impl SqlStep {
     fn mistakes_about_file(&self) -> Vec<Mistake> {
         let mut found = Vec::new();
-        for (key, is_set) in
-            [("model", self.model.is_some()), ("allow_missing_semicolons", self.allow_missing_semicolons)]
-        {
+        for (key, is_set) in [
+            ("model", self.model.is_some()),
+            ("allow_missing_semicolons", self.allow_missing_semicolons),
+            ("allow_text", self.allow_text),
+        ] {
             if is_set && self.file.is_none() {
                 let message = text!("с `{key}` нужен `file`", "`{key}` requires a `file`");
                 found.push(

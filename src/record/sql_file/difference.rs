@@ -1,6 +1,6 @@
 //! Compares the rows of a query with those of a model.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,7 @@ const LONGEST_ROW: usize = 200;
 /// The most steps of the search for an order of the columns. Only columns with the same values need more than one each.
 const MAX_STEPS: usize = 10_000;
 
-type Row = Vec<Option<String>>;
+pub(super) type Row = Vec<Option<String>>;
 
 /// What a task leaves open.
 #[derive(Debug, Clone, Default)]
@@ -22,6 +22,8 @@ pub struct Tolerance {
     pub rows: RowOrder,
     /// Whether the columns may have any order.
     pub allows_any_column_order: bool,
+    /// Whether there may be further columns. All columns can then have any order.
+    pub allows_further_columns: bool,
 }
 
 /// How the rows must be ordered.
@@ -44,8 +46,12 @@ pub enum Difference {
     ColumnOrder,
     /// Only in further columns.
     ExtraColumns,
+    /// Only in that some columns are missing.
+    MissingColumns,
     /// In anything else.
     Values,
+    /// Only on other data than the lab's.
+    OtherData,
 }
 
 /// A difference, with the first row that shows it.
@@ -127,6 +133,15 @@ impl Pair<'_> {
         let own_width = self.own.first()?.len();
         let model_width = self.model.first()?.len();
 
+        if own_width < model_width {
+            return None;
+        }
+        // This is the usual case, and saves most of the work for a large result.
+        let written: Vec<usize> = (0..model_width).collect();
+        if self.fits(&written) {
+            return Some(written);
+        }
+
         let mut open = vec![Vec::new()];
         for _ in 0..MAX_STEPS {
             let columns = open.pop()?;
@@ -143,18 +158,27 @@ impl Pair<'_> {
     }
 }
 
-/// `None` if the query has the model's rows. The model must have all its rows, and at least one.
+/// `None` if the query has the model's rows. The model must have all its rows.
 pub fn compare(query: &Query, model: &Query, tolerance: &Tolerance) -> Option<Mismatch> {
-    let own = query.comparable_rows();
-    let wanted = model.comparable_rows();
-    let own = with_booleans(own, &wanted);
     let other_values = || Mismatch { difference: Difference::Values, text: first_other_row(query, model) };
-    if query.count != model.count || own.len() != wanted.len() {
+    if query.count != model.count || query.rows.len() != model.rows.len() {
         return Some(other_values());
+    }
+    if model.rows.is_empty() {
+        return None;
+    }
+
+    let wanted = model.comparable_rows();
+    let own = with_booleans(query.comparable_rows(), &wanted);
+    if query.columns.len() < model.columns.len() {
+        return Some(missing_columns(&own, &wanted, model).unwrap_or_else(other_values));
     }
 
     let has_same_width = query.columns.len() == model.columns.len();
-    let is_allowed = |columns: &[usize]| has_same_width && (tolerance.allows_any_column_order || columns.is_sorted());
+    let allows_any_order = tolerance.allows_any_column_order;
+    let is_allowed = |columns: &[usize]| {
+        tolerance.allows_further_columns || (has_same_width && (allows_any_order || columns.is_sorted()))
+    };
     let mismatch = |difference, words: Text, row| Mismatch {
         difference,
         text: text!("{words}: {}", replaced_row(query, row, model, row)),
@@ -184,6 +208,20 @@ pub fn compare(query: &Query, model: &Query, tolerance: &Tolerance) -> Option<Mi
         }
         None => other_values(),
     })
+}
+
+/// The difference of a result that has the values of some of the model's columns.
+fn missing_columns(own: &[Row], wanted: &[Row], model: &Query) -> Option<Mismatch> {
+    let present = Pair { own: wanted, model: own, order: &RowOrder::Any }.matching_columns()?;
+    let mut names = Vec::new();
+    for (place, name) in model.columns.iter().enumerate() {
+        if !present.contains(&place) {
+            names.push(name.as_str());
+        }
+    }
+    let names = names.join(", ");
+    let text = text!("не хватает столбцов: {names}", "it lacks these columns: {names}");
+    Some(Mismatch { difference: Difference::MissingColumns, text })
 }
 
 fn shown(query: &Query, row: usize) -> String {
@@ -233,7 +271,8 @@ fn first_other_row(query: &Query, model: &Query) -> Text {
 /// The model's row that a wrong one was probably meant to be.
 fn counterpart(wrong: &Row, own: &[Row], wanted: &[Row]) -> usize {
     let likeness = |row: &Row| row.iter().filter(|cell| wrong.contains(cell)).count();
-    let missing = wanted.iter().enumerate().filter(|(_, row)| !own.contains(row));
+    let present: HashSet<&Row> = own.iter().collect();
+    let missing = wanted.iter().enumerate().filter(|(_, row)| !present.contains(row));
     missing
         .rev()
         .max_by_key(|(_, row)| likeness(row))
@@ -268,9 +307,28 @@ mod tests {
             (json!([["a", 5], ["b", 9], ["c", 5]]), vec![], true, Some(Values)),
             (json!([["a", 9], ["b", 5], ["b", 5]]), vec![], false, Some(Values)),
             (json!([["a", "90"], ["b", 5], ["c", 5]]), vec![], false, Some(Values)),
-            (json!([["a"], ["b"], ["c"]]), vec![], true, Some(Values)),
+            (json!([["a"], ["b"], ["c"]]), vec![], true, Some(MissingColumns)),
+            (json!([["a"], ["b"], ["d"]]), vec![], true, Some(Values)),
         ] {
-            let tolerance = Tolerance { rows: super::RowOrder::By(keys), allows_any_column_order: any_columns };
+            let tolerance = Tolerance {
+                rows: super::RowOrder::By(keys),
+                allows_any_column_order: any_columns,
+                ..Tolerance::default()
+            };
+            assert_eq!(compare(&query(rows.clone()), &model, &tolerance).map(|it| it.difference), expected, "{rows}");
+        }
+    }
+
+    #[test]
+    fn further_columns_can_be_allowed() {
+        let model = query(json!([["a"], ["b"]]));
+        let tolerance =
+            Tolerance { rows: super::RowOrder::By(vec![0]), allows_further_columns: true, ..Tolerance::default() };
+        for (rows, expected) in [
+            (json!([[1, "a", 0], [2, "b", 0]]), None),
+            (json!([[2, "b", 0], [1, "a", 0]]), Some(RowOrder)),
+            (json!([[1, "a", 0], [2, "c", 0]]), Some(Values)),
+        ] {
             assert_eq!(compare(&query(rows.clone()), &model, &tolerance).map(|it| it.difference), expected, "{rows}");
         }
     }

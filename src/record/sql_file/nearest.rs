@@ -8,9 +8,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::difference::{Difference, Mismatch, Tolerance, comparable, compare};
+use super::other_data::OtherData;
 
 /// A query that has failed has no values, so its words count in their place, and for at least this share of the model's.
 const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
+/// More than any query with other rows can have.
+const LIKENESS_OF_SAME_ROWS: f64 = 100.0;
 /// The most characters of a query in a message.
 const LONGEST_QUOTE: usize = 100;
 
@@ -65,6 +68,7 @@ fn overlap<T: Eq + Hash>(one: &HashSet<T>, other: &HashSet<T>) -> f64 {
 struct Candidate {
     query: Query,
     mismatch: Option<Mismatch>,
+    other_data: Option<OtherData>,
     likeness: f64,
 }
 
@@ -73,7 +77,8 @@ struct Candidate {
 pub struct Search {
     /// The instructor's query with all its rows.
     pub model: Query,
-    tolerance: Tolerance,
+    /// What the task leaves open.
+    pub tolerance: Tolerance,
     best: Option<Candidate>,
 }
 
@@ -89,19 +94,36 @@ impl Search {
             Some(error) => Some(Mismatch { difference: Difference::Values, text: Text::Same(error.clone()) }),
             None => compare(&query, &self.model, &self.tolerance),
         };
+        self.add_compared(query, mismatch, None);
+    }
+
+    /// The same for a query that was compared already, and perhaps tried on other data.
+    pub fn add_compared(&mut self, query: Query, mismatch: Option<Mismatch>, other_data: Option<OtherData>) {
         let likeness_of_text = overlap(&query.words(), &self.model.words());
         let likeness_of_result = match mismatch.as_ref().map(|it| it.difference) {
-            None => f64::INFINITY,
+            None if other_data.as_ref().and_then(OtherData::example).is_none() => f64::INFINITY,
+            // The query of another task can have these rows by chance, so the words decide among such queries.
+            None | Some(Difference::OtherData) => LIKENESS_OF_SAME_ROWS,
             _ if query.error.is_some() => likeness_of_text.max(LIKENESS_WITHOUT_VALUES),
             Some(Difference::Values) => overlap(&query.values(), &self.model.values()),
-            Some(Difference::ExtraColumns) => 1.0,
+            Some(Difference::ExtraColumns | Difference::MissingColumns) => 1.0,
             Some(Difference::RowOrder | Difference::ColumnOrder) => 3.0,
         };
 
         let likeness = likeness_of_result + 2.0 * likeness_of_text;
         if self.best.as_ref().is_none_or(|best| likeness > best.likeness) {
-            self.best = Some(Candidate { query, mismatch, likeness });
+            self.best = Some(Candidate { query, mismatch, other_data, likeness });
         }
+    }
+
+    /// Whether no later query can be better.
+    pub fn is_finished(&self) -> bool {
+        self.best.as_ref().is_some_and(|best| best.likeness.is_infinite())
+    }
+
+    /// What the nearest query did on other data, if it has the model's rows.
+    pub fn other_data(&self) -> Option<&OtherData> {
+        self.best.as_ref()?.other_data.as_ref()
     }
 
     /// Whether a query has the model's rows.
