@@ -32,6 +32,16 @@ params:
       ru: "порядок столбцов: любой (`any`) или как в образце (`same`)"
       en: "the order of the columns: `any`, or the `same` as the model's"
     default: same
+  further_columns:
+    about:
+      ru: "столбцы, которых нет в образце: разрешены (`allowed`) или запрещены (`forbidden`)"
+      en: "columns that the model lacks: `allowed` or `forbidden`"
+    default: forbidden
+  other_data:
+    about:
+      ru: "расхождение с образцом на других данных: показать преподавателю (`review`), считать ошибкой (`count`) или не искать (`skip`)"
+      en: "a difference from the model on other data: `review` shows it to the instructor, `count` fails the check, and `skip` looks for none"
+    default: review
   file:
     about:
       ru: файл студента
@@ -65,9 +75,12 @@ steps:
       user: "{{ params.user }}"
       once: true
       allow_missing_semicolons: true
+      allow_text: true
       model:
         run: "{{ params.model }}"
         order: "{{ params.order }}"
         sorted_by: "{{ params.sorted_by | join(',') }}"
         columns: "{{ params.columns }}"
+        further_columns: "{{ params.further_columns }}"
+        other_data: "{{ params.other_data }}"
     within: 20s

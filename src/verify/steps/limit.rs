@@ -34,6 +34,16 @@ impl Limit {
         let _ = tokio::time::timeout(self.time, self.stop.cancelled()).await;
     }
 
+    /// The same for a shorter time.
+    pub(super) async fn reached_within(&self, time: Duration) {
+        let _ = tokio::time::timeout(time, self.stop.cancelled()).await;
+    }
+
+    /// What is left of the attempt's time.
+    pub(super) fn left(&self) -> Duration {
+        self.time.saturating_sub(self.elapsed())
+    }
+
     /// Does something that leaves nothing behind if the step ends in the meantime.
     pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Result<T, Trouble> {
         tokio::select! {

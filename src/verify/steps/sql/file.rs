@@ -4,18 +4,21 @@ use std::sync::Arc;
 
 use super::super::limit::{Limit, TRY_LIMIT};
 use super::super::{StepEnv, Trouble};
+use super::model::Model;
+use super::other_data::Author;
 use super::results::{Lines, Results};
 use super::script::{Item, RowUse, Script, Statement};
 use super::semicolons::{Parser, SYNTAX_ERROR};
 use super::send::{Failure, KEPT, MAX_SESSIONS, open};
-use super::{Request, model, server_limits};
+use super::words::is_query;
+use super::{Request, query_of, server_limits};
 use crate::world::Session;
 use labrun_deploy::GiveUp;
 use labrun_lab::model::SqlStep;
 use labrun_lab::{Text, text};
-use labrun_observe::SqlOutput;
 use labrun_observe::sql::{GivenUp, Login, database};
-use labrun_record::sql_file::ErrorCause;
+use labrun_observe::{Room, SqlOutput};
+use labrun_record::sql_file::{ErrorCause, Query, Search};
 
 const UNDEFINED_FILE: &str = "58P01";
 
@@ -43,6 +46,7 @@ struct Execution<'a, 'limit> {
     version: Option<u32>,
     allows_missing_semicolons: bool,
     script: Script<'a>,
+    model: Option<&'a mut Model>,
     results: &'a mut Results,
 }
 
@@ -54,8 +58,11 @@ pub(super) async fn run(
     env: &StepEnv<'_>,
     limit: &Limit,
 ) -> Result<Result<Results, Failure>, Trouble> {
-    if let Some(model) = &step.model {
-        results.search = Some(model::begin_search(model, request, env, limit).await?);
+    let mut model = None;
+    if let Some(written) = &step.model {
+        let (prepared, search) = Model::run(written, request, env, limit).await?;
+        model = Some(prepared);
+        results.search = Some(search);
     }
 
     let credentials = request.login.applied_to(env.world.deployment().credentials());
@@ -67,8 +74,9 @@ pub(super) async fn run(
             Err(error) => return Ok(Err(Failure::NotSent(error))),
         };
         results.database = database(&credentials).to_owned();
-        let script = Script::new(&request.statement);
-        let execution = Execution {
+        let mut script = Script::new(&request.statement);
+        script.allows_text = step.allow_text;
+        let mut execution = Execution {
             request,
             env,
             limit,
@@ -79,11 +87,14 @@ pub(super) async fn run(
             version: None,
             allows_missing_semicolons: step.allow_missing_semicolons,
             script,
+            model: model.as_mut(),
             results: &mut results,
         };
         let end = execution.run().await;
+        results.text_lines = execution.into_text_lines();
         results.end_session();
         match end {
+            _ if results.has_match() => break,
             Ok(()) => {}
             Err(Stop::Error | Stop::Match) => break,
             Err(Stop::Trouble(trouble)) => return Err(trouble),
@@ -93,12 +104,17 @@ pub(super) async fn run(
 }
 
 impl Execution<'_, '_> {
-    async fn run(mut self) -> Result<(), Stop> {
+    fn into_text_lines(self) -> Vec<usize> {
+        self.script.text_lines
+    }
+
+    async fn run(&mut self) -> Result<(), Stop> {
         self.script.variables.set("USER", Some(self.user));
         self.begin_session();
         while let Some(item) = self.script.next() {
             match item {
                 Item::Statement(statement, rows) => self.statements(statement, &rows).await?,
+                _ if self.results.has_match() => return Err(Stop::Match),
                 Item::Connect { database, user } => self.connect(database, user).await?,
                 Item::Mistake(why) => self.mistake(&why)?,
                 Item::Unsupported(why) => return Err(self.unsupported(&why)),
@@ -126,7 +142,7 @@ impl Execution<'_, '_> {
         if self.parser.is_none() {
             self.parser = self.env.world.dial().open_as(&self.request.at, &self.request.login, TRY_LIMIT).await.ok();
         }
-        Some(Parser { session: self.parser.as_deref()?, limit: self.limit })
+        Some(Parser { session: self.parser.as_deref()?, limit: self.limit, allows_text: self.script.allows_text })
     }
 
     /// Runs the text up to a semicolon.
@@ -215,6 +231,9 @@ impl Execution<'_, '_> {
         last_line: usize,
     ) -> Result<Option<SqlOutput>, Stop> {
         let data = statement.has_copy_data().then(|| self.script.take_copy_data());
+        if self.results.has_match() {
+            return self.look_for_better_query(statement, rows).await.map(|()| None);
+        }
         self.session.offer_copy_data(data);
         let mut answer = self.ask(statement.written()).await;
         self.session.offer_copy_data(None);
@@ -239,9 +258,17 @@ impl Execution<'_, '_> {
             )));
         }
         self.set_status(refusal, answer.as_ref().map_or(0, |output| output.count));
+        if let Ok(output) = &mut answer {
+            if *rows == RowUse::Result {
+                self.compare(statement, output).await?;
+            }
+            // Only the comparison needs more rows than a result keeps.
+            let all = std::mem::take(output);
+            output.append(all, KEPT);
+        }
         self.results.add_statement(statement, &answer, &remarks, *rows == RowUse::Result);
         match answer {
-            Ok(_) if self.results.has_match() => Err(Stop::Match),
+            Ok(_) if self.is_search_finished() => Err(Stop::Match),
             Ok(output) => Ok(Some(output)),
             Err(failure) => {
                 let cause = self.cause(statement, &failure).await;
@@ -251,8 +278,43 @@ impl Execution<'_, '_> {
         }
     }
 
+    async fn compare(&mut self, statement: &Statement, output: &SqlOutput) -> Result<(), Stop> {
+        let (Some(model), Some(search)) = (&mut self.model, &mut self.results.search) else { return Ok(()) };
+        if output.columns.is_empty() {
+            return Ok(());
+        }
+        let query = Query { line: statement.first_line(), ..query_of(statement.without_comments(), output) };
+        let author = Author { session: &*self.session, user: self.user, database: &self.results.database };
+        Box::pin(model.compare(search, query, &author, self.env, self.limit)).await.map_err(Stop::Trouble)
+    }
+
+    fn is_search_finished(&self) -> bool {
+        self.results.search.as_ref().is_some_and(Search::is_finished)
+    }
+
+    /// A query has the model's rows, but differs on other data. It can be that of another task, with the right one below it.
+    /// The step has passed already, so the rest of the file must change no data and no other result.
+    async fn look_for_better_query(&mut self, statement: &Statement, rows: &RowUse) -> Result<(), Stop> {
+        if *rows != RowUse::Result || !is_query(statement.written()) {
+            return Ok(());
+        }
+
+        let give_up = Box::pin(self.limit.reached_within(self.limit.left() / 4));
+        match self.session.run_until(statement.written(), self.result_limit(), give_up).await {
+            Ok(Ok(output)) => self.compare(statement, &output).await?,
+            Ok(Err(_)) => {}
+            Err(_) => return Err(Stop::Match),
+        }
+        let is_late = self.limit.left() < self.limit.time / 3;
+        if is_late || self.is_search_finished() { Err(Stop::Match) } else { Ok(()) }
+    }
+
+    fn result_limit(&self) -> Room {
+        self.model.as_ref().map_or(KEPT, |model| model.result_limit)
+    }
+
     async fn ask(&mut self, statement: &str) -> Result<SqlOutput, Failure> {
-        let outcome = self.session.run_until(statement, KEPT, Box::pin(&mut *self.deadline)).await;
+        let outcome = self.session.run_until(statement, self.result_limit(), Box::pin(&mut *self.deadline)).await;
         Failure::of(outcome, self.limit.elapsed().min(self.limit.time))
     }
 

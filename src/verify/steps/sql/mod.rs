@@ -1,7 +1,10 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
 mod file;
+mod lexemes;
 mod model;
+mod ordering;
+mod other_data;
 mod request;
 mod results;
 mod script;
@@ -30,6 +33,7 @@ use labrun_lab::text;
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
+use labrun_record::sql_file::Query;
 use labrun_record::texts::and;
 
 pub(super) async fn run(
@@ -167,6 +171,16 @@ fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
     let value = truncated::note(value, "rows", Missing::Items, kept, kept + output.left_out);
     // If no row was stored, the first value is unknown too.
     if kept == 0 { truncated::note(value, "first", Missing::Items, 0, 1) } else { value }
+}
+
+fn query_of(text: &str, output: &SqlOutput) -> Query {
+    Query {
+        text: text.to_owned(),
+        columns: output.columns.clone(),
+        rows: typed_rows(output),
+        count: output.rows.len() as u64 + output.left_out,
+        ..Query::default()
+    }
 }
 
 fn typed_rows(output: &SqlOutput) -> Vec<Vec<Value>> {

@@ -16,7 +16,7 @@ use labrun_lab::{Text, text};
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
-use labrun_record::sql_file::{ErrorCause, FileError, Query, Search};
+use labrun_record::sql_file::{Difference, ErrorCause, FileError, Query, Search};
 use labrun_record::texts::and;
 
 /// The most items of a list.
@@ -100,6 +100,8 @@ pub(super) struct Results {
     pub interruption: Option<Failure>,
     /// The search for the rows of the step's model.
     pub search: Option<Search>,
+    /// The lines with text that was skipped.
+    pub text_lines: Vec<usize>,
     missing_semicolons: Vec<usize>,
     /// Whether the connection or the time has failed any statement.
     lacks_an_answer: bool,
@@ -145,10 +147,11 @@ impl Results {
         let may_be_query = is_query || item["sqlstate"] == SYNTAX_ERROR;
         if may_be_query
             && are_rows_shown
+            && let Err(failure) = answer
             && let Some(search) = &mut self.search
         {
             let mut query = Query::deserialize(&item).unwrap_or_default();
-            query.error = query.error.or(answer.as_ref().err().map(|failure| Text::of(failure).en().to_owned()));
+            query.error = query.error.or_else(|| Some(Text::of(failure).en().to_owned()));
             search.add(query);
         }
         if is_query && are_rows_shown {
@@ -239,10 +242,12 @@ impl Results {
         result["database"] = json!(self.database);
         result["sql_file"] = json!(self.file);
         result["missing_semicolons"] = json!(self.missing_semicolons);
+        result["text_lines"] = json!(self.text_lines);
         if let Some(search) = &self.search {
-            let Query { columns, rows, count, .. } = &search.model;
+            let Query { columns, rows, count, .. } = with_kept_rows(&search.model);
             result["comparison"] = json!({
-                "matches": search.has_match(), "nearest": search.nearest(), "difference": search.difference(),
+                "matches": search.has_match(), "nearest": search.nearest().map(with_kept_rows),
+                "difference": search.difference(), "other_data": search.other_data(),
                 "model": {"columns": columns, "rows": rows, "count": count},
             });
         }
@@ -260,6 +265,9 @@ impl Results {
             && let Some(search) = &self.search
         {
             let why = search.explanation(&self.file).or_else(|| self.named_errors.first().cloned());
+            if search.difference() == Some(Difference::OtherData) {
+                return why;
+            }
             let missing = text!("ни один запрос не возвращает нужные строки", "no query returns the expected rows");
             return (!search.has_match()).then(|| why.iter().fold(missing, |missing, why| and(missing, "; ", why)));
         }
@@ -311,6 +319,21 @@ impl Results {
             reply: self.reply(step, asked),
         }
     }
+}
+
+/// A query with only as many rows as a result stores.
+fn with_kept_rows(query: &Query) -> Query {
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    for row in query.rows.iter().take(KEPT.rows) {
+        bytes += row.iter().filter_map(Value::as_str).map(str::len).sum::<usize>();
+        if bytes > KEPT.bytes {
+            break;
+        }
+        rows.push(row.clone());
+    }
+    let Query { line, text, columns, count, error, .. } = query;
+    Query { line: *line, text: text.clone(), columns: columns.clone(), rows, count: *count, error: error.clone() }
 }
 
 /// An item of `statements`. It has no `rows` unless all were kept, so that no condition passes on a part of them.

@@ -16,6 +16,8 @@ const MAX_CUTS: usize = 1_000;
 pub(super) struct Parser<'a> {
     pub session: &'a dyn Session,
     pub limit: &'a Limit,
+    /// Whether a line such as `Show all books` can be a heading.
+    pub allows_text: bool,
 }
 
 enum Syntax {
@@ -61,7 +63,9 @@ impl Parser<'_> {
         }
 
         // A mistake in one statement must not cost those below it.
-        let is_next = |start: &&PossibleStart| start.at >= error && start.follows_gap;
+        let first_line = statement.line_at(from).max(statement.first_line());
+        let follows_heading = |start: &PossibleStart| self.allows_text && statement.line_at(start.at) == first_line + 1;
+        let is_next = |start: &&PossibleStart| start.at >= error && (start.follows_gap || follows_heading(start));
         starts.iter().find(is_next).map(|start| Cut { at: start.at, follows_valid_statement: false })
     }
 

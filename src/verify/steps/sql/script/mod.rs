@@ -5,6 +5,7 @@
 
 mod arguments;
 mod commands;
+mod prose;
 mod statement;
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,8 @@ use labrun_lab::{Text, text};
 
 /// The most variables whose values are read inside each other.
 const MAX_DEPTH: usize = 100;
+/// The most lines with text that are listed.
+const MAX_TEXT_LINES: usize = 1_000;
 
 /// What a script asks for next.
 #[derive(Debug)]
@@ -62,6 +65,11 @@ pub(super) struct Script<'t> {
     pub variables: Variables,
     /// Whether `standard_conforming_strings` is off.
     pub has_backslash_escapes: bool,
+    /// Whether text between the statements is skipped.
+    pub allows_text: bool,
+    /// The lines that had such text.
+    pub text_lines: Vec<usize>,
+    follows_empty_line: bool,
     /// The lines after the current one.
     unread: &'t str,
     line: usize,
@@ -109,6 +117,47 @@ impl<'t> Script<'t> {
     fn advance(&mut self, length: usize) {
         if let Some(source) = self.sources.last_mut() {
             source.read += length;
+        }
+    }
+
+    /// Begins to read a line. Returns the statement above it, if the line is a text that ends it.
+    fn begin_line(&mut self, line: &str) -> Option<Item> {
+        let follows_empty_line = std::mem::replace(&mut self.follows_empty_line, line.trim().is_empty());
+        let is_in_code = self.allows_text && self.inside == Inside::Code;
+        // An apostrophe in a sentence can have opened a string.
+        let is_in_string = self.allows_text && matches!(self.inside, Inside::Quotes { .. });
+        if (is_in_code || is_in_string) && prose::is_fence(line) {
+            self.note_text();
+            return self.send(RowUse::Result);
+        }
+
+        let line = if is_in_code { prose::without_prompt(line) } else { line };
+        self.sources.push(Source { text: line.into(), read: 0, variable: None });
+        if is_in_code && self.statement.can_end() && prose::is_heading(line, follows_empty_line) {
+            return self.send(RowUse::Result);
+        }
+        None
+    }
+
+    /// If a statement could begin here, but the `rest` of the line is text, leaves only the SQL in it to be read.
+    fn skip_text(&mut self, rest: &str) -> bool {
+        let is_between_statements = self.inside == Inside::Code && self.statement.is_empty();
+        if !self.allows_text || !is_between_statements || rest.starts_with(|c: char| c.is_ascii_whitespace()) {
+            return false;
+        }
+        let prose::Start::Text { sql } = prose::start(rest) else { return false };
+
+        self.note_text();
+        if let Some(source) = self.sources.last_mut() {
+            source.text = sql.into();
+            source.read = 0;
+        }
+        true
+    }
+
+    fn note_text(&mut self) {
+        if self.text_lines.last() != Some(&self.line) && self.text_lines.len() < MAX_TEXT_LINES {
+            self.text_lines.push(self.line);
         }
     }
 
@@ -180,13 +229,17 @@ impl Iterator for Script<'_> {
             }
             let Some(source) = self.sources.last() else {
                 let Some(line) = self.next_line() else { return self.at_end() };
-                self.sources.push(Source { text: line.into(), read: 0, variable: None });
-                continue;
+                match self.begin_line(line) {
+                    Some(item) => return Some(item),
+                    None => continue,
+                }
             };
             let (text, read) = (Arc::clone(&source.text), source.read);
             if read == text.len() {
                 self.sources.pop();
-            } else if let Some(item) = self.read_token(&text[read..]) {
+            } else if !self.skip_text(&text[read..])
+                && let Some(item) = self.read_token(&text[read..])
+            {
                 return Some(item);
             }
         }
