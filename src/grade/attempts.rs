@@ -27,7 +27,7 @@ use crate::start_mistakes::{
     can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation, withdraw_disproved,
 };
 use crate::store::Folder;
-use crate::{handed_lab, model_answers, review};
+use crate::{handed_lab, model_answers, review, start_script};
 
 /// If programs waited for a processor for more than this part of a run, in percent, the machine was overloaded.
 const OVERLOADED: u64 = 80;
@@ -109,7 +109,10 @@ impl Running<'_> {
                 best = other;
             }
         }
-        Some(self.conclude(outcome, best))
+        // With the lab's own compose file, the student has no say in the start.
+        let is_own_project = self.course.work == Work::Project && self.course.supplied().is_none();
+        let script = if is_own_project { start_script::doubt(&chosen.dir) } else { None };
+        Some(self.conclude(outcome, best, script))
     }
 
     async fn attempts(
@@ -232,8 +235,9 @@ impl Running<'_> {
         (observed, attempt)
     }
 
-    /// The result of these attempts.
-    fn conclude(&self, mut outcome: Outcome, Attempts { last, decision, described }: Attempts) -> Outcome {
+    /// The result of these attempts. `script` is the doubt about a project that has its own start script.
+    fn conclude(&self, mut outcome: Outcome, attempts: Attempts, script: Option<Text>) -> Outcome {
+        let Attempts { last, decision, described } = attempts;
         let of_check = || labrun_report::for_students(last.run()?).diagnosis().cloned();
         outcome.diagnosis = last.start_failure().cloned().or_else(of_check);
         let checks = checked(&last);
@@ -242,7 +246,8 @@ impl Running<'_> {
             reason.unwrap_or_else(|| text!("результаты запусков различаются", "the runs have different results"));
         let points = Vec::from_iter(described.iter().filter_map(|attempt| attempt.points));
         outcome.notes.extend(last.run().and_then(mapping_note));
-        let (mut outcome, caveats) = match last {
+        let script = script.filter(|_| !last.run().is_some_and(|run| has_failed_for_setting(run, &outcome.mistakes)));
+        let (mut outcome, mut caveats) = match last {
             Ran::Run { run, notes, mut caveats, .. } => {
                 outcome.details.extend(notes);
                 let mut outcome = self.with_run(outcome, &run, caveats.has_all_started, &mut caveats.doubts);
@@ -263,9 +268,12 @@ impl Running<'_> {
             _ => return outcome.open(reason),
         };
         outcome.notes.extend(caveats.notes);
+        outcome.notes.extend(caveats.build_advice.clone());
+        let with_advice = |reason: Text| caveats.build_advice.iter().fold(reason, |all, advice| and(all, "; ", advice));
+        caveats.doubts.extend(script.clone().map(|text| Explains::Answers.because(text)));
         for doubt in relevant_doubts(&checks, &caveats.doubts) {
-            // The student can remove it with a label.
-            if matches!(doubt.explains, Explains::Choice(_)) {
+            // The student can remove these: with a label, or by moving the script's work into the compose file.
+            if matches!(doubt.explains, Explains::Choice(_)) || script.as_ref() == Some(&doubt.text) {
                 outcome.notes.push(doubt.text.clone());
             }
             outcome.attention.push(doubt.text.clone());
@@ -283,7 +291,7 @@ impl Running<'_> {
                 decision != Decision::Person || assess(&checks, Default::default()) == Finding::Unsupported;
             outcome.provisional =
                 outcome.points.map(|points| Points { reached: points.reached, ..self.course.nothing() });
-            return outcome.open(reason);
+            return outcome.open(with_advice(reason));
         }
         if decision == Decision::Proposal {
             let unproved = text!(
@@ -291,7 +299,7 @@ impl Running<'_> {
                 "the run does not prove that the cause is in the project"
             );
             let found = outcome.diagnosis.as_ref().filter(|found| !found.quotes.is_empty());
-            outcome.attention.push(and(unproved, ": ", &found.map_or(reason, |found| found.brief())));
+            outcome.attention.push(with_advice(and(unproved, ": ", &found.map_or(reason, |found| found.brief()))));
         }
         if described.last().is_some_and(|attempt| attempt.points.is_none()) {
             outcome.details.push(text!(

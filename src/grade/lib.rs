@@ -46,6 +46,7 @@ pub mod same_answers;
 pub mod score;
 pub mod sheet;
 mod start_mistakes;
+mod start_script;
 mod store;
 mod submission;
 mod tables;

@@ -10,7 +10,7 @@ use crate::model_answers;
 use crate::store::Folder;
 
 /// The version of the way in which projects are run and judged. Raise it when a correction can give points back.
-pub const METHOD: u32 = 2;
+pub const METHOD: u32 = 3;
 
 /// A stored result that is still valid. If only the points or accepted answers changed, they are applied to the stored run.
 /// `is_decided` says whether the instructor has settled a result without a mark.

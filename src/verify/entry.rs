@@ -38,6 +38,9 @@ pub struct Options {
     pub notes: Vec<Text>,
     /// What labrun has changed, if the checks run on a copy of a project.
     pub changes_in_copy: Vec<Text>,
+    /// The nodes of a project that the lab wants as standbys, each with its upstream. The checks get the project's own
+    /// topology, which does not say that.
+    pub wanted_standbys: Vec<(String, String)>,
     /// Why no step can run, if the cluster is not ready. The first check then reports this.
     pub blocked: Option<Blocked>,
     /// Whether this is the new copy of a graded project. Checks with `level: basic` then also run in a cluster that
@@ -191,6 +194,7 @@ pub(crate) async fn verify_with(
         control,
         blocked: options.blocked.clone(),
         partial_credit: options.partial_credit,
+        wanted_standbys: &options.wanted_standbys,
     };
     let mut run = empty_run(loaded, deployment, store.id(), started);
     run.notes.clone_from(&options.notes);

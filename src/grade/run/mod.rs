@@ -105,6 +105,8 @@ pub struct Caveats {
     pub start_failure: Option<Box<Diagnosis>>,
     /// What helps the student to understand a failure.
     pub notes: Vec<Text>,
+    /// What the instructor can do about a build that may have failed because of the machine's builder.
+    pub build_advice: Option<Text>,
     /// The number of orders of equal containers, if a check has failed.
     pub orders: usize,
     /// Whether a container has lacked a permission for a mounted file.

@@ -111,6 +111,12 @@ pub(super) async fn diagnose(
         found.as_mut()?.locate(&Sources { files: vec![file], ..Sources::default() });
         return found;
     }
+    if !follows_fault
+        && found.as_ref().is_none_or(|found| found.ending.is_none())
+        && let Some(second_primary) = super::second_primary::diagnosis(run).await
+    {
+        return Some(second_primary);
+    }
     let shows_output = failed.is_some_and(|step| step.verdict == Verdict::Fail && step.action != "wait");
     let fact = fact.filter(|_| shows_output && found.as_ref().is_none_or(|found| found.origin == Origin::Unknown));
     let no_error = text!("в журналах узлов причина не найдена", "no cause was found in the logs of the nodes");

@@ -23,6 +23,7 @@ mod repeat;
 mod review;
 #[cfg(test)]
 mod schema_tests;
+mod second_primary;
 mod side_notes;
 mod step;
 #[cfg(test)]
@@ -83,6 +84,8 @@ pub struct ActiveRun<'a> {
     pub blocked: Option<Blocked>,
     /// See [`crate::Options::partial_credit`].
     pub partial_credit: bool,
+    /// See [`crate::Options::wanted_standbys`].
+    pub wanted_standbys: &'a [(String, String)],
 }
 
 /// Stores the run so far. An error is reported and ends the run.

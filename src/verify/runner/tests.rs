@@ -86,6 +86,7 @@ async fn run_lab(world: &Simulated, lab: &CurrentLab, control: &dyn StepControl,
         watch: None,
         blocked,
         partial_credit,
+        wanted_standbys: &[],
         control,
     };
     let mut run = empty_run(&lab.get(), world.deployment(), "20261123T061240Z", Timestamp::now());

@@ -1,6 +1,7 @@
 //! Selects Docker's builder for a Dockerfile. Students build with BuildKit, but only the legacy builder has limits for
 //! memory and processors. So that one is used unless its image could be different, or it fails.
 
+use labrun_diagnosis::Diagnosis;
 use labrun_lab::dockerfile::instructions;
 use labrun_lab::model::Text;
 use labrun_lab::text;
@@ -39,6 +40,21 @@ impl BuildKit {
             BuildKit::Optional
         }
     }
+}
+
+/// Whether a build has failed for another reason than a command of the Dockerfile.
+pub fn is_rejected_by_builder(failure: &Diagnosis) -> bool {
+    let mut lines = failure.quotes.iter().flat_map(|quote| &quote.lines);
+    let is_at_command = failure.places.iter().any(|place| place.text.trim_start().starts_with("RUN"));
+    !is_at_command && !lines.any(|line| line.contains("returned a non-zero code"))
+}
+
+/// For a Dockerfile that the legacy builder has rejected, on a machine without another.
+pub fn buildx_advice() -> Text {
+    text!(
+        "возможно, для этого нужен BuildKit; установите Docker Buildx и повторите команду",
+        "this may need BuildKit; install Docker Buildx and repeat the command"
+    )
 }
 
 /// For a failed run of a project that prefers BuildKit, on a machine without it.

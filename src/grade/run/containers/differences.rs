@@ -28,6 +28,8 @@ pub struct Differences {
     /// The files that were copied instead of mounted. One that labrun has changed has no source.
     pub files: Vec<Copied>,
     pub lacks_buildkit: bool,
+    /// Whether the legacy builder has rejected a Dockerfile, and the machine has no other.
+    pub has_rejected_dockerfile: bool,
     pub has_external_network: bool,
     /// The services whose servers change their mounted files, and also work if they cannot replace them.
     pub rewriting: Vec<String>,

@@ -255,7 +255,10 @@ impl Containers {
         services.has_file_checks = false;
         let changes_in_copy =
             changes::in_copy(&loaded.lab.file.topology, deployment.has_postgres(), subject.has_writable_mounts);
-        let options = Options { partial_credit: true, changes_in_copy, ..Options::default() };
+        let servers = course.visible().lab.file.topology.postgres_nodes();
+        let wanted_standbys =
+            servers.filter_map(|(name, node)| Some((name.to_owned(), node.standby_of.clone()?))).collect();
+        let options = Options { partial_credit: true, changes_in_copy, wanted_standbys, ..Options::default() };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));
         tokio::select! {
             ran = &mut checks => ran,

@@ -7,6 +7,7 @@ use labrun_engine::Engine;
 use labrun_lab::{Text, text};
 use labrun_record::{Run, Verdict};
 
+use super::builder::buildx_advice;
 use super::{Caveats, Differences, Failure, Ran, Services, Subject, doubts};
 use crate::course::Course;
 use crate::run::assess::Explains;
@@ -123,6 +124,7 @@ impl Seen<'_> {
         Caveats {
             doubts: Vec::from_iter(of_copy.map(|text| Explains::Answers.because(text)).or(of_services)),
             notes: Vec::from_iter(self.services.early_start_advice(&self.project)),
+            build_advice: self.differences.has_rejected_dockerfile.then(buildx_advice),
             lacks_permission: failures.iter().flatten().any(|found| self.differences.lacks_permission(found)),
             may_download: doubts::may_download(&self.project),
             ..Caveats::default()

@@ -8,7 +8,7 @@ use labrun_diagnosis::{Diagnosis, Origin, Process};
 use labrun_lab::model::Text;
 use serde_json::Value;
 
-use super::builder::BuildKit;
+use super::builder::{BuildKit, is_rejected_by_builder};
 use super::differences::Differences;
 use super::isolate::{self, Isolated};
 use super::program::Step;
@@ -54,7 +54,11 @@ impl Containers {
                 differences.lacks_buildkit = true;
             }
             let build = self.program.build(one, subject, self.label.as_deref(), step);
-            match self.first_builds.run(&one.dockerfile_text(), build).await {
+            let built = self.first_builds.run(&one.dockerfile_text(), build).await;
+            if let Err(Failure::Project(found)) = &built {
+                differences.has_rejected_dockerfile |= !self.program.has_buildkit && is_rejected_by_builder(found);
+            }
+            match built {
                 Err(Failure::Project(found))
                     if !(has_patroni && is_image_of_all_members(&image(subject.name, one), project, &compose)) =>
                 {
