@@ -30,6 +30,15 @@ static EVIDENCE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(pattern).expect("the pattern is valid")
 });
 
+/// The level of a message, which sets a server's log apart from sample data with times.
+static LOG_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern =
+        r"(?-u)\b(?:LOG|INFO|WARN|WARNING|ERROR|FATAL|DEBUG|NOTICE|DETAIL|HINT|STATEMENT)(?::| +\[|\]| +- )|.level.:";
+    Regex::new(pattern).expect("the pattern is valid")
+});
+/// The most bytes between the time of a log line and its level.
+const LEVEL_DISTANCE: usize = 100;
+
 /// The kind of evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -87,12 +96,21 @@ pub fn evidence(folder: &Path) -> Evidence {
             let one = of(Kind::System, "system")
                 .or_else(|| of(Kind::Container, "container").filter(|_| found.name("digest").is_none()))
                 .or_else(|| of(Kind::Time, "time"));
+            if found.name("time").is_some_and(|time| !is_in_log_line(&text, time.start())) {
+                continue;
+            }
             if let Some(one) = one {
                 evidence.entry(one).or_insert_with(|| name.clone());
             }
         }
     }
     evidence
+}
+
+fn is_in_log_line(text: &[u8], at: usize) -> bool {
+    let before = text[at.saturating_sub(LEVEL_DISTANCE)..at].rsplit(|byte| *byte == b'\n').next();
+    let after = text[at..text.len().min(at + LEVEL_DISTANCE)].split(|byte| *byte == b'\n').next();
+    before.into_iter().chain(after).any(|part| LOG_LEVEL.is_match(part))
 }
 
 /// The content of a file, unless it is large or not text, such as a screenshot.
@@ -167,6 +185,12 @@ mod tests {
         let seen: Vec<_> = found.iter().map(|pair| (pair.students.join(" "), pair.kind, pair.found.len())).collect();
         assert_eq!(seen, [("anna bo".to_owned(), Kind::System, 1), ("bo cleo".to_owned(), Kind::Time, 3)]);
         assert_eq!(found[0].files, ["report.md", "report.md"]);
+    }
+
+    #[test]
+    fn times_in_sample_data_are_no_evidence() {
+        let data = || (0..5).map(|ms| format!("{ms}\tERROR\t2019-03-04 10:15:21.41{ms}\n")).collect::<String>();
+        assert_eq!(pairs(&all(&[("anna", data()), ("bo", data())])), []);
     }
 
     #[test]

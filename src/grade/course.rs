@@ -103,7 +103,13 @@ impl Course {
     pub fn supplied(&self) -> Option<Supplied> {
         let submission = self.visible.lab.file.submission.as_ref()?;
         let folder = self.visible.library.folder(&submission.project).ok()??;
-        Some(Supplied { folder, wanted: submission.files.clone() })
+        let steps = self.graded.lab.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.check.steps);
+        let mut of_files = steps.filter_map(|step| match &step.action {
+            StepAction::Sql(sql) if sql.file.is_some() => Some(sql),
+            _ => None,
+        });
+        let allows_text = of_files.next().is_some_and(|first| first.allow_text) && of_files.all(|sql| sql.allow_text);
+        Some(Supplied { folder, wanted: submission.files.clone(), allows_text })
     }
 
     /// The lab with all checks.
@@ -187,7 +193,7 @@ impl Course {
             json!([part.id, part.needs, checks])
         });
         let mut all = Vec::from_iter(parts);
-        if let Some(Supplied { folder, wanted }) = self.supplied() {
+        if let Some(Supplied { folder, wanted, .. }) = self.supplied() {
             let of_file = |file: &PathBuf| {
                 let path = file.strip_prefix(&folder).unwrap_or(file).to_string_lossy();
                 json!([path, digest(&std::fs::read(file).unwrap_or_default())])

@@ -174,7 +174,9 @@ pub async fn grade(
         let row = in_sheet(&delivery);
         delivery.submitted = delivery.submitted.or_else(|| sheet.as_ref()?.submitted(row?));
         let prepared = prepare(&delivery, &folder, &names[place], basis.clone(), course, &expected);
-        (place, prepared, copies::evidence(&folder.files()))
+        // In an SQL homework, no student runs a server, so whatever looks like its output is from the course.
+        let has_own_servers = !course.is_some_and(Course::is_sql_homework);
+        (place, prepared, if has_own_servers { copies::evidence(&folder.files()) } else { Evidence::new() })
     });
     let left = AtomicUsize::new(own.len());
     let finish = |folder: &Folder, mut outcome: Outcome| -> Result<(Outcome, Option<Changed>), GradeError> {

@@ -9,7 +9,7 @@ use labrun_lab::text;
 use labrun_topology::ConfigFile;
 
 use super::content::{Content, Handout, LARGEST_TEXT, Origin, text_of};
-use super::likeness::{Name, Unused, assign};
+use super::likeness::{Name, Unused, assign, assign_documents};
 use super::unpack::folder::{Budget, copy_file};
 use super::unpack::{UnpackError, files};
 
@@ -24,6 +24,8 @@ pub struct Supplied {
     pub folder: PathBuf,
     /// The files and folders that students hand in.
     pub wanted: Vec<String>,
+    /// Whether all steps that run an SQL file skip the text in it.
+    pub allows_text: bool,
 }
 
 /// The wanted files in a submission.
@@ -156,7 +158,13 @@ impl Supplied {
             let above = renamed_above(&found, wanted, part, &unused);
             found.doubts.extend(above);
         }
-        for (wanted, path) in assign(&self.wanted, &open, &mut unused) {
+        let mut taken = assign(&self.wanted, &open, &mut unused);
+        if self.allows_text {
+            let rest: Vec<String> =
+                open.iter().filter(|path| taken.iter().all(|(other, _)| other != *path)).cloned().collect();
+            taken.extend(assign_documents(&self.wanted, &rest, &mut unused));
+        }
+        for (wanted, path) in taken {
             let (file, shown) = (part.join(path), path.display());
             found.notes.push(text!("файл {shown} принят за {wanted}", "the file {shown} was taken for {wanted}"));
             if !found.dir.join(ANSWERS).is_file()
@@ -281,8 +289,11 @@ mod tests {
             fs::create_dir_all(dir.path().join(&path).parent().unwrap()).unwrap();
             fs::write(dir.path().join(&path), &path).unwrap();
         }
-        let supplied =
-            Supplied { folder: dir.path().join("lab"), wanted: wanted.iter().map(ToString::to_string).collect() };
+        let supplied = Supplied {
+            folder: dir.path().join("lab"),
+            wanted: wanted.iter().map(ToString::to_string).collect(),
+            allows_text: false,
+        };
         let found = supplied.find(&[(dir.path().join("student"), 0)]);
         supplied.assemble(&found, &dir.path().join("to")).unwrap();
         (files(&dir.path().join("to")).iter().map(|file| fs::read_to_string(file).unwrap()).collect(), found)
@@ -298,6 +309,10 @@ mod tests {
 
     /// The file for each wanted path, `-` if it is absent, or only `?` if a person decides. A file's text can follow a `=`.
     fn taken(wanted: &str, handed_in: &str) -> String {
+        taken_with(wanted, handed_in, false)
+    }
+
+    fn taken_with(wanted: &str, handed_in: &str, allows_text: bool) -> String {
         let dir = tempfile::tempdir().unwrap();
         let (student, folder) = (dir.path().join("student"), dir.path().join("lab"));
         let own = handed_in.split(", ").map(|file| file.split_once('=').unwrap_or((file, file)));
@@ -307,8 +322,8 @@ mod tests {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, text).unwrap();
         }
-        let found =
-            Supplied { folder, wanted: wanted.split(", ").map(str::to_owned).collect() }.find(&[(student.clone(), 0)]);
+        let found = Supplied { folder, wanted: wanted.split(", ").map(str::to_owned).collect(), allows_text }
+            .find(&[(student.clone(), 0)]);
         let shown = |path| found.file(path).map_or("-", |file| file.strip_prefix(&student).unwrap().to_str().unwrap());
         if found.doubts.is_empty() { Vec::from_iter(wanted.split(", ").map(shown)).join(", ") } else { "?".to_owned() }
     }
@@ -324,6 +339,8 @@ mod tests {
             ("t1.sql, t2.sql", "one/t1.sql, two/t2.sql"),
             ("ex1/q.sql, ex2/q.sql", "ex 1/q.sql, ex 2/q.sql"),
             ("ex1/day1.sql, ex2/day2.sql", "ex1/day1.sql, ex2/dya2.sql"),
+            ("tache.sql, essai.sql", "tâche.sql, e\u{301}ssai.sql"),
+            ("t1.sql, t2.sql", "lab3_1.sql, lab3_2.sql"),
         ] {
             assert_eq!(taken(wanted, handed_in), handed_in);
         }
@@ -344,12 +361,26 @@ mod tests {
             ("a.sql", "init.sql=A\nB\nC\nSELECT 1"),
             ("t1.sql, t2.sql", "t1.sql, second.sql"),
             ("t1.sql, t2.sql", "t1_and_2.sql"),
+            ("t1.sql, t2.sql", "hw1.sql"),
+            ("t1.sql, t2.sql", "hw1.sql, hw2.sql, draft2.sql"),
             ("t1.sql, t2.sql", "t1.sql, old/t1.sql, old/t2.sql"),
             ("Dockerfile, src", "Dockerfile, app/main.py"),
         ] {
             assert_eq!(taken(wanted, handed_in), "?", "{handed_in}");
         }
         assert_eq!(taken("t1.sql, t2.sql", "t1.sql, README.md=select 1, plan.png=\0, notes.txt"), "t1.sql, -");
+    }
+
+    #[test]
+    fn a_document_is_taken_if_the_steps_skip_its_text() {
+        for (handed_in, expected) in [
+            ("README.md=select 1", "README.md"),
+            ("a.md=select 1, README.md=select 2, plan.png=\0", "a.md"),
+            ("README.md=select 1, work.pdf=\0", "?"),
+            ("a.md=select 1, b.sql, c.sql", "?"),
+        ] {
+            assert_eq!(taken_with("a.sql", handed_in, true), expected, "{handed_in}");
+        }
     }
 
     #[test]

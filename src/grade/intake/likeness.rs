@@ -2,9 +2,12 @@
 
 use std::path::Path;
 
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
+
 use super::content::{Content, Origin};
 
-/// A path, without the differences that say nothing: case, separators and leading zeros.
+/// A path, without the differences that say nothing: case, accents, separators and leading zeros.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Name {
     /// The words of the folder that has the file.
@@ -17,7 +20,7 @@ pub struct Name {
 
 /// The runs of letters and of digits.
 fn words(text: &str) -> Vec<String> {
-    let characters = Vec::from_iter(text.chars());
+    let characters = Vec::from_iter(text.nfd().filter(|c| !is_combining_mark(*c)));
     let runs = characters.chunk_by(|a, b| (a.is_alphabetic(), a.is_numeric()) == (b.is_alphabetic(), b.is_numeric()));
     let runs = runs.filter(|run| run[0].is_alphanumeric()).map(String::from_iter);
     runs.map(|run| run.parse::<u64>().map_or(run, |number| number.to_string())).collect()
@@ -41,6 +44,10 @@ impl Name {
         }
     }
 
+    fn last_number(&self) -> Option<u64> {
+        self.words.iter().rev().find_map(|word| word.parse().ok())
+    }
+
     /// Whether it has these words in this order, perhaps among others.
     fn has_words_of(&self, wanted: &Name) -> bool {
         let mut own = self.words.iter();
@@ -57,6 +64,9 @@ const SIGNS: [fn(&Name, &Name) -> bool; 6] = [
     |file, wanted| !wanted.extension.is_empty() && !wanted.folder.is_empty() && file.folder == wanted.folder,
     |_, wanted| !wanted.extension.is_empty(),
 ];
+
+/// The number of signs that are about the file's own name.
+const SIGNS_IN_NAME: usize = 4;
 
 /// A file of a submission that is not used yet.
 pub struct Unused<'p> {
@@ -97,7 +107,15 @@ impl Unused<'_> {
 pub fn assign<'p>(wanted: &[String], missing: &[String], unused: &mut Vec<Unused<'p>>) -> Vec<(String, &'p Path)> {
     let all = Vec::from_iter(wanted.iter().map(|path| Name::of(Path::new(path))));
     let (mut open, mut taken) = (missing.to_vec(), Vec::new());
-    for sign in SIGNS {
+    for (place, sign) in SIGNS.into_iter().enumerate() {
+        if place == SIGNS_IN_NAME
+            && wanted.len() > 1
+            && let Some(numbered) = by_numbers(&open, &all, unused)
+        {
+            unused.retain(|file| numbered.iter().all(|(_, path)| *path != file.path));
+            taken.extend(numbered);
+            break;
+        }
         let fits = |file: &Unused<'_>, wanted: &Name| file.is_like(wanted) && sign(&file.name, wanted);
         for path in std::mem::take(&mut open) {
             let name = Name::of(Path::new(&path));
@@ -111,6 +129,47 @@ pub fn assign<'p>(wanted: &[String], missing: &[String], unused: &mut Vec<Unused
                 taken.push((path, first.path));
                 unused.retain(|file| !fits(file, &name));
             }
+        }
+    }
+    taken
+}
+
+/// A file for each of the `open` paths, if each one's number fits exactly one file. A lone `hw1.sql` can have all tasks.
+fn by_numbers<'p>(open: &[String], all: &[Name], unused: &[Unused<'p>]) -> Option<Vec<(String, &'p Path)>> {
+    let mut taken = Vec::new();
+    for path in open {
+        let name = Name::of(Path::new(path));
+        let number = Some(name.last_number()?);
+        let mut fitting = unused.iter().filter(|file| file.is_like(&name) && file.name.last_number() == number);
+        let file = fitting.next()?;
+        if fitting.next().is_some() || all.iter().filter(|other| other.last_number() == number).count() > 1 {
+            return None;
+        }
+        taken.push((path.clone(), file.path));
+    }
+    Some(taken)
+}
+
+/// Gives a missing SQL file the Markdown or text file that has its name, or that is the student's only work.
+pub fn assign_documents<'p>(
+    wanted: &[String],
+    missing: &[String],
+    unused: &mut Vec<Unused<'p>>,
+) -> Vec<(String, &'p Path)> {
+    let mut taken = Vec::new();
+    for path in missing {
+        let name = Name::of(Path::new(path));
+        if name.extension != "sql" || unused.iter().any(|file| file.is_like(&name)) {
+            continue;
+        }
+
+        let is_only_work = wanted.len() == 1 && unused.iter().filter(|file| file.could_be(&name, false)).count() == 1;
+        let fits = |file: &Unused<'_>| {
+            let is_document = file.content.has_sql && ["md", "txt"].contains(&file.name.extension.as_str());
+            is_document && file.content.origin == Origin::Own && (is_only_work || file.name.words == name.words)
+        };
+        if unused.iter().filter(|file| fits(file)).count() == 1 {
+            taken.extend(unused.extract_if(.., |file| fits(file)).map(|file| (path.clone(), file.path)));
         }
     }
     taken
