@@ -9,9 +9,11 @@ use super::deploy::USUAL_LAB;
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::BackendKind;
+use labrun_grade::cause::CauseKind;
 use labrun_grade::course::{self, Course};
 use labrun_grade::mark::{Outcome, Points, Status};
 use labrun_grade::merge::merge;
+use labrun_grade::review::Tally;
 use labrun_grade::run::Place;
 use labrun_grade::run::admission::Jobs;
 use labrun_grade::{Changed, Grading, Options, Partition, Report, Results, corrections, grade, total};
@@ -223,13 +225,19 @@ fn print(report: &Report, to: &Path) -> Result<(), CliError> {
         "работ: {all}, с оценкой: {graded}, требуют внимания: {attention}",
         "{all} submissions, {graded} with a mark, {attention} need attention"
     ))?;
+    if report.results.lab.is_some() {
+        for line in Tally::of(outcomes, &report.results.review).lines() {
+            output::line(line.get(locale::lang()))?;
+        }
+    }
     output::line(&output::path(&to.join("overview.html")).to_string())
 }
 
 /// The causes that have cost most, unless the instructor has decided about them.
 fn print_review(results: &Results) {
     const LARGEST: usize = 5;
-    let open = Vec::from_iter(results.review.iter().filter(|group| !group.is_decided()));
+    let losses = results.review.iter().filter(|group| group.cause.kind != CauseKind::Doubtful);
+    let open: Vec<_> = losses.filter(|group| !group.is_decided()).collect();
     if !open.is_empty() {
         output::message!("{}", localized!("за что потеряны баллы:", "where points were lost:"));
     }
@@ -311,6 +319,7 @@ fn summary(report: &Report) -> serde_json::Value {
         "results": report.results.outcomes,
         "changed": report.changed.iter().map(change).collect::<Vec<_>>(),
         "review": report.results.review,
+        "tally": Tally::of(&report.results.outcomes, &report.results.review),
         "replaced": report.is_replaced,
         "missing": report.results.missing(),
     })

@@ -18,6 +18,8 @@ pub enum CauseKind {
     NotRun,
     /// It ran, and gave a wrong result.
     Wrong,
+    /// It has its points, but gives another result than the model on other data.
+    Doubtful,
 }
 
 impl CauseKind {
@@ -27,12 +29,13 @@ impl CauseKind {
             CauseKind::Undecided => text!("нужно ваше решение", "you decide"),
             CauseKind::NotRun => text!("не выполнилось", "did not run"),
             CauseKind::Wrong => text!("неверный результат", "wrong result"),
+            CauseKind::Doubtful => text!("принято, но под сомнением", "accepted, but doubtful"),
         }
     }
 
     /// A cause of this kind.
     pub fn titled(self, title: Text) -> Cause {
-        Cause { kind: self, title }
+        Cause { kind: self, title, detail: None }
     }
 }
 
@@ -44,15 +47,47 @@ pub struct Cause {
     /// It has no lines or other details of one student.
     #[serde(serialize_with = "labrun_lab::bilingual")]
     pub title: Text,
+    /// What sets it apart from other causes with this title. Results of earlier versions do not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<Detail>,
+}
+
+/// What the students of one group have in common, so that one decision is right for all of them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Detail {
+    /// For the instructor.
+    #[serde(serialize_with = "labrun_lab::bilingual")]
+    pub text: Text,
+    /// A digest of all that must be equal, such as the wrong rows.
+    pub key: String,
 }
 
 impl Cause {
+    /// The narrower cause that students share only if they have the same `key`.
+    pub fn narrowed(self, text: Text, key: impl Serialize) -> Cause {
+        let key = digest(serde_json::json!(key).to_string().as_bytes())[..2 * ID_DIGITS].to_owned();
+        Cause { detail: Some(Detail { text, key }), ..self }
+    }
+
+    /// Its title with the detail.
+    pub fn full_title(&self) -> Text {
+        match &self.detail {
+            Some(detail) => text!("{}: {}", self.title, detail.text),
+            None => self.title.clone(),
+        }
+    }
+
     /// Its `item` in `points.csv`.
     pub fn id(&self) -> String {
-        format!(
-            "{ID_PREFIX}{}",
-            &digest(serde_json::json!([self.kind, self.title.en()]).to_string().as_bytes())[..ID_DIGITS]
-        )
+        match &self.detail {
+            Some(detail) => id_of(&serde_json::json!([self.kind, self.title.en(), detail.text.en(), detail.key])),
+            None => self.wider_id(),
+        }
+    }
+
+    /// The id that it had before groups had details. Decisions that were made then still count.
+    pub fn wider_id(&self) -> String {
+        id_of(&serde_json::json!([self.kind, self.title.en()]))
     }
 
     /// Whether an item names a cause.
@@ -60,6 +95,10 @@ impl Cause {
         item.strip_prefix(ID_PREFIX)
             .is_some_and(|rest| rest.len() == ID_DIGITS && rest.bytes().all(|it| it.is_ascii_hexdigit()))
     }
+}
+
+fn id_of(parts: &serde_json::Value) -> String {
+    format!("{ID_PREFIX}{}", &digest(parts.to_string().as_bytes())[..ID_DIGITS])
 }
 
 /// A statement of a student with its result, beside the model's.
@@ -76,6 +115,21 @@ pub struct ShownWork {
     pub rows: Option<ShownRows>,
     /// Those of the instructor's query.
     pub model: Option<ShownRows>,
+    /// The other data on which both results were computed; empty for the lab's own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tables: Vec<ShownTable>,
+    /// Whether students have the check that has run the file. Otherwise its rows and errors can reveal hidden data.
+    #[serde(default)]
+    pub is_visible: bool,
+}
+
+/// A table of an example.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShownTable {
+    /// Its name.
+    pub name: String,
+    /// Its rows.
+    pub content: ShownRows,
 }
 
 /// A few rows of a result.

@@ -6,6 +6,7 @@ use labrun_lab::answers::{Grade, GradedAnswer};
 use labrun_lab::expr::render;
 use labrun_lab::model::{Lang, Question, Text};
 use labrun_lint::{Component, Rule};
+use labrun_record::sql_file::Obstacle;
 use labrun_record::{Run, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -252,18 +253,26 @@ pub struct CheckMark {
     pub points: Points,
     /// Whether students do not have it.
     pub hidden: bool,
-    /// Why it has lost points. Results of earlier versions do not have it.
+    /// Why it has lost points, or has them in doubt. Results of earlier versions do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
-    /// The student's SQL on which it has failed, for the instructor.
+    /// The student's SQL on which it has failed, or which is doubtful.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub work: Option<ShownWork>,
+    /// Why its query has passed without a trial on other data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untried: Option<Obstacle>,
 }
 
 impl CheckMark {
     /// Whether only a person can give its points.
     pub fn is_undecided(&self) -> bool {
         self.cause.as_ref().is_some_and(|cause| cause.kind == CauseKind::Undecided)
+    }
+
+    /// Whether it has passed with a query that differs from the model on other data.
+    pub fn is_doubtful(&self) -> bool {
+        self.cause.as_ref().is_some_and(|cause| cause.kind == CauseKind::Doubtful)
     }
 }
 
@@ -400,6 +409,7 @@ impl Outcome {
                 hidden: check.hidden,
                 cause: None,
                 work: None,
+                untried: None,
             })
             .collect();
         let facts = facts(&run.project);

@@ -67,10 +67,12 @@ fn apply_decisions(to: &Path, results: &mut Results, options: &Options, parts: &
 
     let decided = Vec::from_iter(results.outcomes.iter().map(|own| final_mark(own.clone(), &entries, results.maximum)));
     results.review = review::groups(&results.outcomes, &decided, results.maximum.unwrap_or_default());
-    let is_unused = |item: &&String| Cause::is_id(item) && results.review.iter().all(|group| group.id != **item);
+    let is_unused = |item: &&String| {
+        Cause::is_id(item) && results.review.iter().all(|group| group.id != **item && group.cause.wider_id() != **item)
+    };
     results.unused_decisions = entries.iter().map(|entry| &entry.item).filter(is_unused).cloned().collect();
 
-    file.write(results, &entries)?;
+    results.decision_form = file.write(results, &entries)?;
     results.outcomes = decided;
     Ok(())
 }

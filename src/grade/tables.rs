@@ -11,6 +11,7 @@ use zip::write::SimpleFileOptions;
 
 use crate::GradeError;
 use crate::copies::Pair;
+use crate::corrections::Form;
 use crate::mark::{FEEDBACK, Outcome};
 use crate::review::Group;
 use crate::same_answers::SameAnswer;
@@ -58,6 +59,9 @@ pub struct Results {
     /// The causes that have points in `points.csv`, but no students.
     #[serde(skip)]
     pub unused_decisions: Vec<String>,
+    /// The rows of `points.csv`, which the overview lets the instructor fill in.
+    #[serde(skip)]
+    pub decision_form: Form,
 }
 
 #[derive(Serialize, Deserialize)]

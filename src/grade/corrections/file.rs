@@ -1,12 +1,12 @@
 //! `points.csv`. labrun adds a row for each decision that it offers, and never changes a row that the instructor has filled in.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use labrun_lab::localized;
 use labrun_report::put;
 
-use super::{Entry, offers, rows};
+use super::{EVERYBODY, Entry, Form, offers, rows};
 use crate::GradeError;
 use crate::sheet::{Table, title};
 use crate::tables::Results;
@@ -61,7 +61,8 @@ impl PointsFile {
     }
 
     /// Writes the file with a row for each decision that is left. `results` are labrun's own, without the `entries`.
-    pub fn write(mut self, results: &Results, entries: &[Entry]) -> Result<(), GradeError> {
+    /// Returns its rows as a form.
+    pub fn write(mut self, results: &Results, entries: &[Entry]) -> Result<Form, GradeError> {
         let is_own = |row: usize| {
             self.cell(row, "points").is_empty()
                 && self.cell(row, "comment").is_empty()
@@ -84,13 +85,45 @@ impl PointsFile {
         }
         self.table.rows = rows;
         let content = self.table.content();
-        if content == self.before {
-            return Ok(());
+        if content != self.before {
+            // A spreadsheet may have the file open. That must not keep the marks from being written only for newer notes.
+            let written = put(&self.path, &content);
+            if has_new_rows {
+                written?;
+            }
+        }
+        Ok(self.form(results))
+    }
+
+    /// A field for each group, and for each of its students.
+    fn form(&self, results: &Results) -> Form {
+        let mut form = Form::of(&self.table);
+        let mut existing = HashMap::new();
+        for row in 0..self.table.rows.len() {
+            let owner = if self.cell(row, "student") == EVERYBODY { "" } else { self.cell(row, "folder") };
+            // The last row of a group is for its newest submissions.
+            existing.insert((owner, self.cell(row, "item")), row);
         }
 
-        // A spreadsheet may have the file open. That must not keep the marks from being written only for newer notes.
-        let written = put(&self.path, &content);
-        if has_new_rows { Ok(written?) } else { Ok(()) }
+        for group in &results.review {
+            let of_group =
+                existing.get(&("", group.id.as_str())).filter(|row| self.cell(**row, "student") == EVERYBODY);
+            if let Some(row) = of_group {
+                form.use_row(&group.id, None, *row);
+            }
+            for member in &group.members {
+                let Some(outcome) = results.outcomes.iter().find(|it| it.folder == member.folder) else { continue };
+                let mut cells = offers::row(outcome, &group.id, 0, "", "");
+                let [_, _, _, maximum, .., version] = &mut cells;
+                *maximum = member.points_at_stake().cell(self.table.separator);
+                let is_current = |row: &&usize| ["", version.as_str()].contains(&self.cell(**row, "version"));
+                match existing.get(&(member.folder.as_str(), group.id.as_str())).filter(is_current) {
+                    Some(row) => form.use_row(&group.id, Some(&member.folder), *row),
+                    None => form.offer_row(&group.id, &member.folder, self.arranged(&cells)),
+                }
+            }
+        }
+        form
     }
 
     /// Cells in the order of [`TITLES`] as a row of the file, whose columns the instructor may have moved.

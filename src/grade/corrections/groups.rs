@@ -3,12 +3,13 @@
 use labrun_lab::{Text, text};
 
 use super::{EVERYBODY, Entry, FILE};
+use crate::cause::CauseKind;
 use crate::mark::{Correction, Outcome};
 use crate::review::{Loss, Scope, losses};
 use crate::score::Score;
 use crate::sheet::number;
 
-/// How much of a loss each student gets back.
+/// How much of a loss each student gets back, or how much of the doubtful points each one keeps.
 #[derive(Clone, Copy, PartialEq)]
 enum Refund {
     UpTo(Score),
@@ -53,9 +54,18 @@ pub(super) fn add_corrections(outcome: &mut Outcome, entries: &[Entry], maximum:
 
 /// A row that names the student replaces that for the group.
 fn decision<'e>(outcome: &Outcome, loss: &Loss, entries: &'e [Entry]) -> Result<Option<(Refund, &'e str)>, Text> {
-    let item = loss.cause.id();
-    for folder in [outcome.folder.as_str(), EVERYBODY] {
-        let mut rows = entries.iter().filter(|it| it.item == item && it.folder == folder && it.is_current(outcome));
+    let (own_id, wider_id) = (loss.cause.id(), loss.cause.wider_id());
+    let student = outcome.folder.as_str();
+    for (folder, item) in [(student, &own_id), (student, &wider_id), (EVERYBODY, &own_id), (EVERYBODY, &wider_id)] {
+        // The wider group of a doubt still exists. Its row is for this student only if an earlier version put them into it.
+        let needs_version = *item != own_id && loss.scope == Scope::Submission && folder == EVERYBODY;
+        let applies = |entry: &&Entry| {
+            entry.item == *item
+                && entry.folder == folder
+                && entry.is_current(outcome)
+                && !(needs_version && entry.version.is_empty())
+        };
+        let mut rows = entries.iter().filter(applies);
         let Some(first) = rows.next() else { continue };
         let refund = Refund::parse(first)?;
         if rows.any(|other| Refund::parse(other) != Ok(refund)) {
@@ -81,6 +91,13 @@ fn give_back(outcome: &mut Outcome, loss: &Loss, refund: Refund, comment: &str) 
     let answers = outcome.answers.iter().map(|answer| (&answer.question, answer.points));
     let all = answers.chain(outcome.checks.iter().map(|check| (&check.id, check.points)));
     let open = Vec::from_iter(all.filter(|(item, _)| items.contains(item) && outcome.correction(item).is_none()));
+
+    if loss.cause.kind == CauseKind::Doubtful {
+        let kept = open.into_iter().map(|(item, points)| correction(item, refund.points(points.reached)));
+        let kept: Vec<Correction> = kept.collect();
+        outcome.corrections.extend(kept);
+        return;
+    }
 
     // Rounding each item by itself would add up.
     let mut lost = Score::ZERO;

@@ -3,6 +3,7 @@
 
 mod apply;
 mod file;
+mod form;
 mod groups;
 mod offers;
 mod rows;
@@ -10,6 +11,7 @@ mod rows;
 pub use crate::mark::{ADJUSTMENT, TOTAL};
 pub use apply::final_mark;
 pub use file::{FILE, PointsFile, workbook};
+pub use form::{Field, Form};
 
 use labrun_lab::answers::Grade;
 

@@ -3,9 +3,10 @@
 use labrun_lab::{locale, localized};
 
 use super::{EVERYBODY, Entry, TOTAL, by_hand, final_mark, version};
+use crate::cause::CauseKind;
 use crate::grade::ONLY_FILES;
 use crate::mark::{CheckMark, Outcome, Points};
-use crate::review::Group;
+use crate::review::{Group, Member};
 use crate::score::Score;
 use crate::sheet::as_text;
 use crate::tables::Results;
@@ -58,7 +59,7 @@ fn cell(text: &str) -> String {
     as_text(&String::from_iter(text.chars().take(LONGEST)))
 }
 
-fn row(outcome: &Outcome, item: &str, maximum: u32, answer: &str, note: &str) -> Row {
+pub(super) fn row(outcome: &Outcome, item: &str, maximum: u32, answer: &str, note: &str) -> Row {
     [
         cell(&outcome.student),
         item.to_owned(),
@@ -100,12 +101,15 @@ fn answer_rows<'a>(outcome: &'a Outcome, results: &'a Results) -> impl Iterator<
 fn group_row(group: &Group, results: &Results) -> Option<Row> {
     let mut rest = group.clone();
     rest.members.retain(|member| !member.is_decided);
-    let largest = rest.members.iter().map(|member| member.points).max()?;
+    let largest = rest.members.iter().map(Member::points_at_stake).max()?;
 
     let outcomes =
         results.outcomes.iter().filter(|outcome| rest.members.iter().any(|member| member.folder == outcome.folder));
     let versions = Vec::from_iter(outcomes.map(|outcome| version(outcome, &group.id))).join(" ");
-    let summary = cell(rest.summary().get(locale::lang()));
+    let mut summary = cell(rest.summary().get(locale::lang()));
+    if group.cause.kind == CauseKind::Doubtful {
+        summary += &localized!("; впишите баллы, которые остаются у каждого", "; enter the points that each one keeps");
+    }
     Some([
         EVERYBODY.to_owned(),
         group.id.clone(),

@@ -144,6 +144,7 @@ fn with_cause(folder: &str, kind: CauseKind) -> Outcome {
         hidden: false,
         cause: Some(kind.titled(Text::Same("no semicolon".into()))),
         work: None,
+        untried: None,
     };
     let checks = vec![check("one"), check("two")];
     Outcome { folder: folder.into(), student: folder.into(), answers: Vec::new(), checks, ..outcome("") }
@@ -191,4 +192,35 @@ fn points_for_all_undecided_checks_make_a_mark_unless_another_doubt_remains() {
 
     let doubt = crate::review::losses(&open, 10).pop().unwrap().cause.id();
     assert_eq!(with(open, &[("one", "3"), (&doubt, "0")]).points, Some(Points::new(7, 10)));
+}
+
+fn row_for_all(item: String, version: String) -> Entry {
+    Entry { folder: EVERYBODY.to_owned(), item, points: "100%".to_owned(), version, ..Entry::default() }
+}
+
+#[test]
+fn a_decision_about_a_group_ends_only_the_doubts_that_it_shows() {
+    let mut one_doubt = with_cause("anna", CauseKind::Wrong);
+    one_doubt.attention.push(Text::Same("no network".into()));
+    let mut two_doubts = one_doubt.clone();
+    two_doubts.attention.push(Text::Same("which project?".into()));
+    let loss = |outcome: &Outcome| crate::review::losses(outcome, 6).pop().unwrap();
+    assert_eq!(loss(&two_doubts).cause.full_title().en(), "no network: and also which project?");
+
+    let rows = [row_for_all(loss(&one_doubt).cause.id(), String::new())];
+    assert_eq!(final_mark(one_doubt, &rows, None).points, Some(Points::new(6, 6)));
+    assert_eq!(final_mark(two_doubts, &rows, None).points, None);
+}
+
+#[test]
+fn a_decision_of_an_earlier_version_counts_after_its_group_was_split() {
+    let mut outcome = with_cause("anna", CauseKind::Wrong);
+    let earlier = outcome.checks[0].cause.as_ref().unwrap().id();
+    for check in &mut outcome.checks {
+        check.cause = check.cause.take().map(|cause| cause.narrowed(Text::Same("other rows".into()), &check.id));
+    }
+    assert_eq!(crate::review::losses(&outcome, 6).len(), 2);
+
+    let row = row_for_all(earlier.clone(), version(&outcome, &earlier));
+    assert_eq!(final_mark(outcome, &[row], None).points, Some(Points::new(6, 6)));
 }

@@ -1,5 +1,5 @@
 //! The pages: feedback for students, details for the instructor, and an overview of the course. Like reports, they need no
-//! other files and have no scripts.
+//! other files. Only the overview has a script, which saves the instructor's decisions.
 
 mod explanation;
 mod overview;
@@ -8,6 +8,8 @@ mod words;
 
 use std::path::Path;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use labrun_lab::expr::page_syntax;
 use labrun_lab::library::builtin;
 use labrun_lab::locale::within;
@@ -16,6 +18,7 @@ use labrun_report::{ReportError, put};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment};
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use crate::GradeError;
 use crate::mark::FEEDBACK;
@@ -35,7 +38,12 @@ pub fn write(to: &Path, results: &Results, lang: Lang) -> Result<(), GradeError>
                 put(&folder.join(name), page.as_bytes())?;
             }
         }
-        let page = pages.render("overview", overview::values(results, lang))?;
+        let mut values = overview::values(results, lang);
+        let script = builtin("templates/grade/decide.js").unwrap_or_default();
+        values["script"] = json!(script);
+        // The page's policy allows only this script. A browser reads each line end as a single `\n`.
+        values["script_digest"] = json!(STANDARD.encode(Sha256::digest(script.replace("\r\n", "\n"))));
+        let page = pages.render("overview", values)?;
         Ok(put(&to.join("overview.html"), page.as_bytes())?)
     })
 }

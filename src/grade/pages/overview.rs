@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::student::{points, work};
 use crate::cause::CauseKind;
 use crate::mark::Outcome;
-use crate::review::Group;
+use crate::review::{Group, Tally};
 use crate::tables::Results;
 
 /// The most bars that show each number of points; with more points, a bar shows a range.
@@ -44,6 +44,9 @@ pub fn values(results: &Results, lang: Lang) -> Value {
         "count": results.outcomes.len(),
         "graded": results.outcomes.iter().filter(|outcome| outcome.points.is_some()).count(),
         "review": Vec::from_iter(results.review.iter().map(|one| group(one, results, lang))),
+        "tally": Tally::of(&results.outcomes, &results.review).lines().iter().map(text).collect::<Vec<_>>(),
+        "form": json!(results.decision_form).to_string(),
+        "untried": untried(&results.outcomes, lang),
         "bars": bars(&results.outcomes),
         "checks": checks(&results.outcomes, lang),
         "outages": outages(&results.outcomes, lang),
@@ -67,27 +70,45 @@ pub fn values(results: &Results, lang: Lang) -> Value {
 }
 
 fn group(group: &Group, results: &Results, lang: Lang) -> Value {
-    let members = group
-        .members
-        .iter()
-        .filter_map(|member| Some((member, results.outcomes.iter().find(|it| it.folder == member.folder)?)));
-    let example = members
-        .clone()
-        .next()
-        .and_then(|(_, first)| first.checks.iter().find(|it| it.cause.as_ref() == Some(&group.cause)));
-    let members = members
-        .map(|(member, outcome)| json!({"name": outcome.student, "folder": member.folder, "points": member.points}));
+    let form = &results.decision_form;
+    let mut members = Vec::new();
+    for member in &group.members {
+        let Some(outcome) = results.outcomes.iter().find(|it| it.folder == member.folder) else { continue };
+        let check = outcome.checks.iter().find(|check| check.cause.as_ref() == Some(&group.cause));
+        members.push(json!({
+            "name": outcome.student,
+            "folder": member.folder,
+            "points": member.points,
+            "example": member.example.get(lang),
+            "work": check.and_then(|check| check.work.as_ref()).map(|shown| work(shown, lang)),
+            "field": form.field(&group.id, Some(&member.folder)),
+        }));
+    }
     json!({
         "id": group.id,
         "size": group.size().get(lang),
-        "title": group.cause.title.get(lang),
+        "title": group.cause.full_title().get(lang),
         "kind": group.cause.kind.text().get(lang),
         "needs_look": group.cause.kind != CauseKind::Wrong,
+        "is_doubtful": group.cause.kind == CauseKind::Doubtful,
         "is_decided": group.is_decided(),
-        "example": group.example.get(lang),
-        "work": example.and_then(|check| check.work.as_ref()).map(|shown| work(shown, lang)),
-        "members": Vec::from_iter(members),
+        "field": form.field(&group.id, None),
+        "members": members,
     })
+}
+
+/// The checks whose queries were not tried on other data, each with the reason and the students.
+fn untried(outcomes: &[Outcome], lang: Lang) -> Vec<Value> {
+    let mut students = BTreeMap::<(&str, String), Vec<&str>>::new();
+    for outcome in outcomes {
+        for check in &outcome.checks {
+            if let Some(obstacle) = &check.untried {
+                let reason = obstacle.text().get(lang).to_owned();
+                students.entry((check.title.get(lang), reason)).or_default().push(&outcome.student);
+            }
+        }
+    }
+    students.into_iter().map(|((check, why), names)| json!({"check": check, "why": why, "names": names})).collect()
 }
 
 /// How many students have how many points.

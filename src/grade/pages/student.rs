@@ -3,6 +3,8 @@
 use labrun_lab::answers::Grade;
 use labrun_lab::library::builtin;
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::{localized, text};
+use labrun_record::sql_file::Obstacle;
 use labrun_record::{Verdict, texts};
 use labrun_report::{format, to_html};
 use serde_json::{Value, json};
@@ -10,27 +12,18 @@ use serde_json::{Value, json};
 use super::explanation::explanation;
 use crate::cause::{Cause, ShownWork};
 use crate::corrections::{ADJUSTMENT, TOTAL};
-use crate::mark::{Mistake, Outcome, Points, Status};
+use crate::mark::{CheckMark, Mistake, Outcome, Points, Status};
 use crate::score::Score;
 use crate::tables::Results;
+
+/// The most rows of the model that a student sees.
+const MODEL_ROWS_FOR_STUDENTS: usize = 3;
 
 /// The values. Only the instructor's page has everything.
 pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool) -> Value {
     let text = |text: &Text| text.get(lang).to_owned();
     let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = outcome.mistakes.iter().partition(|one| one.is_warning);
-    let checks = outcome.checks.iter().map(|check| {
-        let reason = if is_teacher { &check.reason } else { &check.hint };
-        json!({
-            "title": text(&check.title),
-            "verdict": verdict(check.verdict, lang),
-            "reason": reason.as_ref().map(text),
-            "points": points(check.points),
-            "hidden": is_teacher && check.hidden,
-            "correction": outcome.correction(&check.id),
-            "id": check.id,
-            "work": if is_teacher { check.work.as_ref().map(|shown| work(shown, lang)) } else { None },
-        })
-    });
+    let checks = outcome.checks.iter().map(|check| self::check(check, outcome, lang, is_teacher));
     let answers = outcome.answers.iter().map(|answer| {
         let correction = outcome.correction(&answer.question);
         let class = match answer.grade {
@@ -90,6 +83,60 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
         "has_run": outcome.run.is_some(),
         "needs_person": outcome.needs_person(),
         "is_rejected": outcome.status == Status::Rejected,
+    })
+}
+
+fn check(check: &CheckMark, outcome: &Outcome, lang: Lang, is_teacher: bool) -> Value {
+    let correction = outcome.correction(&check.id);
+    let is_full = check.points.lost() == Score::ZERO;
+    let verdict = match correction {
+        Some(_) if is_full && check.verdict == Verdict::Pass => verdict(check.verdict, lang),
+        Some(_) if is_full => json!({"class": "pass", "word": localized!("принято", "accepted")}),
+        Some(_) if check.points.reached > Score::ZERO => {
+            json!({"class": "inconclusive", "word": localized!("принято частично", "partly accepted")})
+        }
+        Some(_) if check.verdict == Verdict::Pass => {
+            json!({"class": "fail", "word": localized!("не принято", "not accepted")})
+        }
+        _ => verdict(check.verdict, lang),
+    };
+
+    // A student who has all points reads nothing about a mistake, and nothing about a hidden check but its hint.
+    let is_explained = is_teacher || !is_full || (correction.is_none() && check.verdict != Verdict::Pass);
+    let is_visible = !check.hidden && check.work.as_ref().is_some_and(|work| work.is_visible);
+    let may_see_work = is_teacher || (is_explained && is_visible);
+    let reason = if check.is_doubtful() && may_see_work {
+        Some(text!("на других данных запрос даёт другой результат", "the query gives another result on other data"))
+    } else if is_teacher {
+        let untried = check.untried.as_ref().map(Obstacle::text);
+        check
+            .reason
+            .clone()
+            .or(untried.map(|why| text!("не проверено на других данных: {why}", "not tried on other data: {why}")))
+    } else {
+        check.hint.clone().filter(|_| is_explained)
+    };
+    let mut shown = check.work.clone().filter(|_| may_see_work);
+    if let Some(ShownWork { model: Some(model), tables, errors, .. }) = &mut shown
+        && !is_teacher
+        && tables.is_empty()
+    {
+        // The whole result would be the solution, and the file's other errors belong to other tasks.
+        if model.rows.iter().any(|row| row.differs) {
+            model.rows.retain(|row| row.differs);
+        }
+        model.rows.truncate(MODEL_ROWS_FOR_STUDENTS);
+        errors.clear();
+    }
+    json!({
+        "title": check.title.get(lang),
+        "verdict": verdict,
+        "reason": reason.as_ref().map(|reason| reason.get(lang)),
+        "points": points(check.points),
+        "hidden": is_teacher && check.hidden,
+        "correction": correction,
+        "id": check.id,
+        "work": shown.map(|shown| work(&shown, lang)),
     })
 }
 

@@ -32,7 +32,8 @@ fn outcome() -> Outcome {
         points: Points::new(0, 2),
         hidden: true,
         cause: None,
-        work: None,
+        work: Some(crate::cause::ShownWork { text: "SELECT 4242".to_owned(), ..Default::default() }),
+        untried: None,
     });
     outcome
 }

@@ -106,11 +106,37 @@ fn for_review() -> Value {
     json!({
         "review": localized!("За что потеряны баллы", "Where points were lost"),
         "review_text": localized!(
-            "Работа, которая не выполнилась, может быть верной: посмотрите её, даже если оценка уже есть. Чтобы вернуть баллы \
-             всей группе, впишите в её строку в `points.csv` их число или долю, например `100%`, и повторите команду.",
-            "Work that did not run can be right, so look at it even if it has a mark. To give points back to a whole group, \
-             enter their number or a share such as `100%` in its row of `points.csv`, and repeat the command."
+            "Работа может быть верной, даже если оценка уже есть. Откройте группу и выберите, сколько баллов вернуть её студентам.",
+            "Work can be right even if it has lost points. Open a group, and choose how many of them its students get back."
         ),
+        "doubtful": localized!("Принятые запросы, которые расходятся на других данных", "Accepted queries that differ on other data"),
+        "doubtful_text": localized!(
+            "На данных лабораторной эти запросы возвращают нужные строки, и баллы за них поставлены. Если задача не допускает \
+             данных из примера, запрос верен.",
+            "These queries return the right rows for the lab's data, and have their points. If the task rules out the data \
+             of the example, the query is right."
+        ),
+        "untried": localized!("Не проверено на других данных", "Not tried on other data"),
+        "give_back": localized!("Вернуть баллы:", "Give back:"),
+        "keep": localized!("Оставить баллы:", "Let them keep:"),
+        "all": localized!("все", "all"),
+        "half": localized!("половину", "half"),
+        "none": localized!("ничего", "none"),
+        "points_hint": localized!("баллы или %", "points or %"),
+        "comment_hint": localized!("комментарий для студентов", "a comment for the students"),
+        "each_student": localized!("Решить для каждого студента", "Decide for each student"),
+        "save": localized!("Сохранить points.csv", "Save points.csv"),
+        "save_text": localized!(
+            "Замените этим файлом `points.csv` рядом со страницей и повторите команду. Если вы правили тот файл вручную, \
+             сначала повторите команду и обновите страницу: иначе ваши правки пропадут.",
+            "Replace the `points.csv` beside this page with that file, and repeat the command. If you have edited it by hand, \
+             first repeat the command and reload this page, or you lose those edits."
+        ),
+        "unsaved": localized!("Не сохранено решений:", "Unsaved decisions:"),
+        "your_queries": localized!("Ваши запросы", "Your queries"),
+        "your_rows": localized!("Строк у вас", "Your rows"),
+        "other_data": localized!("Результаты расходятся, если в таблицах такие строки:", "The results differ if the tables have these rows:"),
+        "query_error": localized!("На этих данных запрос завершается ошибкой", "With this data, the query fails"),
         "decided": localized!("решено", "decided"),
         "row_in_file": localized!("Строка в points.csv", "Row in points.csv"),
         "statements": localized!("Запросы студента", "The student's statements"),

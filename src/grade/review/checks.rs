@@ -3,13 +3,14 @@
 use indexmap::IndexSet;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::{Text, text};
+use labrun_record::sql_file::OtherData;
 use labrun_record::texts::and;
 use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict};
 
 use super::sql_work::{self, SqlFailure};
 use super::titles;
 use crate::cause::{Cause, CauseKind};
-use crate::mark::Outcome;
+use crate::mark::{CheckMark, Outcome};
 
 /// Completes the checks of a result. `is_confirmed` is false if the attempts have ended without a mark.
 pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option<&Diagnosis>, is_confirmed: bool) {
@@ -46,7 +47,30 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
             mark.work = Some(sql.shown());
         }
     }
+    for ((_, check), mark) in checks.iter().zip(&mut outcome.checks) {
+        if check.verdict == Verdict::Pass {
+            add_other_data(mark, run, check);
+        }
+    }
     outcome.notes.extend(sql_work::notes(run));
+}
+
+/// Notes what the queries of a passed check did on other data.
+fn add_other_data(mark: &mut CheckMark, run: &Run, check: &CheckResult) {
+    for (other_data, work) in sql_work::accepted_queries(run, check) {
+        match other_data {
+            OtherData::Same { .. } => {}
+            OtherData::NotTried { obstacle } => mark.untried = Some(obstacle),
+            OtherData::Differs { fingerprint, .. } => {
+                let detail = text!("другой результат на других данных", "another result on other data");
+                // The doubts about several queries of one check are decided together.
+                let earlier = mark.cause.take().map(|cause| cause.id());
+                mark.cause =
+                    Some(CauseKind::Doubtful.titled(task_title(check, None)).narrowed(detail, (earlier, fingerprint)));
+                mark.work.get_or_insert(work);
+            }
+        }
+    }
 }
 
 fn needed_parts<'r>(run: &'r Run, part: &'r String) -> IndexSet<&'r String> {
@@ -70,7 +94,8 @@ fn cause(
     if check.verdict != Verdict::Fail {
         return CauseKind::Undecided.titled(reason());
     }
-    if let Some(cause) = sql.and_then(SqlFailure::cause) {
+    let task = task_title(check, step);
+    if let Some(cause) = sql.and_then(|sql| sql.cause(&task)) {
         return cause;
     }
 
@@ -81,11 +106,13 @@ fn cause(
         return CauseKind::NotRun.titled(titles::failed_start(found));
     }
 
-    let task = task_title(check, step);
     match outcome {
         Some(StepOutcome::Absent | StepOutcome::NotRun) => CauseKind::NotRun.titled(reason()),
         Some(StepOutcome::NoAnswer) => CauseKind::NotRun.titled(text!("{task}: нет ответа", "{task}: no answer")),
-        _ => CauseKind::Wrong.titled(task),
+        _ => match sql.and_then(SqlFailure::wrong_rows) {
+            Some((detail, key)) => CauseKind::Wrong.titled(task).narrowed(detail, key),
+            None => CauseKind::Wrong.titled(task),
+        },
     }
 }
 

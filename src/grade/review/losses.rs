@@ -3,17 +3,22 @@
 use labrun_lab::answers::Grade;
 use labrun_lab::{Text, text};
 use labrun_record::Verdict;
+use labrun_record::texts::and;
 
 use super::titles;
 use crate::cause::{Cause, CauseKind};
 use crate::mark::{AnswerMark, CheckMark, Outcome, Status, TOTAL};
 use crate::score::Score;
 
+const LONGEST_ANSWER: usize = 2_000;
+const LONGEST_ANSWER_IN_TITLE: usize = 40;
+
 /// What one cause has cost one student.
 #[derive(Debug)]
 pub(crate) struct Loss {
     pub cause: Cause,
     pub example: Text,
+    /// The points that were lost, or that are doubtful.
     pub points: Score,
     pub scope: Scope,
 }
@@ -23,7 +28,7 @@ pub(crate) struct Loss {
 pub(crate) enum Scope {
     /// The points of these checks or questions.
     Items(Vec<String>),
-    /// The points for all checks together. It also ends every doubt about the submission.
+    /// The points for all checks together. It also ends the doubts about the submission, all of which its group shows.
     Submission,
 }
 
@@ -58,6 +63,15 @@ pub(crate) fn losses(outcome: &Outcome, maximum: u32) -> Vec<Loss> {
 }
 
 fn check_loss(check: &CheckMark) -> Option<Loss> {
+    if check.is_doubtful() {
+        let scope = Scope::Items(vec![check.id.clone()]);
+        return Some(Loss {
+            cause: check.cause.clone()?,
+            example: Text::default(),
+            points: check.points.reached,
+            scope,
+        });
+    }
     if check.verdict == Verdict::Pass || (check.points.lost() == Score::ZERO && !check.is_undecided()) {
         return None;
     }
@@ -77,7 +91,11 @@ fn answer_loss(answer: &AnswerMark) -> Option<Loss> {
     let cause = match answer.grade {
         _ if question.is_empty() => return None,
         Grade::Correct => return None,
-        Grade::Wrong => CauseKind::Wrong.titled(text!("ответ на вопрос `{question}`", "the answer to `{question}`")),
+        Grade::Wrong => {
+            let written = answer.text.as_deref().unwrap_or_default().trim().to_lowercase();
+            let cause = CauseKind::Wrong.titled(text!("ответ на вопрос `{question}`", "the answer to `{question}`"));
+            cause.narrowed(Text::Same(titles::shortened(&written, LONGEST_ANSWER_IN_TITLE)), written)
+        }
         Grade::Missing => {
             CauseKind::Wrong.titled(text!("нет ответа на вопрос `{question}`", "no answer to `{question}`"))
         }
@@ -85,7 +103,7 @@ fn answer_loss(answer: &AnswerMark) -> Option<Loss> {
             CauseKind::Undecided.titled(text!("ответ на вопрос `{question}`", "the answer to `{question}`"))
         }
     };
-    let example = Text::Same(titles::shortened(answer.text.as_deref().unwrap_or_default(), 300));
+    let example = Text::Same(titles::shortened(answer.text.as_deref().unwrap_or_default(), LONGEST_ANSWER));
     Some(Loss { cause, example, points: answer.points.lost(), scope: Scope::Items(vec![question.clone()]) })
 }
 
@@ -110,5 +128,25 @@ fn submission_loss(outcome: &Outcome, maximum: u32) -> Option<Loss> {
         let note = outcome.notes.last()?;
         (titles::general(note), note.clone())
     };
-    Some(Loss { cause: kind.titled(title), example, points: outcome.lost_in_checks(maximum), scope: Scope::Submission })
+
+    // The decision ends these too, so the instructor must see them, and a student without them is in another group.
+    let mut cause = kind.titled(title);
+    let mut example = example;
+    let mut further = Vec::new();
+    for other in outcome.attention.iter().filter(|other| Some(*other) != doubt || has_not_started) {
+        // The doubt whether a failed start is the project's fault quotes that failure.
+        if other.en().contains(example.en()) {
+            example = other.clone();
+            continue;
+        }
+        example = and(example, "\n", other);
+        let title = titles::general(other);
+        if title != cause.title && !further.contains(&title) {
+            further.push(title);
+        }
+    }
+    if let Some(further) = further.into_iter().reduce(|all, next| and(all, "; ", &next)) {
+        cause = cause.narrowed(text!("а также {further}", "and also {further}"), ());
+    }
+    Some(Loss { cause, example, points: outcome.lost_in_checks(maximum), scope: Scope::Submission })
 }

@@ -5,7 +5,9 @@
 
 mod checks;
 mod losses;
+mod shown;
 mod sql_work;
+mod tally;
 mod titles;
 
 use std::cmp::Reverse;
@@ -16,7 +18,8 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::checks::add_causes;
 pub(crate) use self::losses::{Loss, Scope, losses};
-use crate::cause::Cause;
+pub use self::tally::Tally;
+use crate::cause::{Cause, CauseKind};
 use crate::mark::Outcome;
 use crate::score::Score;
 
@@ -42,14 +45,27 @@ pub struct Member {
     pub folder: String,
     /// The points that labrun has not given for this cause.
     pub points: Score,
+    /// The points that labrun has given, although this cause puts them in doubt.
+    #[serde(default)]
+    pub doubtful_points: Score,
     /// Whether the instructor has decided about them.
     pub is_decided: bool,
+    /// What this student's result says. Only the pages need it, so it is not stored.
+    #[serde(skip)]
+    pub example: Text,
+}
+
+impl Member {
+    /// The points that a decision is about.
+    pub fn points_at_stake(&self) -> Score {
+        self.points + self.doubtful_points
+    }
 }
 
 impl Group {
-    /// The points of all members.
+    /// The points that a decision about all members is about.
     pub fn points(&self) -> Score {
-        self.members.iter().map(|member| member.points).sum()
+        self.members.iter().map(Member::points_at_stake).sum()
     }
 
     /// Whether nothing is left to look at.
@@ -68,17 +84,23 @@ impl Group {
 
     /// Its size, its cause and its kind in one line.
     pub fn summary(&self) -> Text {
-        text!("{} — {} ({})", "{}: {} ({})", self.size(), self.cause.title, self.cause.kind.text())
+        text!("{} — {} ({})", "{}: {} ({})", self.size(), self.cause.full_title(), self.cause.kind.text())
     }
 }
 
-/// The groups, the costliest first. `own` are labrun's results, and `decided` the same ones with the instructor's points.
+/// The groups, the costliest first, and the doubtful ones last. `own` are labrun's results, and `decided` the same ones with the instructor's points.
 pub(crate) fn groups(own: &[Outcome], decided: &[Outcome], maximum: u32) -> Vec<Group> {
     let mut groups = IndexMap::<String, Group>::new();
     for (own, decided) in own.iter().zip(decided) {
         for loss in losses(own, maximum) {
-            let member =
-                Member { folder: own.folder.clone(), points: loss.points, is_decided: loss.is_decided_in(decided) };
+            let is_doubtful = loss.cause.kind == CauseKind::Doubtful;
+            let member = Member {
+                folder: own.folder.clone(),
+                points: if is_doubtful { Score::ZERO } else { loss.points },
+                doubtful_points: if is_doubtful { loss.points } else { Score::ZERO },
+                is_decided: loss.is_decided_in(decided),
+                example: loss.example.clone(),
+            };
             let Loss { cause, example, .. } = loss;
             let group = groups.entry(cause.id()).or_insert_with(|| Group {
                 id: cause.id(),
@@ -91,6 +113,6 @@ pub(crate) fn groups(own: &[Outcome], decided: &[Outcome], maximum: u32) -> Vec<
     }
 
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.sort_by_key(|group| (Reverse(group.points()), group.cause.kind));
+    groups.sort_by_key(|group| (group.cause.kind == CauseKind::Doubtful, Reverse(group.points()), group.cause.kind));
     groups
 }

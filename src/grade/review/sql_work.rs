@@ -1,23 +1,22 @@
 //! What a student's SQL file has to do with a failed step: its error, or its query beside the model's.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use labrun_lab::{Text, text};
-use labrun_record::sql_file::{Difference, ErrorCause, FileError, Query, Search, Tolerance};
+use labrun_record::sql_file::{Difference, ErrorCause, FileError, OtherData, Query, Search, Tolerance};
 use labrun_record::{CheckResult, Fact, Run, Source, StepOutcome, StepResult, Verdict};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use super::shown::{differing_rows, shown_example, shown_rows};
 use super::titles::{self, shortened};
-use crate::cause::{Cause, CauseKind, ShownRow, ShownRows, ShownWork};
+use crate::cause::{Cause, CauseKind, ShownWork};
 
 /// The limits of what is stored for the instructor's page.
-const FIRST_ROWS: usize = 5;
-const MAX_ROWS: usize = 8;
-const MAX_COLUMNS: usize = 12;
 const MAX_ERRORS: usize = 5;
-const LONGEST_CELL: usize = 60;
-const LONGEST_STATEMENT: usize = 2_000;
+const LONGEST_STATEMENT: usize = 10_000;
+/// The most characters of a list of lines.
+const LONGEST_LIST: usize = 60;
 
 /// One run of a file.
 struct FileRun<'r> {
@@ -72,6 +71,8 @@ struct Comparison {
     nearest: Query,
     model: Query,
     difference: Option<Difference>,
+    #[serde(default)]
+    other_data: Option<OtherData>,
     /// What the step's reason does not say yet.
     #[serde(skip)]
     explanation: Option<Text>,
@@ -104,6 +105,7 @@ fn captured_comparison(run: &Run, file: &FileRun<'_>) -> Option<Comparison> {
     Some(Comparison {
         nearest: search.nearest()?.clone(),
         difference: search.difference(),
+        other_data: None,
         explanation,
         model: search.model,
     })
@@ -134,7 +136,11 @@ impl<'r> SqlFailure<'r> {
                     all.iter().find(|error| error.line >= nearest.line && Some(&error.error) == nearest.error.as_ref());
                 all.iter().find(needs_extension).or(own)
             }
-            Some(Comparison { difference, .. }) if *difference != Some(Difference::Values) => None,
+            Some(Comparison { difference, .. })
+                if !matches!(difference, Some(Difference::Values | Difference::MissingColumns)) =>
+            {
+                None
+            }
             // The right query can be among those that have not run.
             Some(_) => all.iter().find(|error| error.cause.is_some()),
             None if step.outcome == Some(StepOutcome::WrongFile) => all.iter().find(|error| error.cause.is_some()),
@@ -160,24 +166,57 @@ impl<'r> SqlFailure<'r> {
         !self.file.check.hidden
     }
 
-    /// `None` if the result is simply wrong.
-    pub fn cause(&self) -> Option<Cause> {
+    /// `None` if the result is simply wrong. `task` is the title of the check.
+    pub fn cause(&self, task: &Text) -> Option<Cause> {
         if let Some(error) = &self.error {
             let kind = if error.cause.is_some_and(ErrorCause::is_in_server) {
                 CauseKind::Undecided
             } else {
                 CauseKind::NotRun
             };
-            return Some(kind.titled(titles::sql_error(error)));
+            let cause = kind.titled(titles::sql_error(error));
+            // Nothing is known about a statement that has not run, so only its copies can be decided with it.
+            let statements = self.file.list("statements");
+            return Some(match statement_with(&statements, error).filter(|_| error.cause.is_none()) {
+                Some(statement) => cause.narrowed(Text::Same(self.file.path.to_owned()), plain_words(&statement.text)),
+                None => cause,
+            });
         }
-        Some(CauseKind::Wrong.titled(match self.comparison.as_ref()?.difference? {
+
+        let title = match self.comparison.as_ref()?.difference? {
             Difference::RowOrder => text!("верные строки в другом порядке", "the right rows in another order"),
             Difference::ColumnOrder => text!("верные столбцы в другом порядке", "the right columns in another order"),
             Difference::ExtraColumns => {
                 text!("верные строки с лишними столбцами", "the right rows with further columns")
             }
-            Difference::Values => return None,
-        }))
+            Difference::Values | Difference::MissingColumns | Difference::OtherData => return None,
+        };
+        // One task may ask for an order that another one leaves open.
+        Some(CauseKind::Wrong.titled(title).narrowed(task.clone(), ()))
+    }
+
+    /// How the nearest query's result is wrong, and a key that is equal for results that are wrong in the same way.
+    pub fn wrong_rows(&self) -> Option<(Text, Value)> {
+        let Comparison { nearest, model, difference, other_data, .. } = self.comparison.as_ref()?;
+        if let Some(OtherData::Differs { fingerprint, .. }) = other_data {
+            return Some((
+                text!("другой результат на других данных", "another result on other data"),
+                json!(fingerprint),
+            ));
+        }
+
+        let detail = if *difference == Some(Difference::MissingColumns) {
+            text!("верные строки, но не хватает столбцов", "the right rows, but columns are missing")
+        } else if nearest.count != model.count {
+            text!("число строк {} вместо {}", "the number of rows is {} instead of {}", nearest.count, model.count)
+        } else {
+            text!("другие значения", "other values")
+        };
+        // Many different mistakes give no rows, and the first rows of a large result do not show the rest.
+        if nearest.rows.is_empty() || (nearest.rows.len() as u64) < nearest.count {
+            return Some((detail, json!(plain_words(&nearest.text))));
+        }
+        Some((detail, json!([differing_rows(nearest, model), differing_rows(model, nearest)])))
     }
 
     /// The step's reason, with the error or the nearest query if it lacks them.
@@ -193,6 +232,10 @@ impl<'r> SqlFailure<'r> {
     }
 
     pub fn shown(&self) -> ShownWork {
+        if let Some(work) = self.comparison.as_ref().and_then(|comparison| comparison.example(&self.file)) {
+            return work;
+        }
+
         let statements = self.file.list("statements");
         let failed = self.error.as_ref().and_then(|error| statement_with(&statements, error));
         let only = if let [only] = statements.as_slice() { Some(only) } else { None };
@@ -210,36 +253,49 @@ impl<'r> SqlFailure<'r> {
             errors: errors.take(MAX_ERRORS).map(|error| self.file.placed(&error)).collect(),
             rows: answered.map(|query| shown_rows(query, model)),
             model: model.map(|model| shown_rows(model, answered)),
+            tables: Vec::new(),
+            is_visible: self.is_visible(),
         }
     }
 }
 
-fn shown_rows(query: &Query, other: Option<&Query>) -> ShownRows {
-    let complete = other.filter(|other| other.rows.len() as u64 == other.count);
-    let others = complete.map(|other| HashSet::<_>::from_iter(other.comparable_rows()));
-    let cell = |value: &Value| match value {
-        Value::Null => "NULL".to_owned(),
-        Value::String(text) => shortened(text, LONGEST_CELL),
-        number => number.to_string(),
-    };
-
-    let rows = query.rows.iter().zip(query.comparable_rows()).zip(1..).map(|((row, comparable), number)| ShownRow {
-        number,
-        cells: row.iter().take(MAX_COLUMNS).map(cell).collect(),
-        differs: others.as_ref().is_some_and(|others| !others.contains(&comparable)),
-    });
-    ShownRows {
-        columns: query.columns.iter().take(MAX_COLUMNS).cloned().collect(),
-        rows: rows.filter(|row| row.differs || row.number <= FIRST_ROWS).take(MAX_ROWS).collect(),
-        count: query.count,
+impl Comparison {
+    /// The query with the other data on which it differs.
+    fn example(&self, file: &FileRun<'_>) -> Option<ShownWork> {
+        Some(ShownWork {
+            place: format!("{}:{}", file.path, self.nearest.line),
+            is_visible: !file.check.hidden,
+            text: shortened(&self.nearest.text, LONGEST_STATEMENT),
+            ..shown_example(self.other_data.as_ref()?.example()?)
+        })
     }
 }
 
-/// For the student: each file's first error if anything has failed, and the semicolons that were missing.
+/// What each query that a check has accepted did on other data, with the example if it differs.
+pub(super) fn accepted_queries(run: &Run, check: &CheckResult) -> Vec<(OtherData, ShownWork)> {
+    let mut all = Vec::new();
+    for file in check.steps.iter().filter_map(|step| FileRun::new(run, check, step)) {
+        let Ok(comparison) = Comparison::deserialize(&file.result["comparison"]) else { continue };
+        let work = comparison.example(&file).unwrap_or_default();
+        all.extend(comparison.other_data.map(|other_data| (other_data, work)));
+    }
+    all
+}
+
+/// A statement without the differences of its layout.
+fn plain_words(statement: &str) -> Vec<String> {
+    statement.trim_end_matches(';').split_whitespace().map(str::to_lowercase).collect()
+}
+
+/// For the student: each file's first error if anything has failed, the semicolons that were missing, and the lines with text.
 pub(super) fn notes(run: &Run) -> Vec<Text> {
     let mut first_errors = BTreeMap::new();
     let mut semicolons = BTreeMap::<&str, BTreeSet<u64>>::new();
+    let mut texts = BTreeMap::<&str, BTreeSet<u64>>::new();
     for file in steps(run).filter_map(|(check, step)| FileRun::new(run, check, step)) {
+        for line in file.result["text_lines"].as_array().into_iter().flatten() {
+            texts.entry(file.path).or_default().extend(line.as_u64());
+        }
         for line in file.result["missing_semicolons"].as_array().into_iter().flatten() {
             semicolons.entry(file.path).or_default().extend(line.as_u64());
         }
@@ -255,11 +311,23 @@ pub(super) fn notes(run: &Run) -> Vec<Text> {
     }
 
     let semicolons = semicolons.into_iter().map(|(path, lines)| {
-        let lines = shortened(&Vec::from_iter(lines.iter().map(u64::to_string)).join(", "), LONGEST_CELL);
+        let lines = listed(&lines);
         text!(
             "в {path} не хватает точки с запятой перед этими строками: {lines}. Здесь это допускается, но для psql она нужна",
             "{path} lacks a semicolon before these lines: {lines}. That is accepted here, but psql needs it"
         )
     });
-    first_errors.into_values().chain(semicolons).collect()
+    let texts = texts.into_iter().map(|(path, lines)| {
+        let lines = listed(&lines);
+        text!(
+            "в {path} пропущен текст, который не является SQL, в этих строках: {lines}. Для psql перед ним нужно поставить `--`",
+            "{path} has text that is not SQL in these lines: {lines}. It was skipped here, but psql needs `--` before it"
+        )
+    });
+    first_errors.into_values().chain(semicolons).chain(texts).collect()
+}
+
+fn listed(lines: &BTreeSet<u64>) -> String {
+    let lines: Vec<String> = lines.iter().map(u64::to_string).collect();
+    shortened(&lines.join(", "), LONGEST_LIST)
 }
