@@ -16,6 +16,7 @@ mod mistakes;
 mod outcomes;
 mod own_assignment;
 pub mod project;
+mod queries;
 mod review;
 mod services;
 mod sql_files;
@@ -32,7 +33,19 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 52] = [
+const LIVE: [Test; 58] = [
+    ("queries::mistakes_that_the_data_hides_go_to_the_review", queries::mistakes_that_the_data_hides_go_to_the_review),
+    (
+        "queries::a_lab_can_count_differences_and_says_what_was_not_tried",
+        queries::a_lab_can_count_differences_and_says_what_was_not_tried,
+    ),
+    ("queries::ordinary_right_work_gets_its_points", queries::ordinary_right_work_gets_its_points),
+    (
+        "queries::a_group_has_only_queries_that_are_wrong_in_the_same_way",
+        queries::a_group_has_only_queries_that_are_wrong_in_the_same_way,
+    ),
+    ("review::a_start_script_and_a_second_primary_are_named", review::a_start_script_and_a_second_primary_are_named),
+    ("review::a_missing_buildx_is_named", review::a_missing_buildx_is_named),
     ("review::each_task_finds_its_query", review::each_task_finds_its_query),
     (
         "review::decisions_settle_groups_and_checks_without_a_run",

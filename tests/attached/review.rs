@@ -14,14 +14,14 @@ const RANGE: &str = "SELECT max(amount), min(amount) FROM orders";
 const SALES: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY city ORDER BY 2 DESC";
 
 /// The results of one call of `labrun grade`.
-struct Marks {
-    output: String,
+pub(super) struct Marks {
+    pub output: String,
     folder: PathBuf,
-    all: Value,
+    pub all: Value,
 }
 
 impl Marks {
-    fn grade(project: &Project, root: &Path) -> Marks {
+    pub fn grade(project: &Project, root: &Path) -> Marks {
         let output = project.labrun(&["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"]).all();
         let folder = root.join("marks");
         let all = serde_json::from_slice(&fs::read(folder.join("marks.json")).expect(&output)).unwrap();
@@ -29,21 +29,21 @@ impl Marks {
     }
 
     #[track_caller]
-    fn are(&self, expected: Value) {
+    pub fn are(&self, expected: Value) {
         let outcomes = self.all["outcomes"].as_array().unwrap().iter();
         let marks = outcomes.map(|it| (it["folder"].as_str().unwrap(), it["points"]["reached"].clone()));
         assert_eq!(Value::from_iter(marks), expected, "{}", self.output);
     }
 
     #[track_caller]
-    fn file_has(&self, file: &str, phrases: &[&str]) -> String {
+    pub fn file_has(&self, file: &str, phrases: &[&str]) -> String {
         let text = fs::read_to_string(self.folder.join(file)).unwrap();
         phrases.iter().for_each(|phrase| assert!(text.contains(phrase), "{phrase}: {text}"));
         text
     }
 
     /// Fills in the row of points.csv that has these words.
-    fn decide(&self, words: &str, points: &str, comment: &str) {
+    pub fn decide(&self, words: &str, points: &str, comment: &str) {
         let text = self.file_has("points.csv", &[words]);
         let row = text.lines().find(|row| row.contains(words)).unwrap();
         let mut cells = Vec::from_iter(row.splitn(6, ','));
@@ -53,7 +53,7 @@ impl Marks {
     }
 }
 
-fn hand_in(root: &Path, solutions: &[(&str, String)]) {
+pub(super) fn hand_in(root: &Path, solutions: &[(&str, String)]) {
     solutions.iter().for_each(|(name, text)| write(&root.join("all").join(name), &[("solution.sql", text)]));
 }
 
@@ -79,10 +79,11 @@ pub fn each_task_finds_its_query() {
     marks.file_has("pasted/feedback.html", &["lacks a semicolon before these lines: 6, 7, 8"]);
     marks.file_has(
         "points.csv",
-        &["syntax error at `ORDERS` (did not run)", "the right rows in another order (wrong result)"],
+        &["syntax error at `ORDERS`: solution.sql (did not run)", "the right rows in another order: Each city with"],
     );
     marks.file_has("unpaid/teacher.html", &["<td>Perm</td><td>140</td>", "<td>Perm</td><td>50</td>"]);
-    let feedback = marks.file_has("unpaid/feedback.html", &["solution.sql:3", ",140] instead of"]);
+    let feedback =
+        marks.file_has("unpaid/feedback.html", &["solution.sql:3", ",140] instead of", "<th>city</th><th>sum</th>"]);
     assert!(!feedback.contains("is_paid"), "{feedback}");
 }
 
@@ -111,6 +112,7 @@ pub fn decisions_settle_groups_and_checks_without_a_run() {
     marks.are(json!({"anna": 1.5, "boris": 1.5, "dump": 2, "include": null, "newer": 1.5}));
     assert!(!marks.output.contains("starting"), "{}", marks.output);
     marks.file_has("boris/feedback.html", &["1.5 of 2", "End each query"]);
+    marks.file_has("newer/feedback.html", &[">accepted<", ">partly accepted<"]);
 }
 
 pub fn the_error_of_a_script_stands_beside_a_later_failure() {
@@ -165,6 +167,56 @@ pub fn check_and_grade_give_the_same_mark() {
     let checked = project.labrun(&["check", "all/anna", "--lab", "lab", "--lang", "en"]).all();
     assert!(checked.contains(&format!(" {reached} of 2 points")), "{checked}");
 
+    assert_eq!(reached, if has_buildx() { 2 } else { 1 }, "{}", marks.output);
+}
+
+fn has_buildx() -> bool {
     let help = std::process::Command::new("docker").env("DOCKER_BUILDKIT", "1").args(["build", "--help"]).output();
-    assert_eq!(reached, if help.unwrap().status.success() { 2 } else { 1 }, "{}", marks.output);
+    help.unwrap().status.success()
+}
+
+pub fn a_start_script_and_a_second_primary_are_named() {
+    let (project, root) = with_lab("minimal");
+    let nodes =
+        json!({"main": {"kind": "postgres"}, "copy": {"kind": "postgres", "standby_of": "main", "needs": ["main"]}});
+    let steps = json!([
+        {"sql": {"on": "main", "run": "CREATE TABLE notes AS SELECT 1"}},
+        {"sql": {"on": "copy", "run": "TABLE notes"}, "within": "2s"},
+    ]);
+    let lab = json!({
+        "lab": "labrun/v1", "name": "lab", "title": "Lab", "parts": [{"id": "copy", "title": "Copy", "steps": steps}],
+        "topology": {"defaults": {"postgres": {"agent": "none"}}, "nodes": nodes},
+    });
+    write(&root.join("lab"), &[("lab.yaml", &lab.to_string())]);
+    let server = json!({"image": "postgres:15", "environment": {"POSTGRES_PASSWORD": "an-example"}});
+    let compose = json!({"services": {"main": server, "copy": server}}).to_string();
+    write(&root.join("all/plain"), &[("compose.yaml", &compose)]);
+    let script = "touch was-run\ndocker compose up -d\ndocker compose exec copy pg_basebackup -h main -R -D /copy\n";
+    write(&root.join("all/scripted"), &[("compose.yaml", &compose), ("start.sh", script)]);
+
+    let marks = Marks::grade(&project, &root);
+    marks.are(json!({"plain": 0, "scripted": null}));
+    marks.file_has("plain/feedback.html", &["copy is a separate primary, and no standby of main"]);
+    assert_eq!(marks.all["outcomes"][0]["attempts"].as_array().unwrap().len(), 1);
+    marks.file_has("overview.html", &["its own start script <code>start.sh</code>"]);
+    assert!(!root.join("marks/scripted/files/was-run").exists());
+}
+
+/// Only BuildKit copies several files to a path that does not end with a slash.
+pub fn a_missing_buildx_is_named() {
+    let (project, root) = with_lab("minimal");
+    let parts = json!([{"id": "runs", "title": "Runs", "steps": [{"exec": {"on": "app", "argv": ["true"]}}]}]);
+    let lab = json!({"lab": "labrun/v1", "name": "lab", "title": "Lab", "topology": {"nodes": {"app": {"kind": "service"}}}, "parts": parts});
+    write(&root.join("lab"), &[("lab.yaml", &lab.to_string())]);
+    let compose = "services: {app: {build: ., command: 'sleep 999'}}";
+    let dockerfile = "FROM debian:12-slim\nCOPY *.txt /srv\n";
+    write(
+        &root.join("all/anna"),
+        &[("compose.yaml", compose), ("Dockerfile", dockerfile), ("a.txt", "a"), ("b.txt", "b")],
+    );
+
+    let marks = Marks::grade(&project, &root);
+    let has_buildx = has_buildx();
+    marks.are(json!({"anna": if has_buildx { json!(1) } else { json!(null) }}));
+    assert_eq!(marks.output.contains("install Docker Buildx and repeat"), !has_buildx, "{}", marks.output);
 }

@@ -112,6 +112,11 @@ impl Browser {
     pub fn click(&mut self, text: &str) {
         let button =
             format!("[...document.querySelectorAll('button')].find(button => button.textContent === {text:?})");
+        self.click_on(&button);
+    }
+
+    /// The same for the element that a JavaScript expression finds.
+    pub fn click_on(&mut self, button: &str) {
         self.until(&format!("Boolean({button}?.checkVisibility()) && !{button}.disabled"));
         let place = self.value(&format!(
             "(button => {{ button.scrollIntoView({{behavior: 'instant', block: 'center'}}); \
@@ -121,6 +126,16 @@ impl Browser {
             let event = json!({"type": kind, "x": place[0], "y": place[1], "button": "left", "clickCount": 1});
             self.call("Input.dispatchMouseEvent", event);
         }
+    }
+
+    /// Types into the field that has the focus.
+    pub fn type_text(&mut self, text: &str) {
+        self.call("Input.insertText", json!({"text": text}));
+    }
+
+    /// Saves downloads in this folder, without a dialog.
+    pub fn download_to(&mut self, folder: &Path) {
+        self.call("Page.setDownloadBehavior", json!({"behavior": "allow", "downloadPath": folder}));
     }
 
     /// A picture of the whole page, as PNG in Base64.

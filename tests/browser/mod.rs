@@ -7,6 +7,7 @@
 mod devtools;
 mod hand_in;
 mod live;
+mod overview;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -45,7 +46,8 @@ pub fn trials() -> Vec<Trial> {
     fn in_browser(test: fn(&Path) -> Result<(), String>) {
         test(&browser().expect("Chromium")).unwrap_or_else(|why| panic!("{why}"));
     }
-    let tests: [(&str, fn()); 3] = [
+    let tests: [(&str, fn()); 4] = [
+        ("the_overview_saves_the_instructors_decisions", || overview::saves_decisions(&browser().expect("Chromium"))),
         ("the_report_to_hand_in_is_printed_with_its_facts_on_at_most_23_pages", hand_in::is_printed),
         ("the_report_can_be_read_at_every_width", || in_browser(the_report_is_readable)),
         ("a_button_of_the_live_page_stops_the_leader", || in_browser(live::a_button_stops_the_leader)),
