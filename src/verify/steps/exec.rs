@@ -9,7 +9,7 @@ use super::limit::{Limit, shown};
 use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bounded, target};
 use crate::Observation;
-use labrun_deploy::{ExecOutput, ProgramEnd};
+use labrun_deploy::{ExecOutput, NodeStatus, ProgramEnd};
 use labrun_lab::model::{ExecStep, Step, Text};
 use labrun_lab::{expr, localized, text};
 use labrun_record::Source;
@@ -35,8 +35,14 @@ pub(super) async fn run(
         limit.reached().await;
         waited = limit.elapsed().min(limit.time);
     });
-    let end = env.world.exec(&target.node, &argv, give_up).await;
-    let end = end.map_err(|error| Trouble::Infra(text!("{} on {}: {error}", argv.join(" "), target.node)))?;
+    let end = match env.world.exec(&target.node, &argv, give_up).await {
+        Ok(end) => end,
+        // A student's container that was never built, or has ended, is no failure of the machine.
+        Err(_) if env.scope.is_graded && matches!(env.world.status(&target.node).await, Ok(NodeStatus::Stopped)) => {
+            return Err(Trouble::NotThere(text!("узел {} не работает", "{} is not running", target.node)));
+        }
+        Err(error) => return Err(Trouble::Infra(text!("{} on {}: {error}", argv.join(" "), target.node))),
+    };
     let (program, node) = (argv.first().map_or("", String::as_str), &target.node);
     let late = |then: Text| {
         let words =
