@@ -175,7 +175,10 @@ pub fn ordinary_right_work_gets_its_points() {
     let large = "SELECT n, digest FROM numbers ORDER BY n DESC";
     write(
         &all.join("accent"),
-        &[("tâche1.sql", &format!("1)\n{a_to_z}")), ("tâche2.sql", &format!("Show them all\n{large}"))],
+        &[
+            ("tâche1.sql", &format!("1)\n{a_to_z}")),
+            ("tâche2.sql", &format!("Select the numbers, all of them\n{large}")),
+        ],
     );
     let markdown = format!("# The shelf's longest\n```sql\n{z_to_a}\n```\n");
     write(&all.join("markdown"), &[("tache1.md", &markdown), ("tache2.txt", large)]);

@@ -181,7 +181,7 @@ pub fn a_start_script_and_a_second_primary_are_named() {
         json!({"main": {"kind": "postgres"}, "copy": {"kind": "postgres", "standby_of": "main", "needs": ["main"]}});
     let steps = json!([
         {"sql": {"on": "main", "run": "CREATE TABLE notes AS SELECT 1"}},
-        {"sql": {"on": "copy", "run": "TABLE notes"}, "within": "2s"},
+        {"sql": {"on": "copy", "run": "TABLE notes"}, "within": "2s", "expect": ["count == 1"]},
     ]);
     let lab = json!({
         "lab": "labrun/v1", "name": "lab", "title": "Lab", "parts": [{"id": "copy", "title": "Copy", "steps": steps}],
@@ -205,7 +205,7 @@ pub fn a_start_script_and_a_second_primary_are_named() {
 /// Only BuildKit copies several files to a path that does not end with a slash.
 pub fn a_missing_buildx_is_named() {
     let (project, root) = with_lab("minimal");
-    let parts = json!([{"id": "runs", "title": "Runs", "steps": [{"exec": {"on": "app", "argv": ["true"]}}]}]);
+    let parts = json!([{"id": "runs", "title": "Runs", "steps": [{"exec": {"on": "app", "argv": ["true"]}, "expect": ["code == 0"]}]}]);
     let lab = json!({"lab": "labrun/v1", "name": "lab", "title": "Lab", "topology": {"nodes": {"app": {"kind": "service"}}}, "parts": parts});
     write(&root.join("lab"), &[("lab.yaml", &lab.to_string())]);
     let compose = "services: {app: {build: ., command: 'sleep 999'}}";

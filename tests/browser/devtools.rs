@@ -135,7 +135,7 @@ impl Browser {
 
     /// Saves downloads in this folder, without a dialog.
     pub fn download_to(&mut self, folder: &Path) {
-        self.call("Page.setDownloadBehavior", json!({"behavior": "allow", "downloadPath": folder}));
+        self.call("Browser.setDownloadBehavior", json!({"behavior": "allow", "downloadPath": folder}));
     }
 
     /// A picture of the whole page, as PNG in Base64.

@@ -56,8 +56,8 @@ pub fn saves_decisions(program: &Path) {
     assert_eq!(publish(&marks), json!([0, 0, 2, 1]));
 
     let mut browser = Browser::start(program);
-    browser.open(&format!("file://{}", marks.join("overview.html").display()), (1100, 900));
     browser.download_to(dir.path());
+    browser.open(&format!("file://{}", marks.join("overview.html").display()), (1100, 900));
     browser.click("all");
     browser.click_on("document.querySelector('[name=comment]')");
     browser.type_text("верно; \"почти\"");

@@ -16,9 +16,10 @@ type Pattern = LazyLock<Option<Regex>>;
 static INLINE_CODE: Pattern = LazyLock::new(|| Regex::new(r"(?i)`\s*((?:select|with)\s[^`]+)`").ok());
 /// A query after a number, a label, a bullet or psql's prompt.
 static LABELLED: Pattern = LazyLock::new(|| Regex::new(r"(?i)(?:[.):#>*-]|^[0-9]+\s)\s*((?:select|with)\b)").ok());
-/// A sentence such as `Select each reader's books`, whose apostrophe would open a string.
-static SENTENCE: Pattern =
-    LazyLock::new(|| Regex::new(r"^[A-Z][a-z]+ (?:[^;'*=]*[.?:]\s*$|[^;'*=]*[a-z]{2}'[a-z]?(?: [^;']*)?\s*$)").ok());
+/// A sentence such as `Select each reader's books`, whose apostrophe would open a string, or `Show all books`.
+static SENTENCE: Pattern = LazyLock::new(|| {
+    Regex::new(r"^Show \S+ [^;]+$|^[A-Z][a-z]+ (?:[^;'*=]*[.?:]\s*$|[^;'*=]*[a-z]{2}'[a-z]?(?: [^;']*)?\s*$)").ok()
+});
 /// No valid statement goes on with such a line.
 static NUMBER: Pattern = LazyLock::new(|| Regex::new(r"^\s*[0-9]+[a-z]?\)").ok());
 /// After an empty line, these do not continue a statement either.
@@ -112,6 +113,7 @@ mod tests {
     fn text_around_queries_is_skipped() {
         for file in [
             "1)\nSELECT a FROM t;\n\n2)\nSELECT b FROM t;",
+            "Show them all\nSELECT a FROM t;\nSELECT b FROM t",
             "1) SELECT a FROM t\n2) SELECT b FROM t",
             "Task 1. What's in t?\nSELECT a FROM t\n\nTask 2:\nSELECT b\nFROM t",
             "Задание 1\nSELECT a FROM t; => 5 строк\nОтвет: SELECT b FROM t;",
