@@ -28,9 +28,9 @@ function show(decision) {
   for (const button of decision.querySelectorAll("button")) {
     button.setAttribute("aria-pressed", String(button.value === points));
   }
-  const beside_title = decision.parentElement?.querySelector(":scope > summary output");
-  if (beside_title) {
-    beside_title.textContent = points && `→ ${points}`;
+  const besideTitle = decision.parentElement?.querySelector(":scope > summary output");
+  if (besideTitle) {
+    besideTitle.textContent = points && `→ ${points}`;
   }
 
   const note = /** @type {HTMLElement} */ (document.getElementById("unsaved"));
@@ -54,8 +54,8 @@ function enter(decision) {
 
 /** @type {(cell: string | undefined) => string} */
 function quoted(cell = "") {
-  const needs_quotes = cell.includes(form.separator) || /["\r\n]/.test(cell);
-  return needs_quotes ? `"${cell.replaceAll('"', '""')}"` : cell;
+  const needsQuotes = cell.includes(form.separator) || /["\r\n]/.test(cell);
+  return needsQuotes ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
 
 /** @param {Event} event */
