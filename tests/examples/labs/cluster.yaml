@@ -22,7 +22,8 @@ topology:
     main-a: {kind: postgres, needs: [zoo]}
     main-b: {kind: postgres, needs: [zoo]}
     haproxy: {kind: haproxy, needs: [pg-a, pg-b]}
-    web: {kind: service, program: {command: [caddy, run]}, ports: {http: 8080}}
+    web: &web {kind: service, program: {command: [caddy, run]}, ports: {http: 8080}}
+    app: *web
     example: {kind: postgres, needs: [zoo]}
 parts:
   - id: steps
