@@ -45,7 +45,7 @@ const UNSUPPORTED: [&str; 5] = ["etcd", "consul", "kubernetes", "raft", "exhibit
 const SUPPORTED: &str = "labrun-agent supports ZooKeeper (`zookeeper`) and etcd 3.4 or later (`etcd3`)";
 /// Why `etcd` is refused.
 pub const ETCD_V2: &str = "means API v2 of etcd, which is not supported. Renaming it to `etcd3` on a running cluster can \
-                           create a second primary: follow docs/operators/etcd-v2.md";
+                           create a second primary: follow docs/agent/etcd-v2.md";
 
 pub(super) fn dcs(r: &Reader, warnings: &mut Vec<Warning>) -> Result<Dcs, Error> {
     let (zookeeper, etcd) = (r.get(&["zookeeper"]).is_some(), r.get(&["etcd3"]).is_some());

@@ -123,7 +123,7 @@ fn faults(figures: &Figures) -> String {
 
 fn obstacles(figures: &Figures) -> String {
     format!(
-        "labrun-agent [ends these waits](operators/waits.md): it disconnects the consumer, ends the transaction's \
+        "labrun-agent [ends these waits](agent/guarantees.md): it disconnects the consumer, ends the transaction's \
          session, and\ninterrupts `restore_command`, having asked the archive for a free timeline before the stop.\n\n\
          {table}\n\
          {lost} \"No recovery\" means no write within {give_up} s.\n\n\

@@ -1,7 +1,7 @@
 //! **A cluster that can work does.** If the store and a node with all acknowledged commits are healthy, commits are
 //! acknowledged within 3 × `ttl` + 30 s, without an operator and while all other faults stay.
 //!
-//! A schedule with upheavals checks this after its last fault. Each [`Exception`] is in `docs/operators/progress.md`.
+//! A schedule with upheavals checks this after its last fault. Each [`Exception`] is in `docs/agent/guarantees.md`.
 
 use labrun_agent_core::cluster::Sync;
 use labrun_agent_core::decide::Write;

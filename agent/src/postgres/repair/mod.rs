@@ -1,7 +1,7 @@
 //! Removes the reasons for which PostgreSQL and pg_rewind refuse to work, where that can lose no data and harm no other
 //! server. If a repair fails, the program still runs, and decides whether that matters.
 //!
-//! docs/operators/repairs.md also lists the reasons that are left to the operator.
+//! docs/agent/recovery.md also lists the reasons that are left to the operator.
 
 mod sockets;
 

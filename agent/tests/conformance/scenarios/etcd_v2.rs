@@ -13,7 +13,7 @@ use crate::harness::store::Server;
 use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Node, Program, Stage, until};
 
-const PAGE: &str = "docs/operators/etcd-v2.md";
+const PAGE: &str = "docs/agent/etcd-v2.md";
 const SLOTS: &str = "select string_agg(slot_name, ',' order by slot_name) from pg_replication_slots";
 
 /// The page's blocks of commands. The first block sets the variables.

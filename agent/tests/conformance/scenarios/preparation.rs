@@ -1,4 +1,4 @@
-//! What a leader settles before it stops, and what it checks afterwards (docs/operators/waits.md).
+//! What a leader settles before it stops, and what it checks afterwards (docs/agent/guarantees.md).
 
 use std::process::Command;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The other side of a wait (docs/operators/waits.md) is slow but works, and its progress is as hard to see as it can be. Each
+//! The other side of a wait (docs/agent/guarantees.md) is slow but works, and its progress is as hard to see as it can be. Each
 //! takes longer than the agent waits for one that hangs.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The waits of a change of the leader (docs/operators/waits.md). No obstacle here ends by itself.
+//! The waits of a change of the leader (docs/agent/guarantees.md). No obstacle here ends by itself.
 
 use std::time::Duration;
 
