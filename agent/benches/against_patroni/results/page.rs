@@ -12,8 +12,8 @@ use super::table;
 
 const INTRODUCTION: &str = "# Benchmark: labrun-agent and Patroni\n\n\
     Seconds without an acknowledged write after a fault: the median, with the minimum and maximum. `make bench` measures them\n\
-    and writes this page; it leaves more figures in `output/bench/`. [`route`](operators/route.md) tells HAProxy about a new\n\
-    leader, with either agent. Only labrun-agent has [`takeover_after`](operators/takeover.md).\n";
+    and writes this page; it leaves more figures in `output/bench/`. [`route`](agent/route.md) tells HAProxy about a new\n\
+    leader, with either agent. Only labrun-agent has [`takeover_after`](agent/takeover.md).\n";
 
 /// The last section has its own method, and is written by hand.
 const CTL_HEADING: &str = "\n## Listing the members\n";
