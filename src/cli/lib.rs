@@ -75,7 +75,7 @@ pub use globals::Globals;
 
 /// Run labs about highly available PostgreSQL and verify the results.
 #[derive(Debug, Parser)]
-#[command(name = "labrun", version, arg_required_else_help = true, after_help = exit::HELP, max_term_width = 100)]
+#[command(name = "labrun", version, arg_required_else_help = true, after_long_help = exit::HELP, max_term_width = 100)]
 pub struct Cli {
     #[command(flatten)]
     globals: Globals,
@@ -258,6 +258,6 @@ mod tests {
 
     #[test]
     fn help_lists_every_command_and_exit_code() {
-        insta::assert_snapshot!(help::grouped(Cli::command()).term_width(100).render_help());
+        insta::assert_snapshot!(help::grouped(Cli::command()).term_width(100).render_long_help());
     }
 }

@@ -86,7 +86,7 @@ fn pages(command: &clap::Command, source: &str, into: &mut Vec<File>) -> std::io
     if command.get_subcommands().any(|subcommand| !subcommand.is_hide_set()) {
         man.render_subcommands_section(&mut text)?;
     }
-    if let Some(after) = command.get_after_help() {
+    if let Some(after) = command.get_after_long_help().or(command.get_after_help()) {
         sections(&after.to_string()).to_writer(&mut text)?;
     }
     into.push((Path::new("man/man1").join(man.get_filename()), text));

@@ -37,14 +37,46 @@ pub const GRADE: Examples = &[
     ("labrun grade submissions --course instructor --to marks", "Grade a course from `labrun init --course`"),
 ];
 
-const GROUPS: [(&str, &[&str]); 7] = [
-    ("Run a lab", &["run", "labs", "deploy", "verify", "steps", "step", "quiz", "destroy"]),
-    ("Check your own project", &["check", "lint", "import"]),
-    ("Teach a class", &["init", "validate", "mutate", "export", "grade", "schema"]),
-    ("Work with a running cluster", &["status", "watch", "logs", "sql", "exec", "config"]),
-    ("Inject faults into a running cluster", &["drill", "stop", "start", "kill", "restart", "fault", "faults", "heal"]),
-    ("Read a stored run", &["report", "compare", "recheck"]),
-    ("Set up and troubleshoot", &["doctor", "explain", "images", "completions"]),
+/// A heading of the help, and its commands.
+struct Group {
+    title: &'static str,
+    commands: &'static [&'static str],
+    /// Those that `-h` only names, so that it fits on one screen.
+    secondary: &'static [&'static str],
+}
+
+const GROUPS: [Group; 7] = [
+    Group {
+        title: "Run a lab",
+        commands: &["run", "labs", "deploy", "verify", "steps", "step", "quiz", "destroy"],
+        secondary: &["steps", "step", "quiz"],
+    },
+    Group { title: "Check your own project", commands: &["check", "lint", "import"], secondary: &[] },
+    Group {
+        title: "Teach a class",
+        commands: &["init", "validate", "mutate", "export", "grade", "schema"],
+        secondary: &["mutate", "export", "schema"],
+    },
+    Group {
+        title: "Work with a running cluster",
+        commands: &["status", "watch", "logs", "sql", "exec", "config"],
+        secondary: &["watch", "exec", "config"],
+    },
+    Group {
+        title: "Inject faults into a running cluster",
+        commands: &["drill", "stop", "start", "kill", "restart", "fault", "faults", "heal"],
+        secondary: &["start", "kill", "restart", "fault", "faults", "heal"],
+    },
+    Group {
+        title: "Read a stored run",
+        commands: &["report", "compare", "recheck"],
+        secondary: &["compare", "recheck"],
+    },
+    Group {
+        title: "Set up and troubleshoot",
+        commands: &["doctor", "explain", "images", "completions"],
+        secondary: &["images", "completions"],
+    },
 ];
 
 /// The end of one command's help. It has no styles, because the man page shows it too.
@@ -55,22 +87,42 @@ pub fn examples(examples: Examples) -> String {
 
 /// Gives the command line its grouped help.
 pub fn grouped(labrun: clap::Command) -> clap::Command {
-    let (heading, literal) = (labrun.get_styles().get_header(), labrun.get_styles().get_literal());
-    let row = |name: &str, width: usize, about: &str| format!("  {literal}{name:width$}{literal:#}  {about}\n");
+    let heading = labrun.get_styles().get_header();
     let mut text = format!("{{about}}\n\n{heading}Examples:{heading:#}\n");
     let width = EXAMPLES.iter().map(|(line, _)| line.len()).max().unwrap_or(0);
-    text.extend(EXAMPLES.map(|(line, about)| row(line, width, about)));
+    text.extend(EXAMPLES.map(|(line, about)| row(&labrun, line, width, about)));
     text += FIRST_PAGES;
-    text += "\n{usage-heading} {usage}\n       labrun help <COMMAND>\n";
-    let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
-    for (title, names) in GROUPS {
-        text += &format!("\n{heading}{title}:{heading:#}\n");
-        for command in names.iter().filter_map(|name| labrun.find_subcommand(name)) {
-            text += &row(command.get_name(), width, &command.get_about().unwrap_or_default().to_string());
+    text += "\n{usage-heading} {usage}\n       labrun help <COMMAND>\n\n";
+    // clap has one template for `-h` and `--help`. Only these two parts of it can differ.
+    text += &format!("{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}");
+
+    let short = list_of_commands(&labrun, |group| group.secondary);
+    let long = list_of_commands(&labrun, |_| &[]);
+    labrun.before_help(short).before_long_help(long).help_template(text)
+}
+
+/// All groups. `only_named` gives the commands of a group that share its last line, without descriptions.
+fn list_of_commands(labrun: &clap::Command, only_named: fn(&Group) -> &[&str]) -> String {
+    let (heading, literal) = (labrun.get_styles().get_header(), labrun.get_styles().get_literal());
+    let width = GROUPS.iter().flat_map(|group| group.commands).map(|name| name.len()).max().unwrap_or(0);
+    let mut text = String::new();
+    for group in &GROUPS {
+        text += &format!("\n{heading}{}:{heading:#}\n", group.title);
+        let others = only_named(group);
+        let described = group.commands.iter().filter(|name| !others.contains(name));
+        for command in described.filter_map(|name| labrun.find_subcommand(name)) {
+            text += &row(labrun, command.get_name(), width, &command.get_about().unwrap_or_default().to_string());
+        }
+        if !others.is_empty() {
+            text += &format!("  Also: {literal}{}{literal:#}\n", others.join(", "));
         }
     }
-    text += &format!("\n{heading}Options:{heading:#}\n{{options}}{{after-help}}");
-    labrun.help_template(text)
+    text.trim().to_owned()
+}
+
+fn row(labrun: &clap::Command, name: &str, width: usize, about: &str) -> String {
+    let literal = labrun.get_styles().get_literal();
+    format!("  {literal}{name:width$}{literal:#}  {about}\n")
 }
 
 #[cfg(test)]
@@ -85,10 +137,24 @@ mod tests {
         let labrun = Cli::command();
         let visible = labrun.get_subcommands().filter(|command| !command.is_hide_set());
         let mut commands: Vec<&str> = visible.map(clap::Command::get_name).collect();
-        let mut in_groups = GROUPS.map(|(_, names)| names).concat();
+        let mut in_groups = GROUPS.map(|group| group.commands).concat();
         commands.sort_unstable();
         in_groups.sort_unstable();
         assert_eq!(in_groups, commands);
+    }
+
+    #[test]
+    fn the_short_help_names_every_command_in_60_lines() {
+        let help = grouped(Cli::command()).render_help().to_string();
+        assert!(help.lines().count() <= 60, "{help}");
+        let rows = help.lines().filter_map(|line| line.strip_prefix("  "));
+        let named = Vec::from_iter(rows.flat_map(|row| match row.strip_prefix("Also: ") {
+            Some(others) => Vec::from_iter(others.split(", ")),
+            None => Vec::from_iter(row.split(' ').take(1)),
+        }));
+        for command in GROUPS.iter().flat_map(|group| group.commands) {
+            assert!(named.contains(command), "{command}");
+        }
     }
 
     #[test]

@@ -25,6 +25,8 @@
   "Сохранённые прогоны:"
 "Set up and troubleshoot:":
   "Настройка и поиск неполадок:"
+"  Also: ":
+  "  Ещё: "
 "Exit codes:":
   "Коды завершения:"
 "success; every check passed":
