@@ -10,7 +10,7 @@ use crate::support::Sandbox;
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/released");
 /// The first one could not grade.
-const VERSIONS: [&str; 5] = ["3985df3", "2552d10", "5e0c002e", "913d83e5", "e03a00fa"];
+pub const VERSIONS: [&str; 6] = ["3985df3", "2552d10", "5e0c002e", "913d83e5", "e03a00fa", "45246a96"];
 
 /// Returns the folder with `run` and `marks`.
 pub fn unpack(version: &str, into: &Path) -> PathBuf {
@@ -24,7 +24,7 @@ fn json(path: PathBuf) -> Value {
 }
 
 /// The values of `stored` that `opened` lacks. An empty one need not be written again.
-fn lost(path: &str, stored: &Value, opened: &Value) -> Vec<String> {
+pub fn lost(path: &str, stored: &Value, opened: &Value) -> Vec<String> {
     match stored {
         Value::Object(fields) => {
             fields.iter().flat_map(|(key, it)| lost(&format!("{path}.{key}"), it, &opened[key])).collect()
