@@ -148,17 +148,17 @@ impl Begun<'_> {
 
 /// Removes the outages of the faults that an agent refused. They are only the usual pauses between writes.
 pub fn remove_refused_outages(run: &mut Run) {
-    let requests = run.facts.iter().filter(|fact| matches!(fact.source, Source::Operation { .. }));
-    for refused in requests.filter(|fact| matches!(fact.value["status"].as_u64(), Some(400..500))) {
-        run.outages.retain(|outage| outage.fault_at_ms != refused.value["at"].as_u64());
+    let requests = run.facts.iter().filter_map(Fact::operation);
+    for refused in requests.filter(|request| matches!(request.response.status, Some(400..500))) {
+        run.outages.retain(|outage| outage.fault_at_ms != Some(refused.at));
     }
 }
 
 /// The leader that was asked for a switchover, if the run has not seen that end.
 fn leaving(facts: &[Fact]) -> Option<String> {
     let at = facts.iter().rposition(|fact| matches!(fact.source, Source::Operation { .. }))?;
-    let request = &facts[at].value;
-    let mut leaders = facts[at..].iter().filter_map(|fact| fact.value["cluster"]["leader"].as_str());
-    let is_unfinished = request["body"] == UNFINISHED && leaders.all(|leader| request["node"] == leader);
-    request["member"].as_str().filter(|_| is_unfinished).map(str::to_owned)
+    let request = facts[at].operation()?;
+    let mut leaders = facts[at..].iter().filter_map(|fact| fact.cluster()?.cluster.leader);
+    let is_unfinished = request.response.body == UNFINISHED && leaders.all(|leader| request.response.node == leader);
+    request.member.filter(|_| is_unfinished)
 }

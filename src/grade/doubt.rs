@@ -1,14 +1,13 @@
 //! Failed runs of a project that do not show what it is worth, so that a person must decide.
 
 use labrun_lab::model::Text;
+use labrun_lab::results::ClusterState;
 use labrun_lab::text;
 use labrun_lint::Component;
-use labrun_observe::ClusterView;
 use labrun_record::run::RoleChange;
 use labrun_record::texts::and;
 use labrun_record::{Run, Verdict};
 use labrun_topology::Service;
-use serde::Deserialize;
 
 use crate::mark::Mistake;
 
@@ -63,7 +62,7 @@ pub fn asynchronous_note(run: &Run) -> Option<Text> {
 }
 
 /// A project can also set `synchronous_standby_names` itself, so PostgreSQL's view counts, too.
-fn is_asynchronous(view: &ClusterView) -> bool {
+fn is_asynchronous(view: &ClusterState) -> bool {
     let mut standbys = view.members.iter().filter(|member| Some(&member.node) != view.leader.as_ref());
     view.dcs_seen
         && !view.synchronous
@@ -71,8 +70,8 @@ fn is_asynchronous(view: &ClusterView) -> bool {
         && standbys.all(|member| member.sync_state.as_deref() == Some("async"))
 }
 
-fn last_view(run: &Run) -> Option<ClusterView> {
-    run.facts.iter().rev().find_map(|fact| ClusterView::deserialize(fact.value.get("cluster")?).ok())
+fn last_view(run: &Run) -> Option<ClusterState> {
+    run.facts.iter().rev().find_map(|fact| Some(fact.cluster()?.cluster))
 }
 
 /// Whether the leader changed during the last attempt of a wait, which can take some seconds, or soon after it.
@@ -101,7 +100,7 @@ mod tests {
         let is = |(synchronous, state): (bool, Option<&str>)| {
             let standby = labrun_observe::MemberView { sync_state: state.map(str::to_owned), ..Default::default() };
             let (members, replicas) = (vec![standby], vec!["b".to_owned()]);
-            is_asynchronous(&ClusterView { dcs_seen: true, synchronous, members, replicas, ..Default::default() })
+            is_asynchronous(&ClusterState { dcs_seen: true, synchronous, members, replicas, ..Default::default() })
         };
         let cases = [(false, Some("async")), (true, Some("async")), (false, Some("sync")), (false, None)];
         assert_eq!(cases.map(is), [true, false, false, false]);

@@ -27,6 +27,7 @@ pub mod patroni_keys;
 pub mod places;
 mod released;
 mod resolve;
+pub mod results;
 pub mod schema;
 pub mod settings;
 mod shape;

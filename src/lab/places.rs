@@ -1,6 +1,7 @@
 //! Hosts and zones: labels for the nodes that fail together.
 
 use indexmap::IndexMap;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model::Topology;
@@ -22,7 +23,7 @@ impl Place {
 }
 
 /// What fails as a whole.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum GroupKind {
     Host,
@@ -40,9 +41,11 @@ impl GroupKind {
 }
 
 /// A host or a zone.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
+    /// Whether it is a host or a zone.
     pub kind: GroupKind,
+    /// Its name.
     pub name: String,
     /// Its nodes, in the lab's order.
     pub nodes: Vec<String>,

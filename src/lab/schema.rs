@@ -8,7 +8,7 @@ use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use super::model::{CheckFile, LabFile};
-use super::steps::{ResultSection, StepAction};
+use super::results::ResultSection;
 use super::types::reference;
 
 /// Where the schemas are published.
@@ -28,7 +28,7 @@ pub fn check() -> &'static Value {
 }
 
 fn with_results(mut schema: Value) -> Value {
-    StepAction::sections().iter().for_each(|result| describe(&mut schema, result));
+    crate::results::sections().iter().for_each(|result| describe(&mut schema, result));
     schema
 }
 
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn every_result_is_in_the_description_of_its_step() {
-        for result in StepAction::sections() {
+        for result in crate::results::sections() {
             let about = check().pointer(&format!("{}/description", result.schema)).and_then(Value::as_str);
             let about = about.expect(&result.title);
             for name in result.is.fields().expect("fields").keys() {

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::{DcsView, ProxyView};
 use labrun_lab::clusters::STANDBY_LEADER;
 use labrun_lab::design::Tags;
+pub use labrun_lab::results::MemberView;
 use labrun_lab::{Text, text};
 
 /// The answers of one PostgreSQL node.
@@ -61,47 +62,6 @@ pub struct ClusterView {
     /// A rejected login or certificate, because of which nothing follows from this view.
     #[serde(skip)]
     pub access_trouble: Option<Text>,
-}
-
-/// One PostgreSQL node as observed from outside.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct MemberView {
-    /// The node.
-    pub node: String,
-    /// Its member name.
-    pub member: String,
-    /// `leader`, `sync_standby`, `replica`, `standby_leader` for the leader of a standby cluster, or `down` if its agent does
-    /// not answer. Without agents, each of several servers that accept writes is a `primary`.
-    pub role: String,
-    /// Whether `GET /primary` returns 200: the node considers itself the primary with a valid lease.
-    pub primary: bool,
-    /// The state reported by its agent (`running`, `streaming`, `starting`, …).
-    pub state: String,
-    /// Its timeline.
-    pub timeline: Option<u64>,
-    /// `pg_stat_replication.sync_state` on the leader: `sync`, `async`, `quorum`; none for the leader.
-    pub sync_state: Option<String>,
-    /// Bytes between the leader's WAL position and the position that this node has replayed.
-    pub lag: Option<u64>,
-    /// Its WAL position, in bytes.
-    pub lsn: Option<u64>,
-    /// The address that it announces to standbys in the DCS (host and port of Patroni's `connect_address`).
-    #[serde(default)]
-    pub connect: Option<String>,
-    /// Whether it is a standby whose agent reports tags that keep it from taking over.
-    #[serde(skip)]
-    pub never_leads: bool,
-    /// Whether it is a standby that the lab declares as delayed.
-    #[serde(skip)]
-    pub is_delayed: bool,
-}
-
-impl MemberView {
-    /// Whether it is a delayed standby that runs. After a restart or a failover, it streams again only when it has applied
-    /// the WAL that it has.
-    pub fn is_behind_on_purpose(&self) -> bool {
-        self.is_delayed && ["running", "streaming", "in archive recovery"].contains(&self.state.as_str())
-    }
 }
 
 impl ClusterView {

@@ -10,54 +10,8 @@ use hyper::Method;
 use serde::{Deserialize, Serialize};
 
 use super::{ObserveError, http};
+pub use labrun_lab::results::ServerView;
 use labrun_lab::{Text, text};
-
-/// A backend server as HAProxy sees it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServerView {
-    /// Its name in haproxy.cfg, which is the node's name.
-    pub name: String,
-    /// The section of haproxy.cfg that it belongs to.
-    pub section: String,
-    /// Its state: `UP`, `DOWN`, a state in transition (`UP 1/3`, `DOWN 1/2`), `no check`, `DRAIN`, `NOLB` or `MAINT`.
-    /// A cause can follow, as in `MAINT (resolution)`.
-    pub status: String,
-    /// The result of the last health check (`L7OK`, `L7STS`, `L4CON`; `INI` before the first one).
-    pub check_status: String,
-    /// The status code of the last health check.
-    pub check_code: Option<u16>,
-    /// The number of open sessions.
-    pub sessions: u64,
-    /// Whether it gets sessions only while no other server is up.
-    #[serde(skip)]
-    pub is_backup: bool,
-}
-
-impl ServerView {
-    /// Whether HAProxy sends it new sessions.
-    pub fn is_up(&self) -> bool {
-        self.status.starts_with("UP") || self.status == "no check"
-    }
-
-    /// The result of its last health check, such as `L7OK 200`.
-    pub fn check(&self) -> String {
-        match self.check_code {
-            Some(code) => format!("{} {code}", self.check_status),
-            None => self.check_status.clone(),
-        }
-    }
-
-    /// Whether its state is final: it was checked at least once and is not in transition.
-    pub fn is_settled(&self) -> bool {
-        let (state, rest) = self.status.split_once(' ').unwrap_or((self.status.as_str(), ""));
-        match state {
-            // Servers in maintenance are not checked.
-            _ if state.starts_with("MAINT") || self.status == "no check" => true,
-            "UP" | "DOWN" | "DRAIN" | "NOLB" => !rest.contains('/') && !self.check_status.contains("INI"),
-            _ => false,
-        }
-    }
-}
 
 /// The servers of one HAProxy: those behind its main entry point, and those of the others.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

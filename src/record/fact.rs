@@ -30,16 +30,6 @@ pub struct Fact {
     pub transcript: Option<Transcript>,
 }
 
-impl Fact {
-    /// The nodes that it is about. A fault can have several.
-    pub fn nodes(&self) -> Vec<&str> {
-        match (&self.source, self.value["nodes"].as_array()) {
-            (Source::Fault { .. }, Some(nodes)) => nodes.iter().filter_map(Value::as_str).collect(),
-            _ => Vec::from_iter(self.node.as_deref()),
-        }
-    }
-}
-
 /// A command of Docker that ran for a node of a compose project.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Transcript {

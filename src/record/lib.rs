@@ -3,11 +3,11 @@
 
 pub mod application;
 pub mod caveats;
-pub mod clients;
 pub mod definition;
 pub mod drill;
 pub mod event;
 pub mod fact;
+mod fact_results;
 pub mod history;
 pub mod outage;
 mod outcome;

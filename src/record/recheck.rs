@@ -8,11 +8,12 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::history::stored::{self, BadHistory, Recorded};
-use super::survival::Survival;
+use super::survival::verdict_with;
 use super::{CheckResult, Fact, Judgement, Run, Source, StepResult, Verdict, definition};
 use labrun_lab::design::Design;
 use labrun_lab::expr::Purpose;
-use labrun_lab::model::{Step, Targets};
+use labrun_lab::model::Step;
+use labrun_lab::results::{StoppedWorkload, TargetsResult};
 use labrun_lab::{RESERVED, expr, localized};
 
 /// The file with the histories in a run's folder.
@@ -85,7 +86,7 @@ pub fn recheck(run: &Run, folder: &Path) -> Result<Vec<Rechecked>, RecheckError>
     let rechecked = histories.into_iter().zip(facts).map(|(recorded, fact)| Rechecked {
         judgement: recorded.judge(),
         recorded,
-        then: fact.and_then(|fact| Verdict::of_word(fact.value["verdict"].as_str()?)),
+        then: fact.and_then(|fact| Verdict::of_word(fact.stopped_workload()?.verdict())),
         fact: fact.map(|fact| fact.id.clone()),
     });
     Ok(rechecked.collect())
@@ -94,7 +95,7 @@ pub fn recheck(run: &Run, folder: &Path) -> Result<Vec<Rechecked>, RecheckError>
 /// The workload whose result a fact is.
 fn judged_workload(fact: &Fact) -> Option<&str> {
     match &fact.source {
-        Source::Workload { name } if fact.value.get("verdict").is_some() => Some(name),
+        Source::Workload { name } if fact.stopped_workload().is_some() => Some(name),
         _ => None,
     }
 }
@@ -158,10 +159,11 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
     }
     let mut outcomes = vec![(first.verdict, evaluate(&step, first, &with_result(&values, &new)))];
     for later in &check.steps[place + 1..] {
-        if let Some(compared) =
-            value_of(later).filter(|value| later.action == "targets" && value["name"] == history.recorded.workload)
+        let compared = value_of(later).filter(|_| later.action == "targets");
+        if let Some(compared) = compared.and_then(|value| TargetsResult::deserialize(value).ok())
+            && compared.name == history.recorded.workload
         {
-            outcomes.push((later.verdict, (verdict_of_targets(compared, &new, later.verdict), None)));
+            outcomes.push((later.verdict, (verdict_of_targets(&compared, &new, later.verdict), None)));
         }
         let step = definition::of(check, later).filter(|step| conditions(step).any(|(it, ..)| uses(it, &changed)));
         if let (Some(step), Some(result)) = (step, value_of(later)) {
@@ -176,9 +178,10 @@ pub fn check(run: &Run, history: &Rechecked, result: &Value) -> Option<Rechecked
 
 /// Evaluates the case of a step `survival` whose workload had the fact with this id, with its new `result`.
 fn survival_case(run: &Run, id: &str, result: &Value) -> Option<RecheckedCheck> {
-    let old = run.facts.iter().find(|fact| fact.id == id)?;
+    let old = run.facts.iter().find(|fact| fact.id == id)?.stopped_workload()?;
+    let new = StoppedWorkload::deserialize(result).ok()?;
     run.facts.iter().find_map(|fact| {
-        let survival = Survival::from_fact(fact)?;
+        let survival = fact.survival()?;
         let case = survival.case_with(id)?;
         let (part, check, _) = step_of(run, &fact.id)?;
 
@@ -186,18 +189,18 @@ fn survival_case(run: &Run, id: &str, result: &Value) -> Option<RecheckedCheck> 
         let is_synchronous = survival.synchronous.unwrap_or_else(declared);
         Some(RecheckedCheck {
             name: format!("{part}/{}", check.id),
-            verdict: survival.verdict_with(case, result, is_synchronous),
-            then: survival.verdict_with(case, &old.value, is_synchronous),
+            verdict: verdict_with(&survival, case, &new, is_synchronous),
+            then: verdict_with(&survival, case, &old, is_synchronous),
             condition: None,
         })
     })
 }
 
 /// The verdict of a step `targets` that had the value `compared`, with the new `result` of its workload.
-fn verdict_of_targets(compared: &Value, result: &Value, then: Verdict) -> Verdict {
-    let Ok(targets) = Targets::deserialize(&compared["targets"]) else { return Verdict::Inconclusive };
-    let path = &result["paths"][compared["path"].as_str().unwrap_or_default()];
-    match targets.missed_outage(path["gap_ms"].as_u64()).or(targets.missed_writes(result["lost_count"].as_u64())) {
+fn verdict_of_targets(compared: &TargetsResult, result: &Value, then: Verdict) -> Verdict {
+    let Ok(result) = StoppedWorkload::deserialize(result) else { return Verdict::Inconclusive };
+    let gap_ms = result.paths().get(compared.path.as_str()).and_then(|path| path.gap_ms);
+    match compared.targets.missed_outage(gap_ms).or(compared.targets.missed_writes(result.lost_count())) {
         Some(_) => Verdict::Fail,
         None if then == Verdict::Fail => Verdict::Pass,
         None => then,

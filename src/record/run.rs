@@ -14,6 +14,7 @@ use super::{Fact, Verdict};
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::answers::GradedAnswer;
 use labrun_lab::model::{DcsKind, Experiment, LabFile, Text, WorkloadStart};
+use labrun_lab::results;
 use labrun_topology::{ConfigFile, Service, Timing};
 
 /// The format of run.json.
@@ -23,7 +24,7 @@ pub const QUESTIONS: &str = "questions";
 
 /// Whether a step with this action tries several faults, and its table has the results and the evidence of each.
 pub fn has_own_table(action: &str) -> bool {
-    [crate::survival::ACTION, crate::application::ACTION].contains(&action)
+    [results::survival::ACTION, results::application::ACTION].contains(&action)
 }
 
 /// One verification.

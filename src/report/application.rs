@@ -5,14 +5,13 @@ use super::functions::link;
 use super::markdown;
 use super::survival::{as_markdown, capitalized};
 use labrun_lab::model::Lang;
-use labrun_record::application::Application;
 
 /// The table of each such step in the run. The findings and their remedies follow it.
 pub fn tables(evidence: &Evidence, lang: Lang) -> String {
     let mut text = String::new();
     for fact in &evidence.run().facts {
-        let Some(application) = Application::from_fact(fact) else { continue };
-        let table = application.table();
+        let Some(application) = fact.application() else { continue };
+        let table = labrun_record::application::table(&application);
         text += &as_markdown(&table, evidence, lang);
 
         for (case, row) in application.cases.iter().zip(&table.rows).filter(|(_, row)| !row.remarks.is_empty()) {

@@ -6,6 +6,7 @@ use labrun_compose::project::Service;
 use labrun_lab::expr;
 use labrun_lab::kinds::postgres::credentials;
 use labrun_lab::model::{DcsKind, MASK};
+use labrun_lab::results::{LogsResult, SqlResult};
 use labrun_record::{Fact, Run, Source, SqlClient, SqlStage, StepResult};
 
 /// The command that shows the state of the cluster.
@@ -89,7 +90,7 @@ pub fn in_session(fact: &Fact, run: &Run) -> Option<String> {
 
 fn sql(statement: &str, via: &str, client: &SqlClient, fact: &Fact, run: &Run) -> String {
     let mut command = in_session(fact, run).unwrap_or_else(|| format!("labrun sql --on {}", quoted(via)));
-    if fact.took_ms > SLOW_MS && fact.value["error"].is_null() {
+    if fact.took_ms > SLOW_MS && fact.result::<SqlResult>().is_none_or(|result| result.error.is_none()) {
         command += &format!(" --timeout {}", fact.took_ms.div_ceil(1000) * 2);
     }
     if client.stage == SqlStage::Awaited {
@@ -128,7 +129,7 @@ pub fn search_log(command: String, fact: &Fact, run: &Run) -> String {
         Some(Value::String(pattern)) if !expr::is_template(pattern) => grep(pattern),
         _ => return command,
     };
-    match fact.value["lines"].as_array().map_or(0, Vec::len) {
+    match fact.result::<LogsResult>().map_or(0, |result| result.lines.len()) {
         0 => command + &search,
         lines => format!("{command}{search} | tail -n {lines}"),
     }

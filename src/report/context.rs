@@ -299,7 +299,7 @@ impl Layout<'_> {
             "anchor": link.anchor,
             "scope": fact.scope,
             // The sentences about a fault have the moment of its injection.
-            "at_ms": fact.value["at"].as_u64().filter(|_| matches!(fact.source, Source::Fault { .. })).unwrap_or(fact.at_ms),
+            "at_ms": fact.fault().map_or(fact.at_ms, |fault| fault.at),
             "took_ms": fact.took_ms,
             "node": fact.node,
             "role": fact.role.as_deref().map(|role| self.words().role(role)),
@@ -408,7 +408,7 @@ impl Layout<'_> {
                 "address": node.address,
                 "published": node.published,
                 "compose_service": node.compose_service.as_ref().filter(|service| **service != node.name),
-                "first_role": first.map(|role| self.words().role(role)),
+                "first_role": first.as_deref().map(|role| self.words().role(role)),
                 "last_role": last.map(|change| self.words().role(&change.role)),
             })
         });
@@ -445,9 +445,7 @@ impl Layout<'_> {
             .collect();
         let workloads = run.facts.iter().filter_map(|fact| {
             let Source::Workload { name } = &fact.source else { return None };
-            let (acked, lost) = (fact.value.get("acked")?.as_u64()?, fact.value.get("lost")?.as_array()?);
-            // The list is truncated if it is long.
-            let lost = fact.value.get("lost_count").and_then(Value::as_u64).unwrap_or(lost.len() as u64);
+            let (lost, acked) = fact.stopped_workload()?.lost_of_acked()?;
             Some(json!({ "name": name, "acked": acked, "lost": lost, "reference": pair(&reference(&fact.id)) }))
         });
         json!({

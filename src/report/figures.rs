@@ -28,8 +28,7 @@ fn mark(fact: &Fact, words: &Words) -> Option<Mark> {
         [first, others @ ..] if others.len() > 2 => format!("{first} +{}", others.len()),
         all => all.join(", "),
     };
-    // The fact is recorded when the fault has taken effect; its value contains the time of injection.
-    let at = fact.value.get("at").and_then(serde_json::Value::as_u64).unwrap_or(fact.at_ms);
+    let at = fact.began_ms().unwrap_or(fact.at_ms);
     Some(Mark { at, text: format!("{} {nodes}", words.fault(word)) })
 }
 

@@ -8,9 +8,9 @@ use super::evidence::{Evidence, Reference, Scope, reference};
 use super::format;
 use super::words::fill;
 use labrun_lab::model::{Figure, Lang};
+use labrun_lab::results::StoppedWorkload;
 use labrun_lab::{Text, expr, text};
 use labrun_record::run::has_own_table;
-use labrun_record::survival::Survival;
 use labrun_record::{CheckResult, Fact, Source, Verdict};
 
 /// A row of the table.
@@ -101,7 +101,7 @@ impl CheckFigures<'_> {
         let workloads: Vec<(&String, &Fact)> = facts
             .filter(|fact| tables.iter().all(|table| table.scope != fact.scope))
             .filter_map(|fact| match &fact.source {
-                Source::Workload { name } if fact.value.get("acked").is_some() => Some((name, fact)),
+                Source::Workload { name } if fact.stopped_workload().is_some() => Some((name, fact)),
                 _ => None,
             })
             .collect();
@@ -122,11 +122,11 @@ impl CheckFigures<'_> {
             return rows;
         }
         for fact in self.check.steps.iter().flat_map(|step| &step.facts).filter_map(|id| self.evidence.fact(id)) {
-            let Some(survival) = Survival::from_fact(fact) else { continue };
+            let Some(survival) = fact.survival() else { continue };
             let mut add = |title: Text, value| rows.push(self.row(title.get(self.lang).to_owned(), value, fact));
 
             // A loss that was not tested completely may be fatal, too.
-            if survival.doubt().is_none() {
+            if labrun_record::survival::doubt(&survival).is_none() {
                 let share = self.share(survival.fatal.len() as u64, survival.losses.len() as u64);
                 add(text!("Потери, после которых запись остановилась", "Losses that stopped writes"), share);
             }
@@ -148,18 +148,21 @@ impl CheckFigures<'_> {
     fn resolutions(&self) -> Vec<Row> {
         let prefix = format!("{}/{}/", self.scope.part, self.scope.check);
         let row = |fact: &Fact| {
-            let time = |name: &str| Some(format::millis(fact.value[name].as_u64()?, self.lang));
-            let value = fill(self.label("resolution_value"), &[&time("resolution_ms")?, &time("worst_resolution_ms")?]);
+            let StoppedWorkload::Commands(commands) = fact.stopped_workload()? else { return None };
+            let usual = format::millis(commands.resolution_ms?, self.lang);
+            let worst = format::millis(commands.worst_resolution_ms?, self.lang);
+            let value = fill(self.label("resolution_value"), &[&usual, &worst]);
             Some(self.row(self.label("resolution").to_owned(), value, fact))
         };
         self.evidence.run().facts.iter().filter(|fact| fact.scope.starts_with(&prefix)).filter_map(row).collect()
     }
 
     fn gaps(&self, fact: &Fact) -> Vec<(String, String)> {
+        let Some(history) = fact.stopped_workload() else { return Vec::new() };
         let gap = |kind: &str, path: &str, ms: u64, is_closed: bool| {
             let time = format::millis(ms, self.lang);
             let time = if is_closed { time } else { format!("{} {time}", self.label("more_than")) };
-            if path == "http" && fact.value.get("requests").is_some() {
+            if path == "http" && history.requests().is_some() {
                 return (self.label("http_gap").to_owned(), time);
             }
             (format!("{} {}", self.label(kind), self.evidence.words().path(path)), time)
@@ -171,29 +174,27 @@ impl CheckFigures<'_> {
             gap(kind, &outage.path, outage.gap_ms, seen["closed"] == true)
         });
         // A run records a short gap as an outage only after a fault.
-        let paths: &[&str] = if fact.value.get("requests").is_some() {
+        let paths: &[&str] = if history.requests().is_some() {
             &["http"]
         } else {
             &["direct", "proxy", "proxies", "clients", "pooler", "commands"]
         };
         let short = paths.iter().copied().filter_map(|path| {
-            let measured = &fact.value["paths"][path];
-            let ms = measured["gap_ms"].as_u64().filter(|_| outages.iter().all(|outage| outage.path != path))?;
-            Some(gap("pause", path, ms, path != "http" || measured["gap_closed"] == true))
+            let measured = *history.paths().get(path)?;
+            let ms = measured.gap_ms.filter(|_| outages.iter().all(|outage| outage.path != path))?;
+            Some(gap("pause", path, ms, path != "http" || measured.gap_closed))
         });
         recorded.chain(short).collect()
     }
 
     fn lost(&self, fact: &Fact) -> Option<(String, String)> {
-        let (acked, listed) = (fact.value["acked"].as_u64()?, fact.value["lost"].as_array()?);
-        // The list is truncated if it is long.
-        let lost = fact.value["lost_count"].as_u64().unwrap_or(listed.len() as u64);
+        let (lost, acked) = fact.stopped_workload()?.lost_of_acked()?;
         Some((self.label("lost").to_owned(), self.share(lost, acked)))
     }
 
     fn failed(&self, fact: &Fact) -> Option<(String, String)> {
-        let (failed, all) = (fact.value["failed"].as_u64()?, fact.value["requests"].as_u64()?);
-        Some((self.label("http_failed").to_owned(), self.share(failed, all)))
+        let StoppedWorkload::Requests(result) = fact.stopped_workload()? else { return None };
+        Some((self.label("http_failed").to_owned(), self.share(result.failed, result.requests)))
     }
 
     fn share(&self, count: u64, of: u64) -> String {

@@ -7,10 +7,10 @@ const FIRST_LOOK_MS: u64 = 500;
 
 /// The role of a node before the checks changed anything. A run can begin while the cluster is still starting, so if its first
 /// steps wait for the cluster, their result counts.
-pub fn initial<'r>(run: &'r Run, node: &str) -> Option<&'r str> {
+pub fn initial(run: &Run, node: &str) -> Option<String> {
     let first = first_observed(run, node)?;
     let opening = run.facts.iter().take_while(|fact| fact.source == Source::Cluster);
-    opening.filter_map(|fact| in_fact(fact, node)).last().or(Some(first))
+    opening.filter_map(|fact| in_fact(fact, node)).last().or(Some(first.to_owned()))
 }
 
 /// The first observations come from several sources one after another, so the last one in the first half second counts.
@@ -33,6 +33,7 @@ pub fn class(run: &Run, node: &str, role: &str) -> String {
 }
 
 /// The role of a node in a fact about the cluster.
-pub fn in_fact<'f>(fact: &'f Fact, node: &str) -> Option<&'f str> {
-    fact.value["cluster"]["members"].as_array()?.iter().find(|member| member["node"] == node)?["role"].as_str()
+pub fn in_fact(fact: &Fact, node: &str) -> Option<String> {
+    let member = fact.cluster()?.cluster.members.into_iter().find(|member| member.node == node)?;
+    Some(member.role)
 }

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::evidence::Evidence;
 use super::{commands, format};
+use labrun_lab::results::StartedWorkload;
 use labrun_lab::{locale, localized};
 use labrun_record::outage::words;
 use labrun_record::run::Outage;
@@ -27,10 +28,6 @@ pub fn listed(items: &[String]) -> String {
     }
 }
 
-fn texts(list: &Value) -> Vec<String> {
-    list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
-}
-
 /// What a fault did.
 pub fn fault(step: &StepResult, fact: &Fact, evidence: &Evidence) -> Option<String> {
     let Source::Fault { fault, .. } = &fact.source else { return None };
@@ -38,8 +35,8 @@ pub fn fault(step: &StepResult, fact: &Fact, evidence: &Evidence) -> Option<Stri
         Some(role) if fact.node.as_deref() == Some(node) => format!("{node} ({})", evidence.words().role(role)),
         _ => node.to_owned(),
     };
-    let all = Vec::from_iter(fact.nodes().into_iter().map(with_role));
-    let (nodes, to) = (listed(&all), listed(&texts(&fact.value["to"])));
+    let all = Vec::from_iter(fact.nodes().iter().map(|node| with_role(node)));
+    let (nodes, to) = (listed(&all), listed(&fact.fault().unwrap_or_default().to));
     let traffic = match step.definition.as_ref().is_some_and(|it| it["fault"]["one_way"] == true) {
         true => localized!("трафик от {nodes} к {to}", "the traffic from {nodes} to {to}"),
         false => localized!("трафик от {nodes} к {to} и обратно", "the traffic from {nodes} to {to} and back"),
@@ -71,13 +68,13 @@ pub fn fault(step: &StepResult, fact: &Fact, evidence: &Evidence) -> Option<Stri
 
 /// Where the clients of a workload began to work.
 pub fn start(fact: &Fact, evidence: &Evidence) -> Option<String> {
-    let (Source::Workload { name }, Value::Array(_)) = (&fact.source, &fact.value["paths"]) else { return None };
+    let StartedWorkload { name, paths } = fact.started_workload()?;
     let path = |path: &String| match evidence.words().path(path) {
         _ if path == "http" => localized!("по HTTP", "over HTTP"),
         node if node == *path => localized!("с {node}", "on {node}"),
         words => words,
     };
-    let paths = listed(&Vec::from_iter(texts(&fact.value["paths"]).iter().map(path)));
+    let paths = listed(&Vec::from_iter(paths.iter().map(path)));
     Some(localized!(
         "Клиенты нагрузки «{name}» начали работать {paths}.",
         "The clients of the workload “{name}” began to work {paths}."
@@ -93,9 +90,10 @@ pub fn outages<'e>(fact: &Fact, evidence: &'e Evidence) -> Vec<&'e Outage> {
 pub fn result(fact: &Fact, evidence: &Evidence) -> Vec<String> {
     let lang = locale::lang();
     let gaps = outages(fact, evidence).into_iter().filter_map(|it| Some(sentence(words::lines(it, lang).first()?)));
-    let number = |name: &str| fact.value[name].as_u64().map(|count| format::number(count, lang));
-    let has_writes = matches!(fact.source, Source::Workload { .. }) && fact.value["requests"].is_null();
-    let lost = number("acked").filter(|_| has_writes).map(|acked| match number("lost_count") {
+    let writes = fact.stopped_workload().and_then(|history| history.writes().cloned());
+    let counts =
+        writes.map(|it| (format::number(it.acked, lang), it.lost_count.map(|lost| format::number(lost, lang))));
+    let lost = counts.map(|(acked, lost)| match lost {
         Some(lost) => {
             localized!(
                 "Потеряно подтверждённых записей: {lost} из {acked}.",

@@ -1,13 +1,12 @@
 //! The sessions of a check side by side: a column for each, and a row for each step, in the order of time.
 
-use serde_json::Value;
-
 use super::evidence::{Evidence, reference};
 use super::functions::link;
 use super::markdown::{code_in_cell, escape};
 use labrun_lab::locale::within;
 use labrun_lab::localized;
 use labrun_lab::model::Lang;
+use labrun_lab::results::{BlockedResult, SqlResult};
 use labrun_record::{CheckResult, Fact, Run, Source, SqlClient, SqlStage, Verdict};
 
 /// The most lines of an output in a cell, and the most characters of a line or a statement. The appendix has the rest.
@@ -98,9 +97,9 @@ fn cell(fact: &Fact, names_node: bool) -> Option<String> {
     };
     let result = match client.stage {
         SqlStage::Blocked => {
-            let names = fact.value["blocked_by"].as_array().into_iter().flatten().filter_map(Value::as_str);
-            let names = names.map(code_in_cell).collect::<Vec<_>>().join(", ");
-            let event = escape(fact.value["wait_event"].as_str().unwrap_or_default());
+            let BlockedResult { blocked_by, wait_event, .. } = fact.result()?;
+            let names = blocked_by.iter().map(|name| code_in_cell(name)).collect::<Vec<_>>().join(", ");
+            let event = escape(&wait_event.unwrap_or_default());
             localized!("**ждёт** {names} ({event})", "**waits** for {names} ({event})")
         }
         _ => output(fact),
@@ -112,8 +111,9 @@ fn cell(fact: &Fact, names_node: bool) -> Option<String> {
 /// The output without the frame of its table, because a cell has no fixed width.
 fn output(fact: &Fact) -> String {
     let mut lines: Vec<String> = Vec::new();
-    let rows = fact.value["rows"].as_array().map_or(0, Vec::len);
-    let is_single = rows == 1 && fact.value["columns"].as_array().is_some_and(|columns| columns.len() == 1);
+    let result = fact.result::<SqlResult>().unwrap_or_default();
+    let rows = result.rows.len();
+    let is_single = rows == 1 && result.columns.len() == 1;
     let count = if rows == 1 { "(1 row)".to_owned() } else { format!("({rows} rows)") };
     let mut follows_rule = false;
     for line in fact.output.lines().filter(|line| rows == 0 || *line != count) {

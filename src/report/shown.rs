@@ -7,6 +7,7 @@ use super::evidence::Evidence;
 use super::markdown::{code, escape, fence, printable};
 use super::words::Words;
 use labrun_lab::entry_points::MAIN;
+use labrun_lab::results::{ExecResult, MemberView, Pool, ProxyState, ServerView, SqlResult};
 use labrun_record::texts::without_error_page;
 use labrun_record::{Fact, Source, SqlStage, Verdict};
 
@@ -52,7 +53,7 @@ pub fn terminal(fact: &Fact, evidence: &Evidence) -> Option<Terminal> {
         return Some(Terminal { command, output: ran.output.clone() });
     }
     let output = match &fact.source {
-        Source::Exec { .. } => of_program(&fact.value)?,
+        Source::Exec { .. } => of_program(fact)?,
         Source::Sql { statement, client, .. } if project.is_none() && client.stage == SqlStage::Whole => {
             of_query(fact, statement, evidence)?
         }
@@ -66,9 +67,10 @@ pub fn terminal(fact: &Fact, evidence: &Evidence) -> Option<Terminal> {
 }
 
 /// The fact's own text has labrun's notes. A program that was killed, repeated or cut short has no such output.
-fn of_program(result: &Value) -> Option<String> {
-    let is_whole = result["code"].is_number() && result["partial"].is_null() && result["results"].is_null();
-    is_whole.then_some(format!("{}{}", result["stdout"].as_str()?, result["stderr"].as_str()?))
+fn of_program(fact: &Fact) -> Option<String> {
+    let ExecResult { code, stdout, stderr, partial, .. } = fact.result()?;
+    let is_repeated = fact.value.get("results").is_some();
+    (code.is_some() && partial.is_empty() && !is_repeated).then(|| stdout + &stderr)
 }
 
 /// `labrun sql` prints the table of one query as a step records it, but other words for NULL, errors and other statements.
@@ -78,8 +80,11 @@ fn of_query(fact: &Fact, statement: &str, evidence: &Evidence) -> Option<String>
     if is_repeated || statement.trim_end().trim_end_matches(';').contains(';') {
         return None;
     }
-    let has_null = |row: &Value| row.as_array().is_some_and(|cells| cells.contains(&Value::Null));
-    let count = fact.value["rows"].as_array().filter(|rows| !rows.iter().any(has_null))?.len();
+    let rows = fact.result::<SqlResult>()?.rows;
+    if rows.iter().flatten().any(Value::is_null) {
+        return None;
+    }
+    let count = rows.len();
     let end = if count == 1 { "\n(1 row)".to_owned() } else { format!("\n({count} rows)") };
     Some(format!("{}{end}", fact.output.rsplit_once(&end)?.0))
 }
@@ -106,7 +111,7 @@ pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
         Source::Fault { fault, .. } if ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
             Some(String::new())
         }
-        Source::Cluster => members(&fact.value["cluster"]["members"], words),
+        Source::Cluster => fact.cluster().and_then(|result| members(&result.cluster.members, words)),
         Source::Haproxy { .. } => servers(fact, evidence),
         _ => None,
     };
@@ -148,13 +153,13 @@ fn excerpt(output: &str, most: usize) -> String {
     lines.join("\n")
 }
 
-fn members(members: &Value, words: &Words) -> Option<String> {
-    let row = |member: &Value| {
-        let role = words.role(member["role"].as_str().unwrap_or_default()).to_owned();
-        let state = if member["role"] == "down" { String::new() } else { cell(&member["state"]) };
-        vec![cell(&member["node"]), role, state, cell(&member["timeline"])]
+fn members(members: &[MemberView], words: &Words) -> Option<String> {
+    let row = |member: &MemberView| {
+        let state = if member.role == "down" { String::new() } else { member.state.clone() };
+        let timeline = member.timeline.map(|timeline| timeline.to_string()).unwrap_or_default();
+        vec![member.node.clone(), words.role(&member.role).to_owned(), state, timeline]
     };
-    table(&["node", "role", "state", "timeline"], members.as_array()?.iter().map(row).collect(), words)
+    table(&["node", "role", "state", "timeline"], members.iter().map(row).collect(), words)
 }
 
 /// The servers of the main entry point. If the step is about the others, these come first, and each row names its own.
@@ -162,32 +167,24 @@ fn servers(fact: &Fact, evidence: &Evidence) -> Option<String> {
     const LABELS: [&str; 4] = ["entry_point", "server", "state", "server_check"];
     let step = commands::step_of(fact, evidence.run()).and_then(|step| step.definition.as_ref());
     let reads_others = step.is_none_or(|step| step.to_string().contains("ports"));
-    let Some(others) = fact.value["ports"].as_object().filter(|ports| reads_others && !ports.is_empty()) else {
-        return table(&LABELS[1..], server_rows(&fact.value), evidence.words());
-    };
-    let all = others.iter().map(|(name, port)| (name.as_str(), port)).chain([(MAIN, &fact.value)]);
+    let ProxyState { main, ports } = fact.result()?;
+    if !reads_others || ports.is_empty() {
+        return table(&LABELS[1..], server_rows(&main), evidence.words());
+    }
+    let all = ports.iter().map(|(name, port)| (name.as_str(), port)).chain([(MAIN, &main)]);
     let rows = all
         .flat_map(|(name, port)| server_rows(port).into_iter().map(move |row| [vec![name.to_owned()], row].concat()));
     table(&LABELS, rows.collect(), evidence.words())
 }
 
-fn server_rows(entry_point: &Value) -> Vec<Vec<String>> {
-    let servers = entry_point["servers"].as_array().map_or(&[][..], Vec::as_slice);
-    let has_sections = servers.iter().any(|server| server["section"] != servers[0]["section"]);
-    let row = |server: &Value| {
-        let section = if has_sections { cell(&server["section"]) + "/" } else { String::new() };
-        let check = format!("{} {}", cell(&server["check_status"]), cell(&server["check_code"]));
-        vec![section + &cell(&server["name"]), cell(&server["status"]), check]
+fn server_rows(entry_point: &Pool) -> Vec<Vec<String>> {
+    let servers = &entry_point.servers;
+    let has_sections = servers.iter().any(|server| server.section != servers[0].section);
+    let row = |server: &ServerView| {
+        let section = if has_sections { format!("{}/", server.section) } else { String::new() };
+        vec![section + &server.name, server.status.clone(), server.check()]
     };
     servers.iter().map(row).collect()
-}
-
-fn cell(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    }
 }
 
 fn table(labels: &[&str], rows: Vec<Vec<String>>, words: &Words) -> Option<String> {

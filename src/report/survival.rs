@@ -5,16 +5,17 @@ use super::functions::link;
 use super::markdown::{self, escape};
 use labrun_lab::design::routes::Routes;
 use labrun_lab::model::{Lang, LossFault};
+use labrun_lab::results::survival::{Outcome, Survival};
 use labrun_lab::{Text, text};
-use labrun_record::survival::{Outcome, Survival, Table};
+use labrun_record::survival::{Table, single_points_of_failure, table_of_cases, table_of_losses, table_of_targets};
 use labrun_record::{Fact, Run};
 
 /// The worst case of each loss, for the top of the report. Reasons and remedies follow their table.
 pub fn losses(evidence: &Evidence, lang: Lang) -> String {
     let mut text = String::new();
     for fact in &evidence.run().facts {
-        let Some(survival) = Survival::from_fact(fact) else { continue };
-        let table = survival.table_of_losses();
+        let Some(survival) = fact.survival() else { continue };
+        let table = table_of_losses(&survival);
         text += &as_markdown(&table, evidence, lang);
 
         for (loss, row) in survival.losses.iter().zip(&table.rows).filter(|(_, row)| !row.remarks.is_empty()) {
@@ -31,15 +32,15 @@ pub fn losses(evidence: &Evidence, lang: Lang) -> String {
 /// Whether the run has tested somebody's design, and is no assignment. Reports of released versions keep their form.
 pub fn is_of_design(run: &Run) -> bool {
     let is_assignment = run.lab.title_page.is_some() || run.lab.submission.is_some() || !run.answers.is_empty();
-    !is_assignment && run.facts.iter().filter_map(Survival::from_fact).any(|survival| survival.clients.is_some())
+    !is_assignment && run.facts.iter().filter_map(Fact::survival).any(|survival| survival.clients.is_some())
 }
 
 /// The targets beside the worst values, and the single points of failure.
 pub fn targets(evidence: &Evidence, lang: Lang) -> String {
     let mut text = String::new();
     for fact in &evidence.run().facts {
-        let Some(survival) = Survival::from_fact(fact) else { continue };
-        let mut table = survival.table_of_targets();
+        let Some(survival) = fact.survival() else { continue };
+        let mut table = table_of_targets(&survival);
         for row in table.rows.iter_mut().filter(|row| row.facts.is_empty()) {
             row.facts.push(fact.id.clone());
         }
@@ -48,7 +49,7 @@ pub fn targets(evidence: &Evidence, lang: Lang) -> String {
         }
 
         let title = text!("Единые точки отказа", "Single points of failure");
-        let found = escape(survival.single_points_of_failure().get(lang));
+        let found = escape(single_points_of_failure(&survival).get(lang));
         text += &format!("**{}:** {found}. {}\n\n", title.get(lang), link(&reference(&fact.id)));
     }
     text
@@ -56,8 +57,8 @@ pub fn targets(evidence: &Evidence, lang: Lang) -> String {
 
 /// All cases and how they were tested, if this is the fact of such a step.
 pub fn cases(fact: &Fact, evidence: &Evidence, lang: Lang) -> Option<String> {
-    let survival = Survival::from_fact(fact)?;
-    let table = as_markdown(&survival.table_of_cases(), evidence, lang);
+    let survival = fact.survival()?;
+    let table = as_markdown(&table_of_cases(&survival), evidence, lang);
     Some(format!(
         "{table}{} {}\n\n",
         markdown::with_code_spans(method(&survival, evidence).get(lang)),

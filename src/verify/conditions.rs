@@ -1,5 +1,6 @@
 //! Evaluates the conditions of a step, and says in plain words which one is not met.
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::steps::truncated;
@@ -7,6 +8,7 @@ use labrun_lab::expr::{self, Answer, ExprError, Purpose, Truth};
 use labrun_lab::locale::Lang;
 use labrun_lab::locale::{self};
 use labrun_lab::model::{Condition, StepCondition, Text};
+use labrun_lab::results::SqlFileResult;
 use labrun_lab::text;
 
 /// The key under which a step lists a condition.
@@ -142,7 +144,8 @@ fn with_errors_of_file(reason: Text, expression: &str, context: &Value) -> Text 
     if crate::steps::evidence::has_word(expression, "errors") {
         return reason;
     }
-    labrun_record::sql_file::FileError::all_in(&context["result"]).iter().take(MOST).fold(reason, |reason, error| {
+    let file = SqlFileResult::deserialize(&context["result"]).unwrap_or_default();
+    file.errors.iter().take(MOST).fold(reason, |reason, error| {
         let line = error.line;
         let message = error.message();
         text!("{reason}; ошибка в строке {line}: {message}", "{reason}; error in line {line}: {message}")
@@ -308,7 +311,8 @@ mod tests {
 
     #[test]
     fn the_reason_names_the_allowed_errors_of_a_file() {
-        let context = json!({"count": 0, "result": {"errors": [{"line": 3, "error": "syntax error"}]}});
+        let result = json!({"statements": [], "errors": [{"line": 3, "error": "syntax error"}]});
+        let context = json!({"count": 0, "result": result});
         let condition = serde_json::from_value(json!("count == 7")).unwrap();
         let found = first_unmet([Assertion::of(Clause::Expect, &condition, "sql")].into_iter(), &context).unwrap();
         assert!(found.reason.en().ends_with("; error in line 3: syntax error"));

@@ -9,13 +9,13 @@ use crate::workload::Judged;
 use crate::world::{World, entries};
 use labrun_lab::design::Design;
 use labrun_lab::{Text, pooler};
+use labrun_record::Fact;
 use labrun_record::history::{Gap, Kind, Op};
 use labrun_record::outage::advice::causes;
 use labrun_record::outage::cause::Evidence;
 use labrun_record::outage::marks::Observed;
 use labrun_record::outage::{self, election, targets};
 use labrun_record::run::{Outage, RoleChange};
-use labrun_record::{Fact, Source};
 use labrun_topology::Timing;
 
 /// Without a fault or a move to another cluster, a shorter gap than this is normal and not an outage.
@@ -176,13 +176,11 @@ fn explained(sources: &Sources<'_>, mut outage: Outage, (gap, writes): (Gap, &[O
 
 /// The settings of the deployment, with the `takeover_after` that steps had set by `at_ms`.
 fn timing_at(deployed: &Timing, facts: &[Fact], at_ms: u64) -> Timing {
-    let configures = |fact: &&Fact| {
-        let is_patch = matches!(&fact.source, Source::Operation { operation, .. } if operation == "configure");
-        is_patch && fact.at_ms <= at_ms && fact.value["status"] == 200
-    };
+    let operations = facts.iter().filter(|fact| fact.at_ms <= at_ms).filter_map(Fact::operation);
+    let mut changes = operations.filter(|it| it.operation == "configure" && it.response.status == Some(200));
     let mut timing = deployed.clone();
     // The answer is the whole configuration.
-    let last = facts.iter().rfind(configures).map(|fact| fact.value["body"]["takeover_after"].to_string());
+    let last = changes.next_back().map(|change| change.response.body["takeover_after"].to_string());
     timing.other.extend(last.map(|value| ("takeover_after".to_owned(), value)));
     timing
 }

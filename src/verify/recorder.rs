@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -36,6 +37,13 @@ pub struct Observation {
     pub output: String,
     /// The same as data: an object whose fields expressions can use.
     pub value: Value,
+}
+
+impl Observation {
+    /// Its value, for a caller that knows the kind of its step.
+    pub fn result<T: DeserializeOwned>(&self) -> Option<T> {
+        T::deserialize(&self.value).ok()
+    }
 }
 
 /// Records the events of a run with one clock and in one order.

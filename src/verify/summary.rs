@@ -9,6 +9,7 @@ use labrun_observe::table;
 use labrun_record::outage::words;
 use labrun_record::run::QUESTIONS;
 use labrun_record::{CheckResult, Run, Verdict, caveats, texts};
+use labrun_record::{Fact, application, survival};
 
 /// The checks with verdicts and points, outages, notes, caveats, and failures. These come last, so that they stay on the screen.
 pub fn summary(run: &Run, lang: Lang, colours: bool) -> String {
@@ -30,11 +31,11 @@ pub fn summary(run: &Run, lang: Lang, colours: bool) -> String {
         vec![QUESTIONS.to_owned(), answer.question.clone(), grade(answer.grade, lang).to_owned(), points]
     }));
     let mut text = table::table(&header, &rows);
-    for survival in run.facts.iter().filter_map(labrun_record::survival::Survival::from_fact) {
-        text += &format!("\n{}\n", survival.table_of_losses().plain_text(lang));
+    for survival in run.facts.iter().filter_map(Fact::survival) {
+        text += &format!("\n{}\n", survival::table_of_losses(&survival).plain_text(lang));
     }
-    for application in run.facts.iter().filter_map(labrun_record::application::Application::from_fact) {
-        text += &format!("\n{}\n", application.table().plain_text(lang));
+    for application in run.facts.iter().filter_map(Fact::application) {
+        text += &format!("\n{}\n", application::table(&application).plain_text(lang));
     }
     text.extend(words::of_run(run, lang).iter().map(|line| format!("{line}\n")));
     text.extend(run.notes.iter().chain(&caveats::of(run)).map(|note| format!("{}\n", note.get(lang))));

@@ -7,7 +7,6 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use regex::Regex;
-use serde_json::Value;
 
 use crate::Observation;
 use crate::world::World;
@@ -15,6 +14,7 @@ use labrun_compose::project::Project;
 use labrun_deploy::{DeployedNode, NodeControl, NodeLocation, NodeStatus, Placement, ProgramEnd};
 use labrun_engine::Address;
 use labrun_lab::library::Library;
+use labrun_lab::results::{ClusterResult, ClusterState, FaultResult, MemberView, SqlFileResult, SqlResult};
 use labrun_record::{Source, SqlClient, Transcript};
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -65,21 +65,22 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
     project.compose.as_ref().filter(|_| !deployment.is_drill())?;
     let node = seen.node.as_deref().and_then(|node| deployment.node(node));
     if let Source::Fault { fault, .. } = &seen.source {
-        let is_single = seen.value["nodes"].as_array().is_some_and(|nodes| nodes.len() == 1);
+        let is_single = seen.result::<FaultResult>().is_some_and(|fault| fault.nodes.len() == 1);
         // These two can be repeated.
         return docker(engine, fault, node.filter(|_| is_single && ["stop", "start"].contains(&fault.as_str()))?).await;
     }
     let client = running_member(node.or(leader(seen, world)), world).await?;
     let (argv, expected) = match &seen.source {
-        Source::Cluster if seen.value["cluster"]["dcs_seen"] == true => {
+        Source::Cluster if cluster(seen)?.dcs_seen => {
             let service = project.services.iter().find(|service| service.name == service_of(&client.name, world))?;
             (patronictl(&service.command), "Member")
         }
         // The real psql never gets a student's file.
-        Source::Sql { .. } if seen.value["statements"].is_array() => return None,
+        Source::Sql { .. } if seen.result::<SqlFileResult>().is_some() => return None,
         Source::Sql { statement, via, client: login } if *login == SqlClient::default() && !via.contains(':') => {
-            let is_refused = seen.value["sqlstate"] == READ_ONLY && !has_faults && !statement.contains(';');
-            let is_query = seen.value["error"].is_null() && (is_harmless(statement) || is_repeatable_write(statement));
+            let SqlResult { sqlstate, error, .. } = seen.result()?;
+            let is_refused = sqlstate.as_deref() == Some(READ_ONLY) && !has_faults && !statement.contains(';');
+            let is_query = error.is_none() && (is_harmless(statement) || is_repeatable_write(statement));
             if !is_refused && !is_query {
                 return None;
             }
@@ -105,7 +106,7 @@ pub async fn current_members(seen: &Observation, world: &dyn World) -> Option<Tr
     let begun = tokio::time::Instant::now();
     while begun.elapsed() < KEY_DELAY {
         let list = of(seen, true, world).await?;
-        if has_same_roles(&list.output, &seen.value["cluster"]) {
+        if has_same_roles(&list.output, &cluster(seen)?) {
             return Some(list);
         }
         tokio::time::sleep(PAUSE).await;
@@ -113,31 +114,35 @@ pub async fn current_members(seen: &Observation, world: &dyn World) -> Option<Tr
     None
 }
 
-fn has_same_roles(list: &str, cluster: &Value) -> bool {
-    let is_listed = |member: &Value| {
-        let role = match member["role"].as_str() {
-            Some("leader") => "Leader",
-            Some("sync_standby") if member["sync_state"] == "quorum" => "Quorum Standby",
-            Some("sync_standby") => "Sync Standby",
-            Some("replica") if member["state"] == "streaming" => "Replica",
+fn cluster(seen: &Observation) -> Option<ClusterState> {
+    Some(seen.result::<ClusterResult>()?.cluster)
+}
+
+fn has_same_roles(list: &str, cluster: &ClusterState) -> bool {
+    let is_listed = |member: &MemberView| {
+        let role = match member.role.as_str() {
+            "leader" => "Leader",
+            "sync_standby" if member.sync_state.as_deref() == Some("quorum") => "Quorum Standby",
+            "sync_standby" => "Sync Standby",
+            "replica" if member.state == "streaming" => "Replica",
             _ => return true,
         };
         list.lines().map(|row| Vec::from_iter(row.split('|').map(str::trim))).any(|cells| {
             let runs = cells.contains(&"running") || cells.contains(&"streaming");
-            cells.get(1).copied() == member["member"].as_str() && cells.contains(&role) && runs
+            cells.get(1).copied() == Some(&member.member) && cells.contains(&role) && runs
         })
     };
-    cluster["members"].as_array().is_some_and(|members| members.iter().all(is_listed))
+    cluster.members.iter().all(is_listed)
 }
 
 /// Other nodes may be cut off from the store.
 fn leader<'w>(seen: &Observation, world: &'w dyn World) -> Option<&'w DeployedNode> {
-    world.deployment().node(seen.value["cluster"]["leader"].as_str()?)
+    world.deployment().node(&cluster(seen)?.leader?)
 }
 
 /// `patronictl list` on a node of labrun's own deployment.
 async fn members(seen: &Observation, world: &dyn World) -> Option<Transcript> {
-    if seen.source != Source::Cluster || seen.value["cluster"]["dcs_seen"] != true {
+    if seen.source != Source::Cluster || !cluster(seen)?.dcs_seen {
         return None;
     }
     let (node, argv) = (running_member(leader(seen, world), world).await?.name.clone(), words(&["patronictl", "list"]));
@@ -262,6 +267,7 @@ mod tests {
         let cluster = serde_json::json!({"members": [
             {"member": "a", "role": "down"}, {"member": "b", "role": "leader"}, {"member": "c", "role": "sync_standby"},
         ]});
+        let cluster = serde_json::from_value(cluster).unwrap();
         let list = |c: &str| format!("| Member | Host |\n| b | b | Leader | running | 2 |\n| c | c | {c} | 2 |\n");
         let found = ["Sync Standby | streaming", "Replica | streaming", "Sync Standby | stopped"];
         assert_eq!(found.map(|c| has_same_roles(&list(c), &cluster)), [true, false, false]);

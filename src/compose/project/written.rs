@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use indexmap::IndexSet;
-use serde_json::{Map, Value, json};
+use indexmap::{IndexMap, IndexSet};
 
 use super::passwords::lines_with_passwords;
 use super::{Dockerfile, FilePosition, MountKind, Need, Port, PortDirective, Project, Service, TextFiles, Volume};
 use crate::lab::diagnostic::{File, passwords};
+use crate::lab::results::{ContainerImage, ContainerResult, Mount, MountSource, PublishedPort};
 use crate::lab::yaml::{self, Node};
 use crate::topology::ConfigFile;
 
@@ -33,7 +33,7 @@ pub fn as_written(
     folder: Option<TextFiles<'_>>,
     name: &str,
     node_of: impl Fn(&str) -> String,
-) -> Option<Value> {
+) -> Option<ContainerResult> {
     let project = Project::read(files);
     let service = project.services.iter().chain(&project.inactive).find(|service| service.name == name)?;
     let texts = Texts(files);
@@ -42,10 +42,10 @@ pub fn as_written(
         let has_it = |need: &&Need| condition.is_none() || need.condition.as_deref() == condition;
         Vec::from_iter(service.depends_on.iter().filter(has_it).map(|need| node_of(&need.service)))
     };
-    let (mut own, mut env_files) = (Map::new(), BTreeSet::new());
+    let (mut own, mut env_files) = (IndexMap::new(), BTreeSet::new());
     for (variable, at) in &service.variables {
         match texts.variable(variable, at) {
-            Some(value) => drop(own.insert(variable.clone(), json!(masked_value(variable, &value)))),
+            Some(value) => drop(own.insert(variable.clone(), masked_value(variable, &value))),
             None => env_files.extend(project.parts.iter().find(|part| **part == at.file)),
         }
     }
@@ -66,30 +66,34 @@ pub fn as_written(
     }
     let base =
         if service.dockerfile.is_some() { built.and_then(|it| it.base.as_ref()) } else { service.image.as_ref() };
-    Some(json!({
-        "service": name,
-        "ports": Vec::from_iter(ports.flat_map(single_ports)),
-        "volumes": Vec::from_iter(volumes),
-        "networks": networks,
-        "depends_on": needs(None),
-        "depends_on_healthy": needs(Some("service_healthy")),
-        "depends_on_completed": needs(Some("service_completed_successfully")),
-        "healthcheck": test.map(|(_, words)| passwords::masked(&words.join(" "))),
-        "restart": service.restart.as_deref().unwrap_or("no"),
-        "environment": own,
-        "env_files": env_files,
-        "variables": BTreeSet::from_iter(service.environment.keys()),
-        "password_files": BTreeSet::from_iter(passwords.iter().map(|(file, _)| file)),
-        "image": {
-            "is_built": service.dockerfile.is_some(),
-            "base": base.map(|name| name.trim_start_matches("docker.io/").trim_start_matches("library/")),
+    let variables: BTreeSet<&String> = service.environment.keys().collect();
+    let password_files: BTreeSet<&String> = passwords.iter().map(|(file, _)| file).collect();
+    Some(ContainerResult {
+        service: name.to_owned(),
+        ports: ports.flat_map(single_ports).collect(),
+        volumes: volumes.collect(),
+        networks: networks.into_iter().map(str::to_owned).collect(),
+        depends_on: needs(None),
+        depends_on_healthy: needs(Some("service_healthy")),
+        depends_on_completed: needs(Some("service_completed_successfully")),
+        healthcheck: test.map(|(_, words)| passwords::masked(&words.join(" ")).into()),
+        restart: service.restart.as_deref().unwrap_or("no").to_owned(),
+        environment: own,
+        env_files: env_files.into_iter().cloned().collect(),
+        variables: variables.into_iter().cloned().collect(),
+        password_files: password_files.into_iter().cloned().collect(),
+        image: ContainerImage {
+            is_built: service.dockerfile.is_some(),
+            base: base.map(|name| name.trim_start_matches("docker.io/").trim_start_matches("library/").to_owned()),
+            ..ContainerImage::default()
         },
-        "written": texts.lines_of(service, built, &passwords),
-    }))
+        written: texts.lines_of(service, built, &passwords),
+        ..ContainerResult::default()
+    })
 }
 
 /// An entry of `ports` with a range is one entry for each port.
-fn single_ports(port: &Port) -> Vec<Value> {
+fn single_ports(port: &Port) -> Vec<PublishedPort> {
     let range = |text: &str| {
         let (first, last) = text.split_once('-').unwrap_or((text, text));
         Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
@@ -97,17 +101,20 @@ fn single_ports(port: &Port) -> Vec<Value> {
     let mut hosts = port.host.as_deref().and_then(range).into_iter().flatten().filter(|host| *host != 0);
     let host_ip = port.host_ip.as_deref().filter(|address| !["", "0.0.0.0"].contains(address));
     let containers = range(&port.container).map_or(vec![None], |all| all.take(LONGEST_RANGE).map(Some).collect());
-    containers.into_iter().map(|own| json!({"container": own, "host": hosts.next(), "host_ip": host_ip})).collect()
+    containers
+        .into_iter()
+        .map(|container| PublishedPort { container, host: hosts.next(), host_ip: host_ip.map(str::to_owned) })
+        .collect()
 }
 
-fn volume(volume: &Volume) -> Value {
+fn volume(volume: &Volume) -> Mount {
     let kind = match volume.source {
-        _ if volume.is_path || matches!(volume.kind, MountKind::Given(_)) => "path",
-        Some(_) => "named",
-        None => "anonymous",
+        _ if volume.is_path || matches!(volume.kind, MountKind::Given(_)) => MountSource::Path,
+        Some(_) => MountSource::Named,
+        None => MountSource::Anonymous,
     };
     let target = super::within_project(&volume.target);
-    json!({"kind": kind, "source": volume.source, "target": target, "read_only": volume.is_read_only})
+    Mount { kind, source: volume.source.clone(), target, read_only: volume.is_read_only }
 }
 
 fn masked_value(variable: &str, value: &str) -> String {
@@ -154,7 +161,7 @@ impl Texts<'_> {
         service: &Service,
         built: Option<&Dockerfile>,
         passwords: &[(String, usize)],
-    ) -> Map<String, Value> {
+    ) -> IndexMap<String, Vec<String>> {
         let place = |at: &FilePosition| (at.file.clone(), at.line);
         let tree = self.tree(&service.at.file);
         let file = File::new(service.at.file.clone(), self.text(&service.at.file).unwrap_or_default());
@@ -187,7 +194,7 @@ impl Texts<'_> {
             ("user", if service.user.is_some() { key("user") } else { image.clone() }),
             ("image", image),
         ];
-        let mut all = Map::new();
+        let mut all = IndexMap::new();
         for (field, mut places) in fields {
             places.dedup();
             places.extend(places.is_empty().then(|| place(&service.at)));
@@ -204,6 +211,8 @@ impl Texts<'_> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     const COMPOSE: &str = "services:
@@ -229,7 +238,7 @@ mod tests {
             ("Dockerfile", "FROM debian:12\nUSER root\n".to_owned()),
         ];
         let files = files.map(|(path, text)| ConfigFile::plain(path.to_owned(), text));
-        as_written(&files, None, service, |name| name.replace("base", "db")).unwrap()
+        json!(as_written(&files, None, service, |name| name.replace("base", "db")).unwrap())
     }
 
     #[test]
@@ -245,7 +254,7 @@ mod tests {
         assert_eq!([&base["volumes"][0]["kind"], &base["volumes"][1]["kind"]], ["named", "anonymous"]);
         let web = written("web", "Plum-4711", "Plum-4711");
         assert_eq!((&web["depends_on_healthy"], &web["depends_on_completed"]), (&json!(["db"]), &json!([])));
-        assert_eq!(web["image"], json!({"is_built": true, "base": "debian:12"}));
+        assert_eq!((&web["image"]["is_built"], &web["image"]["base"]), (&json!(true), &json!("debian:12")));
         assert!(!web.to_string().contains("Plum"), "{web}");
     }
 
@@ -262,7 +271,7 @@ mod tests {
         let fields = |settings: &str| {
             let compose = format!("x-a: &map {{A: a, B: b}}\nx-b: &list [A=a, B=b]\nservices:\n  a:\n    {settings}\n");
             let mut all = as_written(&[ConfigFile::plain("compose.yaml", compose)], None, "a", str::to_owned).unwrap();
-            all["written"].take();
+            all.written.clear();
             all
         };
         for (short, long) in [
@@ -298,7 +307,7 @@ mod tests {
             let files =
                 [ConfigFile::plain("compose.yaml", compose), ConfigFile::plain(".env", "WORD=Plum-4711".to_owned())];
             let found = as_written(&files, Some(TextFiles { root: dir.path(), output: &output }), "a", str::to_owned);
-            assert_eq!(found.unwrap()["password_files"], json!([".env", "src/server.js", "word.txt"]), "{source}");
+            assert_eq!(found.unwrap().password_files, [".env", "src/server.js", "word.txt"], "{source}");
         }
     }
 }

@@ -3,8 +3,8 @@
 use labrun_lab::answers::Grade;
 use labrun_lab::library::builtin;
 use labrun_lab::model::{Lang, Text};
+use labrun_lab::results::Obstacle;
 use labrun_lab::{localized, text};
-use labrun_record::sql_file::Obstacle;
 use labrun_record::{Verdict, texts};
 use labrun_report::{format, to_html};
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 
 use indexmap::IndexSet;
 use labrun_diagnosis::Diagnosis;
+use labrun_lab::results::OtherData;
 use labrun_lab::{Text, text};
-use labrun_record::sql_file::OtherData;
 use labrun_record::texts::and;
 use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict};
 

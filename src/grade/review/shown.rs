@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use labrun_lab::Text;
-use labrun_record::sql_file::{Example, Query};
+use labrun_lab::results::{Example, Query};
+use labrun_record::sql_file::comparable_rows;
 use serde_json::Value;
 
 use super::titles::shortened;
@@ -17,12 +18,12 @@ const LONGEST_CELL: usize = 60;
 /// For each row of `query`, whether `other` lacks it, or has it less often.
 fn surplus(query: &Query, other: &Query) -> Vec<bool> {
     let mut unused = HashMap::<_, isize>::new();
-    for row in other.comparable_rows() {
+    for row in comparable_rows(other) {
         *unused.entry(row).or_default() += 1;
     }
 
     let mut flags = Vec::new();
-    for row in query.comparable_rows() {
+    for row in comparable_rows(query) {
         let count = unused.entry(row).or_default();
         *count -= 1;
         flags.push(*count < 0);
@@ -32,7 +33,7 @@ fn surplus(query: &Query, other: &Query) -> Vec<bool> {
 
 /// The rows that `query` has more often than `other`, sorted.
 pub(super) fn differing_rows(query: &Query, other: &Query) -> Vec<Vec<Option<String>>> {
-    let flagged = query.comparable_rows().into_iter().zip(surplus(query, other));
+    let flagged = comparable_rows(query).into_iter().zip(surplus(query, other));
     let mut rows: Vec<_> = flagged.filter(|(_, differs)| *differs).map(|(row, _)| row).collect();
     rows.sort();
     rows

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use labrun_lab::{Text, text};
-use labrun_record::sql_file::{Difference, ErrorCause, FileError, OtherData, Query, Search, Tolerance};
-use labrun_record::{CheckResult, Fact, Run, Source, StepOutcome, StepResult, Verdict};
-use serde::Deserialize;
+use labrun_lab::results::{self, SqlFileResult, Statement};
+use labrun_lab::results::{Difference, ErrorCause, FileError, OtherData, Query};
+use labrun_lab::{Text, expr, text};
+use labrun_record::sql_file::{Search, Tolerance};
+use labrun_record::{CheckResult, Fact, Run, Source, StepOutcome, StepResult, Verdict, definition};
 use serde_json::{Value, json};
 
 use super::shown::{differing_rows, shown_example, shown_rows};
@@ -22,8 +23,7 @@ const LONGEST_LIST: usize = 60;
 struct FileRun<'r> {
     check: &'r CheckResult,
     step: &'r StepResult,
-    path: &'r str,
-    result: &'r Value,
+    result: SqlFileResult,
 }
 
 fn fact<'r>(run: &'r Run, step: &StepResult) -> Option<&'r Fact> {
@@ -36,72 +36,79 @@ fn steps(run: &Run) -> impl Iterator<Item = (&CheckResult, &StepResult)> {
 
 impl<'r> FileRun<'r> {
     fn new(run: &'r Run, check: &'r CheckResult, step: &'r StepResult) -> Option<Self> {
-        let result = &fact(run, step)?.value;
-        Some(FileRun { check, step, path: result["sql_file"].as_str()?, result })
+        let result: SqlFileResult = fact(run, step)?.result()?;
+        (!result.sql_file.is_empty()).then_some(FileRun { check, step, result })
     }
 
-    fn list(&self, field: &str) -> Vec<Query> {
-        Vec::deserialize(&self.result[field]).unwrap_or_default()
+    fn path(&self) -> &str {
+        &self.result.sql_file
     }
 
     /// Its errors, without those that scripts are written to run past.
     fn relevant_errors(&self) -> Vec<FileError> {
-        let statements = self.list("statements");
+        let statements = &self.result.statements;
         let is_routine = |error: &FileError| {
-            let text = statement_with(&statements, error).map(|it| it.text.to_lowercase()).unwrap_or_default();
+            let text = statement_with(statements, error).map(|it| it.text.to_lowercase()).unwrap_or_default();
             text.starts_with("drop") || text.starts_with("create database") || text.contains(" owner to ")
         };
-        let mut errors = FileError::all_in(self.result);
+        let mut errors = self.result.errors.clone();
         errors.retain(|error| error.cause.is_some() || error.is_syntax_error() || !is_routine(error));
         errors
     }
 
     fn placed(&self, error: &FileError) -> Text {
-        text!("{}:{}: {}", self.path, error.line, error.message())
+        text!("{}:{}: {}", self.path(), error.line, error.message())
     }
 }
 
-fn statement_with<'s>(statements: &'s [Query], error: &FileError) -> Option<&'s Query> {
+fn statement_with<'s>(statements: &'s [Statement], error: &FileError) -> Option<&'s Statement> {
     statements.iter().rfind(|it| it.line <= error.line && it.error.as_ref() == Some(&error.error))
 }
 
 /// The query that was probably meant to have the model's rows.
-#[derive(Deserialize)]
 struct Comparison {
     nearest: Query,
     model: Query,
     difference: Option<Difference>,
-    #[serde(default)]
     other_data: Option<OtherData>,
     /// What the step's reason does not say yet.
-    #[serde(skip)]
     explanation: Option<Text>,
+}
+
+/// The comparison of a step with the option `model`, if the file had a query.
+fn recorded_comparison(file: &FileRun<'_>) -> Option<Comparison> {
+    let results::Comparison { nearest, model, difference, other_data, .. } = file.result.comparison.clone()?;
+    Some(Comparison { nearest: nearest?, model: model.into(), difference, other_data, explanation: None })
 }
 
 /// The comparison of a lab that captures the model's rows in one step, and uses them in the conditions of a later one.
 fn captured_comparison(run: &Run, file: &FileRun<'_>) -> Option<Comparison> {
-    let condition = file.step.definition.as_ref()?["expect"][*file.step.violated.first()?].as_str()?;
-    let words = Vec::from_iter(condition.split(|c: char| !c.is_alphanumeric() && c != '_'));
-    let gives_rows = |step: &&StepResult| {
-        let mut captures = step.definition.iter().filter_map(|it| it["capture"].as_object()).flatten();
-        captures.any(|(name, value)| words.contains(&name.as_str()) && (value == "rows" || value == "rows | sort"))
+    let step = definition::of(file.check, file.step)?;
+    let condition = step.expect.get(*file.step.violated.first()?)?.as_str();
+    let paths = expr::check_expression(condition).ok()?;
+    let names: BTreeSet<&str> = paths.iter().flat_map(|path| path.split('.')).collect();
+    let gives_rows = |earlier: &&StepResult| {
+        let captures = definition::of(file.check, earlier).map(|step| step.capture).unwrap_or_default();
+        captures
+            .iter()
+            .any(|(name, value)| names.contains(name.as_str()) && (value == "rows" || value == "rows | sort"))
     };
     let model =
         fact(run, file.check.steps.iter().take_while(|step| step.id != file.step.id).filter(gives_rows).last()?)?;
     let Source::Sql { statement, .. } = &model.source else { return None };
-    let model = Query { text: statement.clone(), ..Query::deserialize(&model.value).ok()? };
+    let model = Query { text: statement.clone(), ..model.result()? };
     model.rows.first()?;
 
-    let mut queries = file.list("queries");
-    let index = condition.split_once("queries[").and_then(|(_, rest)| rest.split(']').next()?.parse::<usize>().ok());
-    let accepts_any = index.is_none() && words.contains(&"queries");
+    let mut queries = file.result.queries.clone();
+    let index = expr::constant_index(condition, "queries");
+    let accepts_any = index.is_none() && names.contains("queries");
     if !accepts_any {
         queries = vec![index.map_or(queries.last(), |index| queries.get(index))?.clone()];
     }
 
     let mut search = Search::new(model, Tolerance::default());
-    queries.into_iter().for_each(|query| search.add(query));
-    let explanation = if accepts_any { search.explanation(file.path) } else { None };
+    queries.into_iter().for_each(|query| search.add(query.into()));
+    let explanation = if accepts_any { search.explanation(file.path()) } else { None };
     Some(Comparison {
         nearest: search.nearest()?.clone(),
         difference: search.difference(),
@@ -122,10 +129,9 @@ pub(super) struct SqlFailure<'r> {
 impl<'r> SqlFailure<'r> {
     pub fn find(run: &'r Run, check: &'r CheckResult, step: &'r StepResult) -> Option<Self> {
         let Some(file) = FileRun::new(run, check, step) else { return Self::after_file(run, step) };
-        let comparison =
-            Comparison::deserialize(&file.result["comparison"]).ok().or_else(|| captured_comparison(run, &file));
+        let comparison = recorded_comparison(&file).or_else(|| captured_comparison(run, &file));
 
-        let all = FileError::all_in(file.result);
+        let all = &file.result.errors;
         let relevant = file.relevant_errors();
         let error = match &comparison {
             Some(Comparison { nearest, .. }) if nearest.error.is_some() => {
@@ -146,7 +152,8 @@ impl<'r> SqlFailure<'r> {
             None if step.outcome == Some(StepOutcome::WrongFile) => all.iter().find(|error| error.cause.is_some()),
             None => relevant.first().or(all.first()),
         };
-        Some(SqlFailure { error: error.cloned(), comparison, file })
+        let error = error.cloned();
+        Some(SqlFailure { error, comparison, file })
     }
 
     /// For a step that tests the tables which the last file was to make.
@@ -154,8 +161,8 @@ impl<'r> SqlFailure<'r> {
         if failed.action != "sql" || failed.facts.is_empty() {
             return None;
         }
-        let earlier = steps(run).take_while(|(_, step)| !std::ptr::eq(*step, failed));
-        let file = earlier.filter_map(|(check, step)| FileRun::new(run, check, step)).last()?;
+        let earlier: Vec<_> = steps(run).take_while(|(_, step)| !std::ptr::eq(*step, failed)).collect();
+        let file = earlier.into_iter().rev().find_map(|(check, step)| FileRun::new(run, check, step))?;
         let error =
             file.relevant_errors().into_iter().min_by_key(|error| !error.cause.is_some_and(ErrorCause::is_in_server));
         Some(SqlFailure { file, comparison: None, error })
@@ -176,9 +183,11 @@ impl<'r> SqlFailure<'r> {
             };
             let cause = kind.titled(titles::sql_error(error));
             // Nothing is known about a statement that has not run, so only its copies can be decided with it.
-            let statements = self.file.list("statements");
-            return Some(match statement_with(&statements, error).filter(|_| error.cause.is_none()) {
-                Some(statement) => cause.narrowed(Text::Same(self.file.path.to_owned()), plain_words(&statement.text)),
+            let statements = &self.file.result.statements;
+            return Some(match statement_with(statements, error).filter(|_| error.cause.is_none()) {
+                Some(statement) => {
+                    cause.narrowed(Text::Same(self.file.path().to_owned()), plain_words(&statement.text))
+                }
                 None => cause,
             });
         }
@@ -236,19 +245,20 @@ impl<'r> SqlFailure<'r> {
             return work;
         }
 
-        let statements = self.file.list("statements");
-        let failed = self.error.as_ref().and_then(|error| statement_with(&statements, error));
+        let statements = &self.file.result.statements;
+        let failed = self.error.as_ref().and_then(|error| statement_with(statements, error));
         let only = if let [only] = statements.as_slice() { Some(only) } else { None };
-        let query = self.comparison.as_ref().map(|it| &it.nearest).or(failed).or(only);
+        let statement = failed.or(only).cloned().map(Query::from);
+        let query = self.comparison.as_ref().map(|it| &it.nearest).or(statement.as_ref());
         let model = self.comparison.as_ref().map(|it| &it.model);
 
-        let others = FileError::all_in(self.file.result).into_iter().filter(|error| Some(error) != self.error.as_ref());
+        let others = self.file.result.errors.iter().cloned().filter(|error| Some(error) != self.error.as_ref());
         let errors = self.error.clone().into_iter().chain(others);
-        let whole_file = self.file.result["text"].as_str().unwrap_or_default();
+        let whole_file = &self.file.result.text;
         let answered = query.filter(|query| !query.columns.is_empty());
         ShownWork {
             place: query
-                .map_or_else(|| self.file.path.to_owned(), |query| format!("{}:{}", self.file.path, query.line)),
+                .map_or_else(|| self.file.path().to_owned(), |query| format!("{}:{}", self.file.path(), query.line)),
             text: shortened(query.map_or(whole_file, |query| &query.text), LONGEST_STATEMENT),
             errors: errors.take(MAX_ERRORS).map(|error| self.file.placed(&error)).collect(),
             rows: answered.map(|query| shown_rows(query, model)),
@@ -263,7 +273,7 @@ impl Comparison {
     /// The query with the other data on which it differs.
     fn example(&self, file: &FileRun<'_>) -> Option<ShownWork> {
         Some(ShownWork {
-            place: format!("{}:{}", file.path, self.nearest.line),
+            place: format!("{}:{}", file.path(), self.nearest.line),
             is_visible: !file.check.hidden,
             text: shortened(&self.nearest.text, LONGEST_STATEMENT),
             ..shown_example(self.other_data.as_ref()?.example()?)
@@ -275,7 +285,7 @@ impl Comparison {
 pub(super) fn accepted_queries(run: &Run, check: &CheckResult) -> Vec<(OtherData, ShownWork)> {
     let mut all = Vec::new();
     for file in check.steps.iter().filter_map(|step| FileRun::new(run, check, step)) {
-        let Ok(comparison) = Comparison::deserialize(&file.result["comparison"]) else { continue };
+        let Some(comparison) = recorded_comparison(&file) else { continue };
         let work = comparison.example(&file).unwrap_or_default();
         all.extend(comparison.other_data.map(|other_data| (other_data, work)));
     }
@@ -290,23 +300,25 @@ fn plain_words(statement: &str) -> Vec<String> {
 /// For the student: each file's first error if anything has failed, the semicolons that were missing, and the lines with text.
 pub(super) fn notes(run: &Run) -> Vec<Text> {
     let mut first_errors = BTreeMap::new();
-    let mut semicolons = BTreeMap::<&str, BTreeSet<u64>>::new();
-    let mut texts = BTreeMap::<&str, BTreeSet<u64>>::new();
+    let mut semicolons = BTreeMap::<String, BTreeSet<usize>>::new();
+    let mut texts = BTreeMap::<String, BTreeSet<usize>>::new();
     for file in steps(run).filter_map(|(check, step)| FileRun::new(run, check, step)) {
-        for line in file.result["text_lines"].as_array().into_iter().flatten() {
-            texts.entry(file.path).or_default().extend(line.as_u64());
+        for line in &file.result.text_lines {
+            texts.entry(file.path().to_owned()).or_default().insert(*line);
         }
-        for line in file.result["missing_semicolons"].as_array().into_iter().flatten() {
-            semicolons.entry(file.path).or_default().extend(line.as_u64());
+        for line in &file.result.missing_semicolons {
+            semicolons.entry(file.path().to_owned()).or_default().insert(*line);
         }
         if run.verdict != Verdict::Pass
-            && !first_errors.contains_key(file.path)
+            && !first_errors.contains_key(file.path())
             && let Some(error) = file.relevant_errors().first()
         {
             // A message can quote the data of a hidden check.
-            let shown = if file.check.hidden { text!("{}:{}", file.path, error.line) } else { file.placed(error) };
-            first_errors
-                .insert(file.path, text!("первая ошибка в файле: {shown}", "the first error in the file: {shown}"));
+            let shown = if file.check.hidden { text!("{}:{}", file.path(), error.line) } else { file.placed(error) };
+            first_errors.insert(
+                file.path().to_owned(),
+                text!("первая ошибка в файле: {shown}", "the first error in the file: {shown}"),
+            );
         }
     }
 
@@ -327,7 +339,7 @@ pub(super) fn notes(run: &Run) -> Vec<Text> {
     first_errors.into_values().chain(semicolons).chain(texts).collect()
 }
 
-fn listed(lines: &BTreeSet<u64>) -> String {
-    let lines: Vec<String> = lines.iter().map(u64::to_string).collect();
+fn listed(lines: &BTreeSet<usize>) -> String {
+    let lines: Vec<String> = lines.iter().map(usize::to_string).collect();
     shortened(&lines.join(", "), LONGEST_LIST)
 }

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use labrun_diagnosis::Diagnosis;
+use labrun_lab::results::{ErrorCause, FileError};
 use labrun_lab::{Text, text};
-use labrun_record::sql_file::{ErrorCause, FileError};
 use regex::Regex;
 
 /// The most characters of a title.

@@ -118,8 +118,7 @@ fn validation_reports_the_comparisons_that_can_never_have_a_meaning() {
     struct Sql;
     impl Scope for Sql {
         fn get(&self, name: &str) -> Option<Type> {
-            use crate::steps::{Action, SqlStep};
-            Some(SqlStep::result_type().fields()?.get(name)?.is.clone())
+            Some(Type::of::<crate::results::SqlResult>().fields()?.get(name)?.is.clone())
         }
         fn names(&self) -> Vec<String> {
             Vec::new()

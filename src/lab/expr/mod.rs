@@ -41,7 +41,7 @@ use infer::{Scope, Unknown};
 use mismatch::Mismatch;
 pub use outline::{Named, Outline};
 pub use plain::brief;
-pub use rows::equal_sides;
+pub use rows::{constant_index, equal_sides};
 use strict::Strict;
 pub use truth::{Purpose, Truth, compared_sides, constant_parts, subject};
 

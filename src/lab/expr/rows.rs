@@ -2,6 +2,8 @@
 
 use minijinja::Value;
 use minijinja::machinery::ast::Expr;
+use minijinja::machinery::{self, Token};
+use minijinja::syntax::SyntaxConfig;
 use minijinja::value::ValueKind;
 
 use super::compare::{Given, Operator, compare, items, kind};
@@ -83,11 +85,30 @@ pub fn equal_sides(text: &str) -> Option<[&str; 2]> {
     }))
 }
 
+/// The first number with which an expression selects an item of this list, as 2 in `queries[2].rows`.
+pub fn constant_index(text: &str, list: &str) -> Option<usize> {
+    let tokens = machinery::tokenize(text, true, SyntaxConfig::default()).map_while(Result::ok);
+    let tokens: Vec<Token<'_>> = tokens.map(|(token, _)| token).collect();
+    tokens.windows(4).find_map(|window| match window {
+        [Token::Ident(name), Token::BracketOpen, Token::Int(index), Token::BracketClose] if *name == list => {
+            usize::try_from(*index).ok()
+        }
+        _ => None,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use crate::expr::{Purpose, holds};
+
+    #[test]
+    fn an_index_counts_only_as_code() {
+        let index = |text| super::constant_index(text, "queries");
+        assert_eq!(index("result.queries [ 2 ].rows == wanted"), Some(2));
+        assert_eq!(index("'queries[1]' in text or my_queries[0] or queries[-1]"), None);
+    }
 
     #[test]
     fn the_first_row_that_differs_is_named() {

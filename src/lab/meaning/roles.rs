@@ -8,7 +8,7 @@ use super::names::{ALL, ROLES};
 use super::scope::OwnScope;
 use crate::diagnostic::{Code, Diagnostic, did_you_mean, listed, nearest};
 use crate::model::{LabFile, Mistake, RoleGroup, Step, StepAction, Topology};
-use crate::types::{Type, cluster, field};
+use crate::types::{Type, field, nodes};
 use crate::{Text, expr, text};
 
 impl Meaning<'_> {
@@ -21,7 +21,7 @@ impl Meaning<'_> {
             mistakes.into_iter().flatten().for_each(|mistake| self.mistake(&path, mistake));
             let own = vec![
                 ("to", addressee(group, topology)),
-                ("nodes", cluster::nodes()),
+                ("nodes", nodes::nodes()),
                 ("vars", Type::names(lab.vars.keys())),
             ];
             self.values(&group.argv.clone().into(), &[&path[..], &["argv"]].concat(), &OwnScope { own, outer: None });
@@ -58,7 +58,7 @@ fn expressions(step: &Step) -> impl Iterator<Item = (&'static str, String, &str)
 /// The type of `to`, with the ports that all services of the group have.
 fn addressee(group: &RoleGroup, topology: &Topology) -> Type {
     let services = || topology.service_nodes().filter(|(name, _)| group.has(name)).map(|(_, node)| node);
-    let Some(first) = services().next() else { return cluster::addressee() };
+    let Some(first) = services().next() else { return nodes::addressee() };
     let ports = first.ports.keys().filter(|port| services().all(|node| node.ports.contains_key(*port)));
     Type::record([
         field("name", Type::Text, ""),

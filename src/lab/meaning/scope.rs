@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use crate::declared;
 use crate::diagnostic::CONSIDERED;
 use crate::expr::infer::Scope;
-use crate::types::cluster::nodes;
+use crate::types::nodes::nodes;
 use crate::types::project::project;
 use crate::types::{Field, Fields, Type};
 

@@ -1,10 +1,8 @@
 //! What labrun has to know about a kind of step, except how to carry it out.
 
 use regex::Regex;
-use schemars::JsonSchema;
 use serde_json::Value;
 
-use super::WorkloadStart;
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::model::{Node, Text, Topology};
 use crate::types::Type;
@@ -20,11 +18,6 @@ pub type Fill<'a> = &'a dyn Fn(&str) -> String;
 pub trait Action: Send + Sync {
     /// How validation and the runner treat the step.
     fn properties(&self) -> Properties;
-
-    /// The type of its result.
-    fn result_type() -> Type
-    where
-        Self: Sized;
 
     /// What `labrun step` shows before it runs.
     fn preview(&self, fill: Fill<'_>) -> Preview;
@@ -60,22 +53,6 @@ pub trait Action: Send + Sync {
     /// The secrets that it sends. The run hides them wherever they appear.
     fn secrets(&self, _: Fill<'_>) -> Vec<String> {
         Vec::new()
-    }
-
-    /// The type of its result, if that depends on its options or on the workloads that the check starts.
-    fn result(&self, _: &[&WorkloadStart]) -> Type
-    where
-        Self: Sized,
-    {
-        Self::result_type()
-    }
-
-    /// Its results in the reference and the schema.
-    fn sections(key: &str) -> Vec<ResultSection>
-    where
-        Self: Sized + JsonSchema,
-    {
-        vec![ResultSection::new(&format!("`{key}`"), &Self::schema_name(), Self::result_type())]
     }
 }
 
@@ -162,24 +139,6 @@ impl Preview {
     /// `summary` is called once for each language.
     pub fn new(summary: Text, data: Value, code: Option<String>) -> Preview {
         Preview { summary, data, code }
-    }
-}
-
-/// The result of a kind of step, for the reference and the schema.
-#[derive(Debug)]
-pub struct ResultSection {
-    /// How the step is written.
-    pub title: String,
-    /// The step in the schema of checks, as a JSON pointer.
-    pub schema: String,
-    /// The result.
-    pub is: Type,
-}
-
-impl ResultSection {
-    /// `definition` is the step's place below `$defs`.
-    pub fn new(title: &str, definition: &str, is: Type) -> ResultSection {
-        ResultSection { title: title.to_owned(), schema: format!("/$defs/{definition}"), is }
     }
 }
 

@@ -29,7 +29,7 @@ pub struct ApplicationStep {
 }
 
 /// What happens to the sessions of an application.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ApplicationFault {
     /// The leader hands over, and goes on as a standby.
@@ -188,47 +188,6 @@ impl Action for ApplicationStep {
 
     fn own_values(&self, _: &str) -> Vec<(&'static str, Type)> {
         vec![("id", Type::Number)]
-    }
-
-    fn result_type() -> Type {
-        let kinds = &[
-            "stays_on_standby",
-            "hangs",
-            "keeps_failing",
-            "ends",
-            "writes_twice",
-            "acknowledges_lost_write",
-            "probe_fails",
-            "too_slow",
-            "cluster",
-        ];
-        let finding = Type::record([
-            field("kind", Type::Word(kinds), "the class of the mistake"),
-            field("seen", Type::Any, "what labrun saw"),
-            field("remedy", Type::Any, "the general remedy"),
-        ]);
-        let case = Type::record([
-            field("fault", Type::Word(&["switchover", "partition", "commit-kept", "commit-lost"]), "the fault"),
-            or_none("cluster_back_ms", Type::Number, "the time from the fault until labrun's own client wrote again"),
-            or_none(
-                "application_back_ms",
-                Type::Number,
-                "the time until no request failed any more, or until labrun gave up",
-            ),
-            field("is_back", Type::Bool, "whether the application came back"),
-            field("acked", Type::Number, "the number of successful requests"),
-            or_none("lost", Type::list(Type::Number), "the acknowledged ids that are not stored"),
-            or_none("twice", Type::list(Type::Number), "the ids that are stored more than once"),
-            field("findings", Type::list(finding), "what fails the step"),
-            field("remarks", Type::list(Type::Any), "what does not fail it"),
-            or_none("doubt", Type::Any, "why the fault proves nothing"),
-            field("facts", Type::list(Type::Text), "the ids of its evidence"),
-        ]);
-        Type::record([
-            field("cases", Type::list(case), "the faults in their order"),
-            or_none("max_outage_ms", Type::Number, "`max_outage` in ms"),
-            field("limits", Type::list(Type::Any), "the mistakes that this run could not reveal"),
-        ])
     }
 
     fn expectations(&self) -> Vec<String> {

@@ -1,6 +1,6 @@
 //! The step `chaos`: randomly selected faults.
 
-use super::fault::{FAULTS, FaultKind};
+use super::fault::FaultKind;
 use super::prelude::*;
 use crate::model::Span;
 use crate::{Text, text};
@@ -52,37 +52,6 @@ impl ChaosStep {
 impl Action for ChaosStep {
     fn properties(&self) -> Properties {
         Properties { needs: Needs::cluster(2), runs_once: true, is_long: true, changes_roles: true, ..default() }
-    }
-
-    fn result_type() -> Type {
-        let planned = Type::record([
-            field("at_ms", Type::Number, "when, in ms since the start of the step"),
-            field("kind", Type::Word(FAULTS), "the fault"),
-            field("on", Type::Text, "its target"),
-            or_none("to", Type::Text, "the other end of the connection"),
-            field("hold_ms", Type::Number, "how long it lasts"),
-            field("delay_ms", Type::Number, "the delay of a slow connection"),
-            field("loss", Type::Number, "the packet loss of a slow connection, in percent"),
-        ]);
-        let injected = Type::record([
-            field("kind", Type::Word(FAULTS), "the fault"),
-            field("nodes", Type::list(Type::Text), "the affected nodes"),
-            field("to", Type::list(Type::Text), "the nodes at the other end of the connection"),
-            field("at", Type::Number, "its time, in ms since the start of the run"),
-            field("held_ms", Type::Number, "how long it lasted"),
-        ]);
-        let skipped = Type::record([
-            field("kind", Type::Word(FAULTS), "the fault"),
-            field("on", Type::Text, "its target"),
-            field("why", Type::Text, "why it was not injected"),
-        ]);
-        Type::record([
-            field("seed", Type::Number, "the seed of the schedule"),
-            field("plan", Type::list(planned), "the schedule"),
-            field("injected", Type::list(injected), "the injected faults"),
-            field("skipped", Type::list(skipped), "the faults without a target"),
-            field("count", Type::Number, "the number of injected faults"),
-        ])
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {

@@ -33,25 +33,6 @@ impl Action for ClientsStep {
         }
     }
 
-    fn result_type() -> Type {
-        let sessions = || {
-            Type::list(Type::record([
-                field("node", Type::Text, "the node"),
-                field("on_standby", Type::Bool, "whether that is a standby"),
-                field("user", Type::Text, "the user"),
-                field("database", Type::Text, "the database"),
-                field("application", Type::Text, "its `application_name`"),
-                field("count", Type::Number, "the number of such sessions"),
-            ]))
-        };
-        Type::record([
-            field("sessions", sessions(), "the sessions of each client on each node"),
-            field("unread", Type::list(Type::Text), "the nodes that gave no answer"),
-            field("on_standby", sessions(), "the sessions that clients of the former leader now have on standbys"),
-            field("not_returned", sessions(), "the former sessions of clients that have none now"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let summary =
             text!("перечисляет клиентов каждого узла PostgreSQL", "lists the clients of each PostgreSQL node");

@@ -2,7 +2,6 @@
 
 use super::prelude::*;
 use crate::text;
-use crate::types::cluster;
 
 /// Read the state of the cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -21,21 +20,10 @@ impl Action for ClusterStep {
         Properties { templates: &["of"], clusters: &["of"], needs: Needs::cluster(1), ..default() }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("cluster", cluster::cluster(), "the state of the cluster"),
-            field("proxy", cluster::proxy(), "the servers of HAProxy; without an answer, none is up"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let parts = "DCS, REST, pg_stat_replication, HAProxy";
         let summary =
             text!("запрашивает состояние всего кластера: {parts}", "queries the state of the whole cluster: {parts}");
         Preview::new(summary, json!("cluster"), None)
-    }
-
-    fn sections(_: &str) -> Vec<ResultSection> {
-        vec![ResultSection::new("`cluster`, `wait`", "ClusterStep", Self::result_type())]
     }
 }

@@ -38,25 +38,6 @@ impl Action for DcsStep {
         }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("exists", Type::Bool, "whether the key exists"),
-            or_none("value", Type::Any, "its value, as JSON or as text"),
-            or_none(
-                "owner",
-                Type::Number,
-                "the session or lease that the key disappears with, otherwise 0; none if the key is derived from the REST API",
-            ),
-            field("children", Type::list(Type::Text), "the names of the keys below it"),
-            or_none(
-                "role",
-                Type::Text,
-                "with `server`: `leader`, `follower` or `standalone`; none if it does not answer",
-            ),
-            optional("error", Type::Text, "the error, if there was no answer"),
-        ])
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let key = fill(&self.get);
         let summary = match self.delete {

@@ -19,14 +19,6 @@ impl Action for EditStep {
         Properties { targets: &["on"], templates: &["set"], runs_once: true, ..default() }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("node", Type::Text, "the node whose file was edited"),
-            field("file", Type::Text, "the name of the file"),
-            field("changed", Type::Bool, "whether the file had other settings before"),
-        ])
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let set = fill(&Self::masked_yaml(&self.set));
         let summary = text!("меняет файл конфигурации", "changes the configuration file");

@@ -23,19 +23,6 @@ impl Action for EntryPointsStep {
         vec!["failed == []".to_owned()]
     }
 
-    fn result_type() -> Type {
-        let tested = Type::record([
-            field("name", Type::Text, "`NODE`, or `NODE:NAME` for a further entry point of HAProxy"),
-            field("reached", Type::list(Type::Text), "the nodes that its sessions reached"),
-            or_none("problem", Type::Text, "what is wrong with it"),
-        ]);
-        Type::record([
-            field("tested", Type::list(tested), "the entry points that were tested"),
-            field("failed", Type::list(Type::Text), "the names of those with a problem"),
-            field("untested", Type::list(Type::Text), "the names of the others, such as those under a fault"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let summary = text!("открывает сеансы через каждую точку входа", "opens sessions through every entry point");
         Preview::new(summary, json!("entry_points"), None)

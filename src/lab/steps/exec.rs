@@ -32,18 +32,7 @@ impl Action for ExecStep {
     }
 
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
-        Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::types::cluster::addressee())))
-    }
-
-    fn result_type() -> Type {
-        Type::record([
-            or_none("code", Type::Number, "the exit code; `none` if a signal ended the program"),
-            field("stdout", Type::Text, "its output"),
-            field("stderr", Type::Text, "its error output"),
-            field("node", Type::Text, "the node where it ran"),
-            optional("to", Type::Text, "the node that `to` selected"),
-            partial(),
-        ])
+        Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::types::nodes::addressee())))
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

@@ -6,11 +6,6 @@ use crate::fault_table;
 use crate::model::{Span, Topology};
 use crate::{Text, text};
 
-/// The kinds of faults.
-pub(super) const FAULTS: &[&str] = &[
-    "stop", "kill", "start", "restart", "recreate", "crash", "hang", "freeze", "pause", "isolate", "cut", "slow",
-    "heal",
-];
 /// The maximum delay in seconds. A longer delay has the same effect as a cut.
 const LONGEST_DELAY_S: u64 = 60;
 
@@ -181,23 +176,6 @@ impl Action for FaultStep {
         Properties { targets: &["on", "to"], runs_once: true, changes_roles: true, ..default() }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("kind", Type::Word(FAULTS), "the fault"),
-            field("node", Type::Text, "the first affected node"),
-            field("nodes", Type::list(Type::Text), "all affected nodes"),
-            field("to", Type::list(Type::Text), "the nodes at the other end of the connection, for `cut` and `slow`"),
-            or_none("role", Type::Text, "the node's role before the fault"),
-            or_none("member", Type::Text, "the node's name in the cluster"),
-            or_none("timeline", Type::Number, "its timeline before the fault"),
-            or_none("lease_holder", Type::Text, "the node that held the lease"),
-            field("at", Type::Number, "the time of the fault, in ms since the start of the run"),
-            field("took_ms", Type::Number, "the time until its effect was observed"),
-            or_none("killed", Type::Text, "for `stop`: a node that did not end on the signal, and was killed"),
-            or_none("killed_command", Type::Text, "the command of its container"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let FaultStep { kind, one_way, loss, .. } = *self;
         let delay = self.delay.map(|delay| delay.to_string());
@@ -282,10 +260,4 @@ impl Action for FaultStep {
             text!("`labrun faults` показывает, что нужно каждому сбою", "`labrun faults` lists what each fault needs");
         wrong.into_iter().map(|(key, words)| Mistake::new(Code::FaultShape, &[key], words, &help)).collect()
     }
-}
-
-#[cfg(test)]
-#[test]
-fn the_result_names_every_fault() {
-    assert_eq!(FaultKind::ALL.map(FaultKind::word), FAULTS);
 }

@@ -25,15 +25,6 @@ impl Action for LogsStep {
         Properties { targets: &["on"], templates: &["matches"], ..default() }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("lines", Type::list(Type::Text), "the last matching lines"),
-            field("count", Type::Number, "the number of all matching lines"),
-            field("node", Type::Text, "the node"),
-            partial(),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let summary = text!("читает журнал", "reads the log");
         Preview::new(summary, json!({"logs": {"matches": self.matches}}), self.matches.clone())

@@ -30,7 +30,7 @@ mod workload;
 
 use std::ops::{Deref, DerefMut};
 
-use self::prelude::{Deserialize, JsonSchema, Serialize, Type, Value};
+use self::prelude::{Deserialize, JsonSchema, Serialize, Value};
 pub use self::{
     action::*, application::*, chaos::*, clients::*, cluster::*, container::*, dcs::*, edit::*, entry_points::*,
     exec::*, fault::*, haproxy::*, http::*, logs::*, model_query::*, operate::*, roles::*, setting::*, sql::*,
@@ -47,26 +47,11 @@ mod prelude {
     pub(super) use super::action::*;
     pub(super) use crate::diagnostic::{Code, did_you_mean, listed, nearest, typo};
 
-    pub(super) use crate::types::{Type, field, optional, or_none, partial};
+    pub(super) use crate::types::Type;
 
     pub(super) fn default<T: Default>() -> T {
         T::default()
     }
-}
-
-/// The times that the result of every step has, with their meanings.
-pub const TIMES: [(&str, &str); 2] = [
-    ("step_ms", "the time from the start of this step to its result in ms, with all attempts"),
-    ("clock_ms", "the time from the start of the run to this step's result in ms"),
-];
-
-/// They are optional, because runs of earlier versions lack them.
-fn with_times(mut result: Type) -> Type {
-    if let Type::Record(fields) | Type::Open(fields) = &mut result {
-        let times = TIMES.map(|(name, about)| prelude::optional(name, Type::Number, about));
-        std::sync::Arc::make_mut(fields).extend(times);
-    }
-    result
 }
 
 macro_rules! register {
@@ -79,19 +64,12 @@ macro_rules! register {
         }
 
         impl StepAction {
+            /// The keys of all kinds.
+            pub const KINDS: &[&str] = &[$($key),+];
+
             /// Its key in a check.
             pub fn kind(&self) -> &'static str {
                 match self { $(StepAction::$variant(_) => $key,)+ }
-            }
-
-            /// The type of its result. `started` are the workloads that the check starts.
-            pub fn result(&self, started: &[&WorkloadStart]) -> Type {
-                with_times(match self { $(StepAction::$variant(step) => step.result(started),)+ })
-            }
-
-            /// The results of all kinds of steps.
-            pub fn sections() -> Vec<ResultSection> {
-                [$($options::sections($key),)+].into_iter().flatten().collect()
             }
         }
 

@@ -93,24 +93,4 @@ impl ModelQuery {
             },
         }))
     }
-
-    pub(super) fn result_type() -> Type {
-        let differences =
-            Type::Word(&["row_order", "column_order", "extra_columns", "missing_columns", "values", "other_data"]);
-        Type::record([
-            field("matches", Type::Bool, "whether a query has the model's rows"),
-            or_none(
-                "nearest",
-                Type::Any,
-                "that query, or the nearest one: its `line`, `text`, `columns`, `rows`, `count` and `error`",
-            ),
-            or_none("difference", differences, "how the nearest one differs"),
-            field("model", Type::Any, "the model's `columns`, its first 1,000 `rows`, and their `count`"),
-            or_none(
-                "other_data",
-                Type::Any,
-                "what that query did on other data: its `result` is `same`, `differs` or `not_tried`",
-            ),
-        ])
-    }
 }

@@ -5,9 +5,6 @@ use super::prelude::*;
 use crate::clusters::{self, ALL};
 use crate::text;
 
-/// The kinds of operations of `operate`.
-const OPERATIONS: &[&str] = &["switchover", "restart", "reinitialize", "configure", "reload"];
-
 /// An operation of an agent, with Patroni's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -84,21 +81,6 @@ impl Action for OperateStep {
         }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("operation", Type::Word(OPERATIONS), "the operation"),
-            field("node", Type::Text, "the node whose agent got the request"),
-            or_none("role", Type::Text, "the node's role at that time"),
-            or_none("member", Type::Text, "the node's name in the cluster"),
-            or_none("to", Type::Text, "the requested new leader"),
-            or_none("status", Type::Number, "the HTTP status"),
-            or_none("body", Type::Any, "the body, as JSON or as text"),
-            or_none("error", Type::Text, "the error, if there was no answer"),
-            field("at", Type::Number, "the time of the request, in ms since the start of the run"),
-            field("took_ms", Type::Number, "the time until the answer"),
-        ])
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let (word, (method, path)) = (self.operation.word(), self.operation.call());
         let set = self.set.as_ref().map(|set| fill(&json!(set).to_string()));
@@ -157,11 +139,4 @@ impl Action for OperateStep {
         );
         wrong.into_iter().map(|(key, words)| Mistake::new(Code::FaultShape, &[key], words, &help)).collect()
     }
-}
-
-#[cfg(test)]
-#[test]
-fn the_result_names_every_operation() {
-    let all = crate::schema::check()["$defs"]["Operation"]["oneOf"].as_array().unwrap();
-    assert_eq!(Vec::from_iter(all.iter().filter_map(|one| one["const"].as_str())), OPERATIONS);
 }

@@ -14,13 +14,6 @@ impl Action for RolesStep {
         Properties::default()
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("roles", Type::map(Type::list(Type::Text)), "the nodes with each role, also `down` and `unknown`"),
-            field("role_of", Type::map(Type::Text), "the role of each node"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         Preview::new(text!("запрашивает роли сервисов", "asks the services for their roles"), json!("roles"), None)
     }

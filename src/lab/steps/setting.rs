@@ -33,14 +33,6 @@ impl Action for SettingStep {
         vec![Mistake::new(Code::UnknownValue, &["name"], message, help)]
     }
 
-    fn result_type() -> Type {
-        let found = Type::record([field("node", Type::Text, "the node"), field("value", Type::Text, "its value")]);
-        Type::record([
-            field("found", Type::list(found), "the values; the step fails if there is none"),
-            field("unread", Type::list(Type::Text), "the nodes that gave no value"),
-        ])
-    }
-
     fn preview(&self, _: Fill<'_>) -> Preview {
         let name = &self.name;
         let summary = text!("читает `{name}` на каждом возможном лидере", "reads `{name}` on every node that may lead");

@@ -1,7 +1,7 @@
 //! The step `sql`.
 
+use super::ModelQuery;
 use super::prelude::*;
-use super::{ModelQuery, WorkloadStart};
 use crate::model::{Node, Topology};
 use crate::pooler;
 use crate::{Text, expr, text};
@@ -65,69 +65,6 @@ pub struct SqlStep {
     pub awaits: bool,
 }
 
-const NOTICES: &str = "the messages of the server's notices and warnings, in order";
-
-fn blocked_type() -> Type {
-    Type::record([
-        field(
-            "blocked_by",
-            Type::list(Type::Text),
-            "the sorted names of the sessions it waits for; `pid N` for others",
-        ),
-        or_none("wait_event", Type::Text, "what it waits for, as in `pg_stat_activity`: `transactionid`, `tuple`, …"),
-        field("notices", Type::list(Type::Text), NOTICES),
-        field("node", Type::Text, "the node where it runs"),
-        partial(),
-    ])
-}
-
-fn file_type() -> Type {
-    let statement = Type::record([
-        field("line", Type::Number, "the line in which it begins"),
-        field("text", Type::Text, "its text without comments"),
-        field(
-            "command",
-            Type::Text,
-            "what PostgreSQL calls it, such as `INSERT` or `CREATE TABLE`; empty if it failed",
-        ),
-        optional("rows", Type::list(Type::list(Type::Any)), "its rows, if all of them were kept"),
-        field("columns", Type::list(Type::Text), "the names of its columns"),
-        field("count", Type::Number, "the number of rows that it returned or changed"),
-        or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected it"),
-        or_none("error", Type::Text, "the message of that error"),
-    ]);
-    let cause = Type::record([
-        field("kind", Type::Word(&["semicolon", "version", "extension", "locale"]), "what is missing"),
-        optional("next_line", Type::Number, "the line before which a semicolon is missing"),
-        optional("since", Type::Number, "the version of PostgreSQL that may be needed"),
-        optional("server", Type::Number, "the server's version"),
-    ]);
-    let error = Type::record([
-        field("line", Type::Number, "the line to which PostgreSQL points, or else the first line of the statement"),
-        field("last_line", Type::Number, "the last line of the statement, which psql names"),
-        or_none("sqlstate", Type::Text, "the SQLSTATE, if the error is from PostgreSQL"),
-        field("error", Type::Text, "the message"),
-        optional("cause", cause, "why it may have worked for its author"),
-    ]);
-    let own = [
-        field("statements", Type::list(statement.clone()), "the statements that were sent, in order"),
-        field("queries", Type::list(statement), "those that returned a table, and the queries that failed"),
-        field("errors", Type::list(error), "the errors, in order"),
-        field("text", Type::Text, "these statements without comments, psql's commands and the data of `COPY`"),
-        field("database", Type::Text, "the database in which the file ended"),
-        field("sql_file", Type::Text, "its path"),
-        field(
-            "missing_semicolons",
-            Type::list(Type::Number),
-            "the lines before which a missing semicolon was accepted",
-        ),
-        field("text_lines", Type::list(Type::Number), "the lines with text that `allow_text` has skipped"),
-        optional("comparison", ModelQuery::result_type(), "the comparison with the `model`"),
-    ];
-    let common = SqlStep::result_type().fields().map(|fields| (**fields).clone()).unwrap_or_default();
-    Type::record(common.into_iter().chain(own))
-}
-
 impl SqlStep {
     fn mistakes_about_file(&self) -> Vec<Mistake> {
         let mut found = Vec::new();
@@ -176,42 +113,6 @@ impl Action for SqlStep {
             is_long: true,
             ..default()
         }
-    }
-
-    fn result_type() -> Type {
-        Type::record([
-            field(
-                "rows",
-                Type::list(Type::list(Type::Any)),
-                "the first 1,000 rows; integers are numbers, the rest is text, booleans are `t` and `f`",
-            ),
-            field("columns", Type::list(Type::Text), "the names of the columns"),
-            field("count", Type::Number, "the number of all rows"),
-            or_none("first", Type::Any, "the first value of the first row"),
-            field("node", Type::Text, "the node where it ran"),
-            or_none("sqlstate", Type::Text, "the SQLSTATE, if PostgreSQL rejected the statement"),
-            or_none("error", Type::Text, "the error, if there was one"),
-            field("notices", Type::list(Type::Text), NOTICES),
-            partial(),
-        ])
-    }
-
-    fn result(&self, _: &[&WorkloadStart]) -> Type {
-        if self.blocks {
-            blocked_type()
-        } else if self.file.is_some() {
-            file_type()
-        } else {
-            Self::result_type()
-        }
-    }
-
-    fn sections(_: &str) -> Vec<ResultSection> {
-        vec![
-            ResultSection::new("`sql`", "SqlStep", Self::result_type()),
-            ResultSection::new("`sql` with `file`", "SqlStep/properties/file", file_type()),
-            ResultSection::new("`sql` with `blocks`", "SqlStep/properties/blocks", blocked_type()),
-        ]
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

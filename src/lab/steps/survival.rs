@@ -39,7 +39,7 @@ pub struct SurvivalStep {
 }
 
 /// How a host or a zone is lost.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LossFault {
     /// All its processes end at once.
@@ -167,62 +167,6 @@ impl Action for SurvivalStep {
             changes_roles: true,
             ..default()
         }
-    }
-
-    fn result_type() -> Type {
-        let reads = Type::record([
-            field("outcome", Type::Word(&["survived", "fatal", "untested"]), "whether reads went on"),
-            field("outage_ms", Type::Number, "the longest time without an answer"),
-        ]);
-        let session = Type::record([
-            field("entry", Type::Text, "the entry point or node at which it began"),
-            field("outage_ms", Type::Number, "its longest time without writes"),
-            field("resumed", Type::Bool, "whether it wrote again; otherwise that time is a lower bound"),
-        ]);
-        let loss = Type::record([
-            field("kind", Type::Word(&["host", "zone"]), "what was lost"),
-            field("name", Type::Text, "its name"),
-            field("nodes", Type::list(Type::Text), "its nodes"),
-            or_none("leader", Type::Text, "the leader at that moment"),
-            field("sync_standbys", Type::list(Type::Text), "the standbys in the sync key at that moment"),
-            field("fault", Type::Word(&["kill", "isolate"]), "how it was lost"),
-            field("outcome", Type::Word(&["survived", "fatal", "untested"]), "whether writes went on"),
-            or_none(
-                "outage_ms",
-                Type::Number,
-                "the longest time without writes; after a fatal loss, until labrun gave up",
-            ),
-            or_none("session", session, "the worst result of the clients that keep their sessions"),
-            field("stopped_before", Type::Bool, "whether writes had already stopped while labrun prepared the case"),
-            field("acked", Type::Number, "the number of acknowledged writes"),
-            or_none("lost_count", Type::Number, "how many of them were missing after the nodes had returned"),
-            field("reasons", Type::list(Type::Any), "why it was fatal, each with its remedy, or why it was not tested"),
-            field("violations", Type::list(Type::Any), "what fails the step even if the loss is tolerated"),
-            field("missed", Type::list(Type::Any), "the targets that were missed, each with its remedy"),
-            or_none("reads", reads, "what the clients of the entry points for reads have seen"),
-            field("facts", Type::list(Type::Text), "the ids of its evidence"),
-        ]);
-        Type::record([
-            field(
-                "losses",
-                Type::list(loss),
-                "the worst case of each host, and then of each zone, with the worst figures of all its cases",
-            ),
-            field("cases", Type::list(Type::Any), "all cases in their order, with the fields of `losses`"),
-            field("left_out", Type::list(Type::Text), "the hosts and zones that `only` has left out"),
-            field("targets", Targets::result_type(), "the limits"),
-            or_none("client_timeout_ms", Type::Number, "`client_timeout` in ms"),
-            field(
-                "clients",
-                Type::Any,
-                "the addresses of the clients, and whether they must find the leader themselves",
-            ),
-            or_none("no_isolation", Type::Any, "why the leader could not be isolated for `max_lost_writes`"),
-            or_none("left_without_writes", Type::Any, "why the cluster accepted no writes after the last case"),
-            field("synchronous", Type::Bool, "whether `synchronous_mode` was on"),
-            field("fatal", Type::list(Type::Text), "the names of those whose loss stopped writes"),
-            field("tolerated", Type::list(Type::Text), "the names in `tolerate`"),
-        ])
     }
 
     fn expectations(&self) -> Vec<String> {

@@ -22,9 +22,11 @@ pub struct TargetsStep {
 }
 
 /// The limits for one fault.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Targets {
+    /// `max_outage` in ms.
     pub max_outage_ms: Option<u64>,
+    /// `max_lost_writes`.
     pub max_lost_writes: Option<u64>,
 }
 
@@ -79,13 +81,6 @@ impl Targets {
     pub fn missed_writes(&self, lost_count: Option<u64>) -> Option<u64> {
         self.max_lost_writes.filter(|limit| lost_count > Some(*limit))
     }
-
-    pub(super) fn result_type() -> Type {
-        Type::record([
-            or_none("max_outage_ms", Type::Number, "`max_outage` in ms"),
-            or_none("max_lost_writes", Type::Number, "`max_lost_writes`"),
-        ])
-    }
 }
 
 impl TargetsStep {
@@ -101,17 +96,6 @@ impl Action for TargetsStep {
 
     fn expectations(&self) -> Vec<String> {
         vec!["missed == []".to_owned()]
-    }
-
-    fn result_type() -> Type {
-        Type::record([
-            field("name", Type::Text, "the workload"),
-            field("path", Type::Text, "its path"),
-            field("targets", Targets::result_type(), "the limits"),
-            or_none("outage_ms", Type::Number, "the longest time without writes on that path"),
-            or_none("lost_count", Type::Number, "the number of acknowledged writes that were lost on any path"),
-            field("missed", Type::list(Type::Text), "the targets that were missed, with their causes"),
-        ])
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {

@@ -1,6 +1,5 @@
 //! The step `wait`.
 
-use super::ClusterStep;
 use super::prelude::*;
 use crate::model::Text;
 use crate::text;
@@ -79,10 +78,6 @@ impl Action for WaitStep {
         Properties { templates: &["of"], clusters: &["of"], needs, waits: true, ..default() }
     }
 
-    fn result_type() -> Type {
-        ClusterStep::result_type()
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let filled = |text: Text| Text::each(|lang| fill(text.get(lang)));
         let not_yet: Vec<Text> = self.until.iter().map(|(words, condition)| filled(condition.not_yet(words))).collect();
@@ -97,10 +92,5 @@ impl Action for WaitStep {
             Condition::Explained(explained) => (vec!["until", words, "holds"], explained.holds.as_str()),
         });
         all.collect()
-    }
-
-    /// It shares the section of `cluster`.
-    fn sections(_: &str) -> Vec<ResultSection> {
-        Vec::new()
     }
 }

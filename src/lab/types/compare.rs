@@ -56,13 +56,13 @@ fn of_fields<'a>(fields: &'a Fields, path: &'a str, value: &'a Value) -> impl It
 mod tests {
     use serde_json::json;
 
-    use super::super::{cluster, field, optional, or_none};
+    use super::super::{field, optional, or_none};
     use super::*;
 
     #[test]
     fn differences_are_found_at_any_depth() {
         let is = Type::record([
-            field("a", Type::list(Type::Word(cluster::ROLES)), ""),
+            field("a", Type::list(Type::Word(&["leader", "replica"])), ""),
             or_none("b", Type::map(Type::Number), ""),
             optional("c", Type::Bool, ""),
         ]);

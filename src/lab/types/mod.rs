@@ -1,19 +1,20 @@
 //! The types of everything that expressions and templates can read. There is no other list of these names: validation
-//! finds misspelled ones with it, and `docs/reference/expressions.md` is generated from it.
+//! finds misspelled ones with it, and the reference is generated from it.
 //!
 //! | module | values |
 //! | --- | --- |
-//! | [`cluster`] | the state of the cluster and of HAProxy |
-//! | [`crate::steps`], [`workload`] | the results of steps, and the counts of workloads |
+//! | [`crate::results`] | the results of steps, whose types come from their structs |
+//! | [`nodes`], [`workload`] | the addresses and folders of nodes, and the counts of workloads |
 //! | [`report`], [`evidence`], [`project`] | the values of the report's templates |
 //! | [`config`] | the values of the templates for configuration files |
 //! | [`language`] | filters, tests and functions |
 
-pub mod cluster;
 mod compare;
 pub mod config;
+mod derive;
 pub mod evidence;
 pub mod language;
+pub mod nodes;
 pub mod project;
 pub mod reference;
 pub mod report;
@@ -92,16 +93,6 @@ pub(crate) fn optional(name: &'static str, is: Type, about: &'static str) -> (Co
     (Cow::Borrowed(name), Field { is, presence: Presence::Optional, about })
 }
 
-/// The field of a result that says what was truncated.
-pub(crate) fn partial() -> (Cow<'static, str>, Field) {
-    let note = Type::record([
-        field("kept", Type::Number, "how much is stored"),
-        field("of", Type::Number, "the total"),
-        field("unit", Type::Word(&["items", "bytes"]), "the unit"),
-    ]);
-    optional("partial", Type::map(note), "the fields that are truncated, if any")
-}
-
 impl Type {
     /// A record with these fields.
     pub fn record(fields: impl IntoIterator<Item = (Cow<'static, str>, Field)>) -> Type {
@@ -167,11 +158,11 @@ mod tests {
 
     #[test]
     fn a_value_with_one_of_two_types_keeps_what_both_have() {
-        let members = || Type::list(cluster::member());
+        let members = || Type::list(Type::of::<crate::results::MemberView>());
         assert_eq!(members().or(members()), members());
         assert_eq!(members().or(Type::Null), members());
         assert_eq!(Type::Word(&["a"]).or(Type::Text), Type::Text);
         assert_eq!(members().or(Type::Number), Type::Any);
-        assert_eq!(members().item(), cluster::member());
+        assert_eq!(members().item(), Type::of::<crate::results::MemberView>());
     }
 }

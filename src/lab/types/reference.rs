@@ -1,10 +1,9 @@
-//! The reference page `docs/reference/expressions.md`, generated from the types.
+//! Three pages of `docs/reference/`, generated from the types: the language, the results of steps, and the values of reports.
 
 use std::fmt::Write;
 
 use super::language::{self, Filter, Function};
-use super::{Field, Presence, Type, cluster, config, evidence, report, workload};
-use crate::steps::StepAction;
+use super::{Field, Presence, Type, config, evidence, nodes, report, workload};
 
 const INTRODUCTION: &str = "\
 # Expressions and templates
@@ -20,20 +19,47 @@ options of steps, `title`, `hint`, `with` in a lab, the files in `templates/` |
 as true, equal or empty: the step is `inconclusive`, and its reason names the value. For a value that can be missing, use
 `NAME is defined` or `NAME | default(…)`. [Conditions](conditions.md) says how values are compared.
 
+[Results of steps](step-results.md) and [Values of reports](report-values.md) list the other values.
+";
+
+const STEP_RESULTS: &str = "\
+# Results of steps
+A step's conditions read the fields of its result by name:
+```yaml
+- sql: {on: leader, run: SELECT 1}
+  expect: [first == 1]
+```
+[Expressions and templates](expressions.md) describes the language, and the values that every step can read.
+";
+
+const REPORT_VALUES: &str = "\
+# Values of reports
+These values are for the texts of a report, the answers to control questions, and the templates of configuration files.
+[Expressions and templates](expressions.md) describes the language.
+";
+
+const LEGEND: &str = "
 In the tables, `list[0].name` is a field of each item of `list`, and `KEY` is any key.
 
 This page is generated. `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab reference` updates it.
 ";
 
-/// The whole page.
-pub fn page() -> String {
-    let mut page = Page { text: INTRODUCTION.to_owned(), printed: Vec::new() };
-    page.values_of_checks();
-    page.results();
-    page.templates();
-    page.evidence();
-    page.language();
-    page.text
+/// The names of the pages' files, with their texts.
+pub fn pages() -> [(&'static str, String); 3] {
+    let mut language = Page::new(INTRODUCTION);
+    language.values_of_checks();
+    language.language();
+
+    let mut results = Page::new(STEP_RESULTS);
+    results.results();
+
+    let mut reports = Page::new(REPORT_VALUES);
+    // The page about the language has the fields of `topology`.
+    reports.printed.push((crate::declared::type_of(), "topology".to_owned()));
+    reports.templates();
+    reports.evidence();
+
+    [("expressions.md", language.text), ("step-results.md", results.text), ("report-values.md", reports.text)]
 }
 
 struct Page {
@@ -43,6 +69,10 @@ struct Page {
 }
 
 impl Page {
+    fn new(introduction: &str) -> Self {
+        Self { text: format!("{introduction}{LEGEND}"), printed: Vec::new() }
+    }
+
     fn say(&mut self, text: &str) {
         self.text.push_str(text);
         self.text.push('\n');
@@ -53,7 +83,7 @@ impl Page {
         for (name, about) in [
             (
                 "FIELD`, `result.FIELD",
-                "the result of this step; see below. It hides a captured value with the same name",
+                "the [result of this step](step-results.md). It hides a captured value with the same name",
             ),
             ("NAME", "a value captured by an earlier step of this check, or by this one"),
             ("params.NAME", "a parameter of the check"),
@@ -65,7 +95,7 @@ impl Page {
             ("workload.NAME.PATH", "the counts of a workload so far"),
         ]
         .into_iter()
-        .chain(crate::steps::TIMES)
+        .chain(crate::results::TIMES)
         .chain(crate::model::REPEATED)
         {
             self.row(&[&format!("`{name}`"), about]);
@@ -84,15 +114,15 @@ impl Page {
             self.table("", counts);
         }
         self.say("\n`nodes.NAME` has these fields:\n");
-        if let Type::Map(node) = cluster::nodes() {
+        if let Type::Map(node) = nodes::nodes() {
             self.table("", &node);
         }
     }
 
     fn results(&mut self) {
-        self.say("\n## Results of steps");
-        for result in StepAction::sections() {
-            self.section(&result.title, &result.is);
+        for result in crate::results::sections() {
+            self.say(&format!("\n## {}\n", result.title));
+            self.table("", &result.is);
         }
     }
 
@@ -292,17 +322,19 @@ mod tests {
 
     use super::*;
 
-    /// `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab reference` updates the page.
+    /// `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab reference` updates the pages.
     #[test]
     fn the_committed_reference_is_current() {
-        let path = format!("{}/../../docs/reference/expressions.md", env!("CARGO_MANIFEST_DIR"));
-        if env::var_os("LABRUN_WRITE_DOCS").is_some() {
-            fs::write(&path, page()).expect("write");
+        for (file, text) in pages() {
+            let path = format!("{}/../../docs/reference/{file}", env!("CARGO_MANIFEST_DIR"));
+            if env::var_os("LABRUN_WRITE_DOCS").is_some() {
+                fs::write(&path, &text).expect("write");
+            }
+            let committed = fs::read_to_string(&path).unwrap_or_default();
+            assert!(
+                committed == text,
+                "{path} is not current: run `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab reference`"
+            );
         }
-        let committed = fs::read_to_string(&path).unwrap_or_default();
-        assert!(
-            committed == page(),
-            "{path} is not current: run `LABRUN_WRITE_DOCS=1 cargo test -p labrun-lab reference`"
-        );
     }
 }

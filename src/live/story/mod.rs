@@ -180,7 +180,7 @@ impl Story {
         let run = self.shown_run();
         let operations = run.into_iter().flat_map(|run| {
             run.operations.iter().filter_map(move |fact| {
-                let at = fact.value.get("at").and_then(serde_json::Value::as_u64).unwrap_or(fact.at_ms) + run.started;
+                let at = fact.began_ms().unwrap_or(fact.at_ms) + run.started;
                 let Source::Operation { operation, .. } = &fact.source else { return None };
                 Some(mark(at.checked_sub(from)?, operation, fact.node.as_deref()?))
             })

@@ -4,7 +4,7 @@ use labrun_lab::model::ApplicationFault;
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
-use super::{Case, time};
+use super::{Case, Finding, FindingKind, time};
 use crate::history::losses::losses;
 use crate::history::{Op, most_frequent_error};
 use crate::outage::clients::NO_ANSWER;
@@ -12,97 +12,6 @@ use crate::outage::targets::time_beside_limit;
 
 /// The ids that a message names.
 const MOST_IDS: usize = 4;
-
-/// A class of mistakes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum FindingKind {
-    StaysOnStandby,
-    Hangs,
-    /// Requests fail although the cluster is back, as with a pool that keeps broken connections.
-    KeepsFailing,
-    Ends,
-    WritesTwice,
-    AcknowledgesLostWrite,
-    /// The second request no longer succeeds.
-    ProbeFails,
-    /// The application came back, but after `max_outage`.
-    TooSlow,
-    /// The mistake is not the application's.
-    Cluster,
-}
-
-impl FindingKind {
-    pub fn title(self) -> Text {
-        match self {
-            Self::StaysOnStandby => text!("остаётся на реплике", "stays on a standby"),
-            Self::Hangs => text!("зависает", "hangs"),
-            Self::KeepsFailing => text!("ошибки не прекращаются", "keeps failing"),
-            Self::Ends => text!("завершается", "ends"),
-            Self::WritesTwice => text!("пишет дважды", "writes twice"),
-            Self::AcknowledgesLostWrite => text!("подтверждает потерянную запись", "acknowledges a lost write"),
-            Self::ProbeFails => text!("второй запрос не работает", "the second request fails"),
-            Self::TooSlow => text!("возвращается слишком поздно", "too slow"),
-            Self::Cluster => text!("сбой кластера", "the cluster fails"),
-        }
-    }
-
-    fn remedy(self) -> Text {
-        match self {
-            Self::StaysOnStandby => text!(
-                "закрывайте соединение после ошибки 25006 (только чтение) или ограничьте срок его жизни в пуле",
-                "close a connection after the error 25006 (read-only), or limit its lifetime in the pool"
-            ),
-            Self::Hangs => text!(
-                "ограничьте ожидание ответа на стороне клиента: `statement_timeout` действует только на сервере, а TCP \
-                 keepalive — только до прокси. Или пусть прокси закрывает такие сеансы (`shutdown_sessions: true`)",
-                "limit the wait for an answer in the client: `statement_timeout` works only on the server, and TCP keepalive \
-                 only up to a proxy. Or let the proxy close such sessions (`shutdown_sessions: true`)"
-            ),
-            Self::KeepsFailing => text!(
-                "убирайте соединение из пула после ошибки или проверяйте его перед использованием",
-                "remove a connection from the pool after an error, or test it before each use"
-            ),
-            Self::Ends => text!(
-                "обрабатывайте ошибки соединений, в том числе простаивающих в пуле",
-                "handle the errors of connections, also of those that are idle in the pool"
-            ),
-            Self::WritesTwice => text!(
-                "после ошибки в COMMIT исход неизвестен, поэтому повторяйте запись только с уникальным ключом",
-                "after an error in COMMIT the outcome is unknown, so repeat a write only with a unique key"
-            ),
-            Self::AcknowledgesLostWrite => text!(
-                "сообщайте об успехе только после успешного COMMIT и не выключайте `synchronous_commit`",
-                "report success only after COMMIT has succeeded, and leave `synchronous_commit` on"
-            ),
-            Self::ProbeFails => text!(
-                "LISTEN, блокировки и настройки пропадают вместе с сеансом, поэтому восстанавливайте их в каждом новом",
-                "LISTEN, locks and settings end with their session, so restore them in each new one"
-            ),
-            Self::TooSlow => text!(
-                "сократите его время ожидания и паузы между попытками",
-                "shorten its time limits, and the pauses between its attempts"
-            ),
-            Self::Cluster => text!("причину найдёт проверка `survival`", "the check `survival` looks for the cause"),
-        }
-    }
-}
-
-/// A mistake, with its evidence in words.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Finding {
-    pub kind: FindingKind,
-    #[serde(serialize_with = "labrun_lab::bilingual")]
-    pub seen: Text,
-    #[serde(serialize_with = "labrun_lab::bilingual")]
-    pub remedy: Text,
-}
-
-impl Finding {
-    pub fn new(kind: FindingKind, seen: Text) -> Finding {
-        Finding { kind, seen, remedy: kind.remedy() }
-    }
-}
 
 /// A service that has ended without a fault of labrun.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,107 +61,105 @@ pub struct Observed {
     pub is_synchronous: bool,
 }
 
-impl Case {
-    /// Adds the counts and the findings. The times must be set.
-    pub fn judge(&mut self, observed: &Observed, max_outage_ms: Option<u64>) {
-        self.acked = observed.requests.iter().filter(|request| request.acked_by().is_some()).count() as u64;
+/// Adds the counts and the findings. The times must be set.
+pub fn judge(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
+    case.acked = observed.requests.iter().filter(|request| request.acked_by().is_some()).count() as u64;
 
-        if let Some(back_us) = observed.cluster_back_us
-            && !self.is_back
-        {
-            self.findings.push(not_back(self.fault, observed, back_us));
-        }
-        self.findings.extend(observed.endings.iter().map(|ending| Finding::new(FindingKind::Ends, ending.text())));
-        if let Some(stored) = &observed.stored {
-            self.judge_rows(observed, stored);
-        }
-        if let Some(error) = &observed.probe_error {
-            let seen = text!(
-                "запись снова работает, а второй запрос — нет: «{error}»",
-                "writes work again, but the second request does not: “{error}”"
-            );
-            self.findings.push(Finding::new(FindingKind::ProbeFails, seen));
-        }
-        self.findings.extend(max_outage_ms.and_then(|limit_ms| self.too_slow(&observed.node, limit_ms)));
+    if let Some(back_us) = observed.cluster_back_us
+        && !case.is_back
+    {
+        case.findings.push(not_back(case.fault, observed, back_us));
     }
+    case.findings.extend(observed.endings.iter().map(|ending| Finding::new(FindingKind::Ends, ending.text())));
+    if let Some(stored) = &observed.stored {
+        judge_rows(case, observed, stored);
+    }
+    if let Some(error) = &observed.probe_error {
+        let seen = text!(
+            "запись снова работает, а второй запрос — нет: «{error}»",
+            "writes work again, but the second request does not: “{error}”"
+        );
+        case.findings.push(Finding::new(FindingKind::ProbeFails, seen));
+    }
+    case.findings.extend(max_outage_ms.and_then(|limit_ms| too_slow(case, &observed.node, limit_ms)));
+}
 
-    fn judge_rows(&mut self, observed: &Observed, stored: &[u64]) {
-        let found = losses(&observed.requests, stored);
-        if !found.duplicated.is_empty() {
-            let ids = some_of(&found.duplicated);
-            let seen = text!("сохранены дважды: {ids}", "stored twice: {ids}");
-            self.findings.push(Finding::new(FindingKind::WritesTwice, seen));
+fn judge_rows(case: &mut Case, observed: &Observed, stored: &[u64]) {
+    let found = losses(&observed.requests, stored);
+    if !found.duplicated.is_empty() {
+        let ids = some_of(&found.duplicated);
+        let seen = text!("сохранены дважды: {ids}", "stored twice: {ids}");
+        case.findings.push(Finding::new(FindingKind::WritesTwice, seen));
+    }
+    if !found.lost.is_empty() {
+        blame_loss(case, observed, &some_of(&found.lost));
+    }
+    if !found.unexpected.is_empty() {
+        let ids = some_of(&found.unexpected);
+        case.remarks.push(text!(
+            "сохранены, хотя приложение отклонило запрос: {ids}",
+            "stored although the application rejected the request: {ids}"
+        ));
+    }
+    case.lost = Some(found.lost);
+    case.twice = Some(found.duplicated);
+}
+
+/// labrun's own clients wrote at the same time. If they lost nothing in synchronous mode, PostgreSQL kept its promises.
+fn blame_loss(case: &mut Case, observed: &Observed, ids: &Text) {
+    let node = &observed.node;
+    let can_cluster_lose = case.fault == ApplicationFault::Partition && !observed.is_synchronous;
+    match observed.lost_by_labrun {
+        _ if can_cluster_lose => case.remarks.push(text!(
+            "потеряны {ids}; без `synchronous_mode` кластер сам может терять подтверждённые записи, поэтому приложению \
+             это не засчитано",
+            "lost: {ids}; without `synchronous_mode`, the cluster itself can lose acknowledged writes, so this does not \
+             count against the application"
+        )),
+        Some(0) => {
+            let seen = text!(
+                "приложение {node} подтвердило записи, которых нет в базе ({ids}), а клиенты labrun не потеряли ни одной",
+                "{node} acknowledged writes that are not stored ({ids}), while labrun's own clients lost none"
+            );
+            case.findings.push(Finding::new(FindingKind::AcknowledgesLostWrite, seen));
         }
-        if !found.lost.is_empty() {
-            self.blame_loss(observed, &some_of(&found.lost));
+        Some(own) => {
+            let seen = text!(
+                "кластер потерял подтверждённые записи приложения ({ids}) и клиентов labrun ({own})",
+                "the cluster lost acknowledged writes of {node} ({ids}), and {own} of labrun's own clients"
+            );
+            case.findings.push(Finding::new(FindingKind::Cluster, seen));
         }
-        if !found.unexpected.is_empty() {
-            let ids = some_of(&found.unexpected);
-            self.remarks.push(text!(
-                "сохранены, хотя приложение отклонило запрос: {ids}",
-                "stored although the application rejected the request: {ids}"
+        None => {
+            case.doubt = Some(text!(
+                "потеряны {ids}, но неизвестно, терял ли записи сам кластер",
+                "lost: {ids}, but it is unknown whether the cluster itself lost writes"
             ));
         }
-        self.lost = Some(found.lost);
-        self.twice = Some(found.duplicated);
     }
+}
 
-    /// labrun's own clients wrote at the same time. If they lost nothing in synchronous mode, PostgreSQL kept its promises.
-    fn blame_loss(&mut self, observed: &Observed, ids: &Text) {
-        let node = &observed.node;
-        let can_cluster_lose = self.fault == ApplicationFault::Partition && !observed.is_synchronous;
-        match observed.lost_by_labrun {
-            _ if can_cluster_lose => self.remarks.push(text!(
-                "потеряны {ids}; без `synchronous_mode` кластер сам может терять подтверждённые записи, поэтому приложению \
-                 это не засчитано",
-                "lost: {ids}; without `synchronous_mode`, the cluster itself can lose acknowledged writes, so this does not \
-                 count against the application"
-            )),
-            Some(0) => {
-                let seen = text!(
-                    "приложение {node} подтвердило записи, которых нет в базе ({ids}), а клиенты labrun не потеряли ни одной",
-                    "{node} acknowledged writes that are not stored ({ids}), while labrun's own clients lost none"
-                );
-                self.findings.push(Finding::new(FindingKind::AcknowledgesLostWrite, seen));
-            }
-            Some(own) => {
-                let seen = text!(
-                    "кластер потерял подтверждённые записи приложения ({ids}) и клиентов labrun ({own})",
-                    "the cluster lost acknowledged writes of {node} ({ids}), and {own} of labrun's own clients"
-                );
-                self.findings.push(Finding::new(FindingKind::Cluster, seen));
-            }
-            None => {
-                self.doubt = Some(text!(
-                    "потеряны {ids}, но неизвестно, терял ли записи сам кластер",
-                    "lost: {ids}, but it is unknown whether the cluster itself lost writes"
-                ));
-            }
-        }
-    }
-
-    fn too_slow(&self, node: &str, limit_ms: u64) -> Option<Finding> {
-        let back_ms = self.application_back_ms.filter(|ms| self.is_back && *ms > limit_ms)?;
-        let limit = time(limit_ms);
-        Some(match self.cluster_back_ms.filter(|ms| *ms > limit_ms) {
-            Some(cluster_ms) => Finding::new(
-                FindingKind::Cluster,
-                text!(
-                    "сам кластер вернулся только через {}, а `max_outage` допускает {limit}",
-                    "the cluster itself was back only after {}, and `max_outage` allows {limit}",
-                    time_beside_limit(cluster_ms, limit_ms)
-                ),
+fn too_slow(case: &Case, node: &str, limit_ms: u64) -> Option<Finding> {
+    let back_ms = case.application_back_ms.filter(|ms| case.is_back && *ms > limit_ms)?;
+    let limit = time(limit_ms);
+    Some(match case.cluster_back_ms.filter(|ms| *ms > limit_ms) {
+        Some(cluster_ms) => Finding::new(
+            FindingKind::Cluster,
+            text!(
+                "сам кластер вернулся только через {}, а `max_outage` допускает {limit}",
+                "the cluster itself was back only after {}, and `max_outage` allows {limit}",
+                time_beside_limit(cluster_ms, limit_ms)
             ),
-            None => Finding::new(
-                FindingKind::TooSlow,
-                text!(
-                    "приложение {node} вернулось через {}, а `max_outage` допускает {limit}",
-                    "{node} was back after {}, and `max_outage` allows {limit}",
-                    time_beside_limit(back_ms, limit_ms)
-                ),
+        ),
+        None => Finding::new(
+            FindingKind::TooSlow,
+            text!(
+                "приложение {node} вернулось через {}, а `max_outage` допускает {limit}",
+                "{node} was back after {}, and `max_outage` allows {limit}",
+                time_beside_limit(back_ms, limit_ms)
             ),
-        })
-    }
+        ),
+    })
 }
 
 /// Why requests still failed after the cluster was back at `back_us`.

@@ -1,5 +1,7 @@
 //! Findings and times for given observations.
 
+use labrun_lab::model::ApplicationFault;
+
 use super::*;
 use crate::history::hand::{acked, unknown};
 use crate::history::{Op, Outcome};
@@ -28,7 +30,7 @@ fn observed(requests: Vec<Op>, stored: &[u64]) -> Observed {
 fn judged(is_back: bool, observed: &Observed, max_outage_ms: Option<u64>) -> Case {
     let new = Case::new(ApplicationFault::Partition);
     let mut case = Case { is_back, cluster_back_ms: Some(1_000), application_back_ms: Some(9_000), ..new };
-    case.judge(observed, max_outage_ms);
+    judge(&mut case, observed, max_outage_ms);
     case
 }
 

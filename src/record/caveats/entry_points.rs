@@ -1,12 +1,11 @@
 //! The entry points that nothing in a run has used. One that a program may have used is not among them.
 
-use serde_json::Value;
-
 use crate::{NodeFacts, Run, Source};
 use labrun_lab::design::routes::Routes;
 use labrun_lab::entry_points;
 use labrun_lab::model::{Node, Topology, WorkloadStart};
 use labrun_lab::pooler;
+use labrun_lab::results::EntryPointsResult;
 
 /// Their names, as `NODE` or `NODE:NAME`.
 pub(super) fn unused(run: &Run) -> Vec<String> {
@@ -17,13 +16,15 @@ pub(super) fn unused(run: &Run) -> Vec<String> {
         match &fact.source {
             Source::Sql { via, .. } => pending.push(name_of(topology, via)),
             Source::Workload { .. } => {
-                let started = fact.value["paths"].as_array().into_iter().flatten().filter_map(Value::as_str);
-                let stopped = fact.value["paths"].as_object().into_iter().flatten().map(|(path, _)| path.as_str());
-                pending.extend(started.chain(stopped).flat_map(|path| of_path(topology, path)));
+                let mut paths = fact.started_workload().unwrap_or_default().paths;
+                if let Some(stopped) = fact.stopped_workload() {
+                    paths.extend(stopped.paths().into_keys().map(str::to_owned));
+                }
+                pending.extend(paths.iter().flat_map(|path| of_path(topology, path)));
             }
             Source::Step { action, .. } if action == "entry_points" || action == crate::survival::READS => {
-                let tested = fact.value["tested"].as_array().into_iter().flatten();
-                pending.extend(tested.filter_map(|point| point["name"].as_str()).map(str::to_owned));
+                let tested = fact.result::<EntryPointsResult>().unwrap_or_default().tested;
+                pending.extend(tested.into_iter().map(|point| point.name));
             }
             _ => {}
         }

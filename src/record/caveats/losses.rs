@@ -1,12 +1,12 @@
 //! The losses that the faults of a run have not tried.
 
 use indexmap::{IndexMap, IndexSet};
-use serde_json::Value;
 
 use super::is_as_described;
-use crate::survival::{Outcome, Survival};
 use crate::{NodeFacts, Run, Source};
 use labrun_lab::kinds::Layer;
+use labrun_lab::results::ChaosResult;
+use labrun_lab::results::survival::Outcome;
 use labrun_lab::{Text, text};
 
 /// The faults that take a whole node away until they are undone.
@@ -17,14 +17,20 @@ const OF_POSTGRES: [&str; 3] = ["crash", "hang", "freeze"];
 /// A recorded fault, or the end of one.
 pub(super) struct Fault<'r> {
     pub kind: &'r str,
-    pub nodes: Vec<&'r str>,
+    pub nodes: Vec<String>,
     /// The nodes that were leaders before it.
     leaders: Vec<&'r str>,
 }
 
+impl Fault<'_> {
+    pub fn has_hit(&self, node: &str) -> bool {
+        self.nodes.iter().any(|own| own == node)
+    }
+}
+
 /// The faults in their order, with those of `chaos`.
 pub(super) fn faults(run: &Run) -> Vec<Fault<'_>> {
-    let tables = Vec::from_iter(run.facts.iter().filter_map(|fact| Some((&fact.scope, Survival::from_fact(fact)?))));
+    let tables = Vec::from_iter(run.facts.iter().filter_map(|fact| Some((&fact.scope, fact.survival()?))));
     let mut all = Vec::new();
     for fact in &run.facts {
         let Source::Fault { fault, .. } = &fact.source else { continue };
@@ -36,20 +42,19 @@ pub(super) fn faults(run: &Run) -> Vec<Fault<'_>> {
             continue;
         }
 
-        let mut leaders = leaders_before(run, &fact.value);
+        let mut leaders = leaders_before(run, fact.began_ms());
         leaders.extend(fact.node.as_deref().filter(|_| fact.role.as_deref() == Some("leader")));
         all.push(Fault { kind: fault, nodes: fact.nodes(), leaders });
-        for one in fact.value["injected"].as_array().into_iter().flatten() {
-            let nodes = Vec::from_iter(one["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str));
-            let fault = |kind| Fault { kind, nodes: nodes.clone(), leaders: leaders_before(run, one) };
-            all.extend([one["kind"].as_str().unwrap_or_default(), "heal"].map(fault));
+        for one in fact.result::<ChaosResult>().unwrap_or_default().injected {
+            let fault = |kind| Fault { kind, nodes: one.nodes.clone(), leaders: leaders_before(run, Some(one.at)) };
+            all.extend([one.kind.word(), "heal"].map(fault));
         }
     }
     all
 }
 
-fn leaders_before<'r>(run: &'r Run, fault: &Value) -> Vec<&'r str> {
-    let earlier = run.timeline.iter().filter(|change| Some(change.at_ms) <= fault["at"].as_u64());
+fn leaders_before(run: &Run, at_ms: Option<u64>) -> Vec<&str> {
+    let earlier = run.timeline.iter().filter(|change| Some(change.at_ms) <= at_ms);
     let roles: IndexMap<&str, &str> = earlier.map(|change| (change.node.as_str(), change.role.as_str())).collect();
     roles.into_iter().filter(|(_, role)| *role == "leader").map(|(node, _)| node).collect()
 }
@@ -70,13 +75,14 @@ pub(super) fn untested(run: &Run) -> Vec<Text> {
 }
 
 /// The nodes that were away after each fault.
-fn lost_together<'r>(faults: &[Fault<'r>]) -> Vec<Vec<&'r str>> {
+fn lost_together<'r>(faults: &'r [Fault<'_>]) -> Vec<Vec<&'r str>> {
     let (mut active, mut moments) = (Vec::<Vec<&str>>::new(), Vec::new());
-    for Fault { kind, nodes, .. } in faults {
-        match *kind {
+    for fault in faults {
+        let nodes: Vec<&str> = fault.nodes.iter().map(String::as_str).collect();
+        match fault.kind {
             "heal" => active.retain(|hit| !hit.iter().any(|node| nodes.contains(node))),
             "start" | "restart" | "recreate" => active.iter_mut().for_each(|hit| hit.retain(|it| !nodes.contains(it))),
-            kind if OF_NODE.contains(&kind) => active.push(nodes.clone()),
+            kind if OF_NODE.contains(&kind) => active.push(nodes),
             _ => {}
         }
         moments.push(active.concat());
@@ -100,7 +106,7 @@ fn roles(run: &Run, faults: &[Fault<'_>]) -> Vec<Text> {
             let mut names = databases.iter().map(|node| node.name.as_str());
             // If no leader had been seen, the node may have had either role.
             let has_role = |node| fault.leaders.is_empty() || fault.leaders.contains(&node) == as_leader;
-            names.any(|node| fault.nodes.contains(&node) && has_role(node))
+            names.any(|node| fault.has_hit(node) && has_role(node))
         })
     };
     let leader = (!was_lost(true)).then(|| text!("лидера", "the leader"));

@@ -2,8 +2,8 @@
 
 use indexmap::IndexMap;
 
-use crate::survival::Survival;
 use crate::{Run, Source};
+use labrun_lab::results::survival::Survival;
 use labrun_lab::{Text, text};
 
 /// A line for each workload that has lost writes.
@@ -12,21 +12,20 @@ pub(super) fn lines(run: &Run, tables: &[Survival]) -> Vec<Text> {
     let mut results = IndexMap::new();
     for fact in &run.facts {
         if let Source::Workload { name } = &fact.source
-            && let Some(lost) = fact.value["lost_count"].as_u64()
+            && let Some((lost, acked)) = fact.stopped_workload().and_then(|it| it.lost_of_acked())
         {
             let check = fact.scope.split('/').nth(1).unwrap_or(&fact.scope);
-            results.insert((check, name), (fact, lost));
+            results.insert((check, name), (fact, lost, acked));
         }
     }
 
-    let losses = results.into_iter().filter(|(_, (_, lost))| *lost > 0);
-    let lines = losses.map(|((check, _), (fact, lost))| {
+    let losses = results.into_iter().filter(|(_, (_, lost, _))| *lost > 0);
+    let lines = losses.map(|((check, _), (fact, lost, acked))| {
         let case = tables.iter().find_map(|table| table.case_with(&fact.id));
         let case = case.map(|case| text!(", {}", case.title())).unwrap_or_default();
         text!(
-            "потеряно подтверждённых записей: {lost} из {}, в проверке `{check}`{case}",
-            "acknowledged writes were lost: {lost} of {}, in the check `{check}`{case}",
-            fact.value["acked"]
+            "потеряно подтверждённых записей: {lost} из {acked}, в проверке `{check}`{case}",
+            "acknowledged writes were lost: {lost} of {acked}, in the check `{check}`{case}"
         )
     });
     lines.collect()

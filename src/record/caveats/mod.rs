@@ -4,27 +4,24 @@ mod entry_points;
 mod losses;
 mod lost_writes;
 
-use serde::Deserialize;
-
-use crate::application::{Application, Ending};
-use crate::clients::Clients;
-use crate::survival::Survival;
+use crate::application::Ending;
 use crate::{CheckResult, Fact, Run, Source, StepResult, Verdict};
 use labrun_lab::model::LossFault;
+use labrun_lab::results::survival::Survival;
 use labrun_lab::{Text, text};
 
 /// The lab's warnings, what a fault has left intact, what no check has tested, and all lost writes.
 pub fn of(run: &Run) -> Vec<Text> {
     let warnings = run.warnings.iter().map(|it| text!("предупреждение {}: {}", "warning {}: {}", it.code, it.message));
-    let tables = Vec::from_iter(run.facts.iter().filter_map(Survival::from_fact));
+    let tables = Vec::from_iter(run.facts.iter().filter_map(Fact::survival));
 
     let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
     all.extend(run.facts.iter().find_map(forced_stop));
     all.extend(run.facts.iter().filter_map(ended_service));
-    all.extend(run.facts.iter().filter_map(Clients::from_fact).flat_map(|clients| clients.findings()));
-    all.extend(run.facts.iter().filter_map(Application::from_fact).flat_map(|application| application.limits));
+    all.extend(run.facts.iter().filter_map(Fact::clients).flat_map(|clients| clients.findings()));
+    all.extend(run.facts.iter().filter_map(Fact::application).flat_map(|application| application.limits));
     all.extend(tables.iter().filter_map(left_without_writes));
-    all.extend(tables.iter().flat_map(Survival::client_needs));
+    all.extend(tables.iter().flat_map(crate::survival::client_needs));
     all.extend(tables.iter().filter_map(left_out));
     all.extend(tables.iter().find_map(only_kills));
     all.extend(lost_writes::lines(run, &tables));
@@ -32,13 +29,13 @@ pub fn of(run: &Run) -> Vec<Text> {
 }
 
 fn forced_stop(fact: &Fact) -> Option<Text> {
-    let Source::Fault { .. } = fact.source else { return None };
-    let node = fact.value["killed"].as_str()?;
+    let fault = fact.fault()?;
+    let node = fault.killed?;
     let event = text!(
         "узел {node} не завершился по сигналу остановки и был убит",
         "the node {node} did not end on the stop signal, and was killed"
     );
-    let Some(command) = fact.value["killed_command"].as_str() else { return Some(event) };
+    let Some(command) = fault.killed_command else { return Some(event) };
     Some(text!(
         "{event}; его `command` — `{command}`; если сервер запускается из оболочки или скрипта, поставьте перед ним `exec`, \
          иначе сигнал до него не дойдёт",
@@ -51,7 +48,7 @@ fn ended_service(fact: &Fact) -> Option<Text> {
     if !matches!(&fact.source, Source::Step { action, .. } if action == Ending::ACTION) {
         return None;
     }
-    let ending = Ending::deserialize(&fact.value).ok()?.text();
+    let ending = fact.result::<Ending>()?.text();
     let check = fact.scope.split('/').nth(1)?;
     Some(text!("во время проверки `{check}` {ending}", "during the check `{check}`, {ending}"))
 }
@@ -99,7 +96,7 @@ fn is_as_described(run: &Run) -> bool {
 fn reachable_archive(run: &Run) -> Option<Text> {
     run.lab.topology.backups.as_ref().filter(|_| is_as_described(run))?;
     let faults = losses::faults(run);
-    let is_isolated = |node: &&str| faults.iter().any(|fault| fault.kind == "isolate" && fault.nodes.contains(node));
+    let is_isolated = |node: &&str| faults.iter().any(|fault| fault.kind == "isolate" && fault.has_hit(node));
     let nodes = Vec::from_iter(run.lab.topology.postgres_nodes().map(|(name, _)| name).filter(is_isolated)).join(", ");
     (!nodes.is_empty()).then(|| {
         text!(

@@ -130,7 +130,7 @@ pub struct EntryFacts {
 pub fn misplaced_clients(run: &Run) -> Vec<(&str, Text)> {
     let mut all = Vec::new();
     for fact in &run.facts {
-        let Some(clients) = crate::clients::Clients::from_fact(fact) else { continue };
+        let Some(clients) = fact.clients() else { continue };
         let part = fact.scope.split('/').next().unwrap_or_default();
         all.extend(clients.findings().into_iter().map(|finding| (part, finding)));
     }
@@ -140,12 +140,12 @@ pub fn misplaced_clients(run: &Run) -> Vec<(&str, Text)> {
 /// The fact with the evaluated history of a part's clients.
 pub fn history<'r>(run: &'r Run, part: &str) -> Option<&'r Fact> {
     let is_of_part = |fact: &Fact| matches!(&fact.source, Source::Workload { name } if name == part);
-    run.facts.iter().rfind(|fact| is_of_part(fact) && fact.value.get("acked").is_some())
+    run.facts.iter().rfind(|fact| is_of_part(fact) && fact.stopped_workload().is_some())
 }
 
 /// The lost and the acknowledged writes in such a fact; `None` if the rows could not be read back.
 pub fn losses(history: &Fact) -> Option<(u64, u64)> {
-    history.value["lost_count"].as_u64().zip(history.value["acked"].as_u64())
+    history.stopped_workload()?.lost_of_acked()
 }
 
 impl ClusterFacts {

@@ -30,23 +30,12 @@ use serde::{Deserialize, Serialize};
 pub use back::Back;
 pub use gap::Gap;
 pub use judge::{Judgement, Kind, PathJudgement, judge};
+pub use labrun_lab::results::Server;
 pub use losses::Losses;
 pub use overlap::Overlap;
 pub use read_only::ReadOnly;
 pub use reads::Reads;
 pub use register::Linearizable;
-
-/// The server that answered, as identified in its answer.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Server {
-    /// The name of the node, or its address if no node of the deployment has it.
-    pub node: String,
-    /// Its timeline; none for a standby.
-    pub timeline: Option<u64>,
-    /// Whether it was in recovery, so that its data may be old.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub standby: bool,
-}
 
 /// The outcome of an operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -148,10 +137,6 @@ impl Op {
             _ => None,
         }
     }
-}
-
-fn is_false(value: &bool) -> bool {
-    !value
 }
 
 fn is_zero(value: &u32) -> bool {

@@ -2,11 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use labrun_lab::results::{Difference, Query};
 use labrun_lab::{Text, text};
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use super::Query;
 
 /// The most characters of a row in a message.
 const LONGEST_ROW: usize = 200;
@@ -36,24 +34,6 @@ pub enum RowOrder {
     By(Vec<usize>),
 }
 
-/// How a result differs from the model's.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Difference {
-    /// Only in the order of the rows.
-    RowOrder,
-    /// Only in the order of the columns.
-    ColumnOrder,
-    /// Only in further columns.
-    ExtraColumns,
-    /// Only in that some columns are missing.
-    MissingColumns,
-    /// In anything else.
-    Values,
-    /// Only on other data than the lab's.
-    OtherData,
-}
-
 /// A difference, with the first row that shows it.
 #[derive(Debug, Clone)]
 pub struct Mismatch {
@@ -74,6 +54,11 @@ pub(super) fn comparable(cell: &Value) -> Option<String> {
     let is_decimal =
         text.trim_start_matches('-').split_once('.').is_some_and(|(whole, rest)| are_digits(whole) && are_digits(rest));
     Some(if is_decimal { text.trim_end_matches('0').trim_end_matches('.') } else { text }.to_owned())
+}
+
+/// The rows of a query in the form in which they are compared.
+pub fn comparable_rows(query: &Query) -> Vec<Vec<Option<String>>> {
+    query.rows.iter().map(|row| row.iter().map(comparable).collect()).collect()
 }
 
 /// pgAdmin shows a boolean as `true`, so students also write that word. A model that has such words itself means them.
@@ -168,8 +153,8 @@ pub fn compare(query: &Query, model: &Query, tolerance: &Tolerance) -> Option<Mi
         return None;
     }
 
-    let wanted = model.comparable_rows();
-    let own = with_booleans(query.comparable_rows(), &wanted);
+    let wanted = comparable_rows(model);
+    let own = with_booleans(comparable_rows(query), &wanted);
     if query.columns.len() < model.columns.len() {
         return Some(missing_columns(&own, &wanted, model).unwrap_or_else(other_values));
     }
@@ -252,8 +237,8 @@ fn first_other_row(query: &Query, model: &Query) -> Text {
         };
     }
 
-    let wanted = model.comparable_rows();
-    let own = with_booleans(query.comparable_rows(), &wanted);
+    let wanted = comparable_rows(model);
+    let own = with_booleans(comparable_rows(query), &wanted);
     let row = match first_surplus(&own, &wanted) {
         Some(row) if own.len() > wanted.len() => {
             text!("строка результата {} лишняя: {}", "row {} is not expected: {}", row + 1, shown(query, row))

@@ -3,12 +3,10 @@
 use std::collections::HashSet;
 use std::hash::Hash;
 
+use labrun_lab::results::{Difference, OtherData, Query};
 use labrun_lab::{Text, text};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use super::difference::{Difference, Mismatch, Tolerance, comparable, compare};
-use super::other_data::OtherData;
+use super::difference::{Mismatch, Tolerance, comparable, compare};
 
 /// A query that has failed has no values, so its words count in their place, and for at least this share of the model's.
 const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
@@ -17,45 +15,20 @@ const LIKENESS_OF_SAME_ROWS: f64 = 100.0;
 /// The most characters of a query in a message.
 const LONGEST_QUOTE: usize = 100;
 
-/// A statement with its result, as in the field `statements`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Query {
-    /// The line in which it begins.
-    pub line: usize,
-    /// Its text without comments.
-    pub text: String,
-    /// The names of its columns.
-    pub columns: Vec<String>,
-    /// The rows that were kept.
-    pub rows: Vec<Vec<Value>>,
-    /// The number of all rows.
-    pub count: u64,
-    /// Why it has no result.
-    pub error: Option<String>,
+fn words(query: &Query) -> HashSet<String> {
+    let words = query.text.split(|c: char| !c.is_alphanumeric() && c != '_');
+    words.filter(|word| word.len() > 2).map(str::to_lowercase).collect()
 }
 
-impl Query {
-    /// Its rows in the form in which they are compared.
-    pub fn comparable_rows(&self) -> Vec<Vec<Option<String>>> {
-        self.rows.iter().map(|row| row.iter().map(comparable).collect()).collect()
-    }
+fn values(query: &Query) -> HashSet<Option<String>> {
+    query.rows.iter().flatten().map(comparable).collect()
+}
 
-    fn words(&self) -> HashSet<String> {
-        let words = self.text.split(|c: char| !c.is_alphanumeric() && c != '_');
-        words.filter(|word| word.len() > 2).map(str::to_lowercase).collect()
-    }
-
-    fn values(&self) -> HashSet<Option<String>> {
-        self.rows.iter().flatten().map(comparable).collect()
-    }
-
-    fn quote(&self) -> String {
-        let text = Vec::from_iter(self.text.split_whitespace()).join(" ").replace('`', "'");
-        match text.char_indices().nth(LONGEST_QUOTE) {
-            Some((end, _)) => format!("{}…", &text[..end]),
-            None => text,
-        }
+fn quote(query: &Query) -> String {
+    let text = Vec::from_iter(query.text.split_whitespace()).join(" ").replace('`', "'");
+    match text.char_indices().nth(LONGEST_QUOTE) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
     }
 }
 
@@ -99,13 +72,13 @@ impl Search {
 
     /// The same for a query that was compared already, and perhaps tried on other data.
     pub fn add_compared(&mut self, query: Query, mismatch: Option<Mismatch>, other_data: Option<OtherData>) {
-        let likeness_of_text = overlap(&query.words(), &self.model.words());
+        let likeness_of_text = overlap(&words(&query), &words(&self.model));
         let likeness_of_result = match mismatch.as_ref().map(|it| it.difference) {
             None if other_data.as_ref().and_then(OtherData::example).is_none() => f64::INFINITY,
             // The query of another task can have these rows by chance, so the words decide among such queries.
             None | Some(Difference::OtherData) => LIKENESS_OF_SAME_ROWS,
             _ if query.error.is_some() => likeness_of_text.max(LIKENESS_WITHOUT_VALUES),
-            Some(Difference::Values) => overlap(&query.values(), &self.model.values()),
+            Some(Difference::Values) => overlap(&values(&query), &values(&self.model)),
             Some(Difference::ExtraColumns | Difference::MissingColumns) => 1.0,
             Some(Difference::RowOrder | Difference::ColumnOrder) => 3.0,
         };
@@ -149,7 +122,7 @@ impl Search {
             "ближе всего запрос в {file}:{}, `{}`: {why}",
             "the nearest query is at {file}:{}, `{}`: {why}",
             query.line,
-            query.quote()
+            quote(query)
         ))
     }
 }

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
+use labrun_lab::results::Query;
 use serde_json::Value;
 
-use super::Query;
-use super::difference::{Row, RowOrder, comparable};
+use super::difference::{Row, RowOrder, comparable, comparable_rows};
 
 /// The model's rows without its `OFFSET` and `LIMIT`, in groups of rows that tie.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ struct UnusedRows {
 
 impl UnusedRows {
     fn of(query: &Query) -> UnusedRows {
-        let rows = query.comparable_rows();
+        let rows = comparable_rows(query);
         let mut by_value = HashMap::<_, Vec<usize>>::new();
         for (place, row) in rows.iter().enumerate() {
             for cell in row {

@@ -1,8 +1,11 @@
 //! Verdicts and tables for given cases.
 
-use labrun_lab::model::Lang;
-use labrun_lab::places::GroupKind;
-use serde_json::json;
+use labrun_lab::Text;
+use labrun_lab::model::{Lang, LossFault, Targets};
+use labrun_lab::places::{Group, GroupKind};
+use labrun_lab::results::StoppedWorkload;
+use labrun_lab::results::survival::Reads;
+use serde_json::{Value, json};
 
 use super::*;
 use crate::Verdict;
@@ -24,9 +27,14 @@ fn result(cases: &[Case], tolerated: &str) -> Survival {
     result
 }
 
+fn history(mut fields: Value) -> StoppedWorkload {
+    fields["table"] = "t".into();
+    serde_json::from_value(fields).unwrap()
+}
+
 fn reason(cases: &[Case], tolerated: &str) -> String {
     let result = result(cases, tolerated);
-    result.failure().or(result.doubt()).unwrap_or_default().en().to_owned()
+    failure(&result).or(doubt(&result)).unwrap_or_default().en().to_owned()
 }
 
 #[test]
@@ -52,11 +60,13 @@ fn only_an_outage_can_be_tolerated() {
     assert!(reason(&[Case { lost_count: None, ..fatal() }], "a").contains("could not be tested"));
     assert!(reason(&[Case { lost_count: Some(6), ..fatal() }], "a").contains("max_lost_writes"));
 
-    let with =
-        |history, is_synchronous| reason(&[Case { violations: violations(&history, is_synchronous), ..fatal() }], "a");
+    let with = |fields, is_synchronous| {
+        reason(&[Case { violations: violations(&history(fields), is_synchronous), ..fatal() }], "a")
+    };
     assert_eq!(with(json!({"lost": [1]}), false), "");
     assert!(with(json!({"lost": [1]}), true).contains("lost in synchronous mode"));
-    assert!(with(json!({"overlap": [{}]}), false).contains("two nodes"));
+    let overlap = json!({"older": {"node": "p1"}, "newer": {"node": "p2"}, "ids": [1], "from_ms": 0, "to_ms": 9});
+    assert!(with(json!({"overlap": [overlap]}), false).contains("two nodes"));
 }
 
 #[test]
@@ -65,7 +75,7 @@ fn a_row_keeps_what_only_another_case_shows() {
         |leader, ms, remedy: &str| Case { missed: vec![remedy.into()], ..case(leader, Outcome::Survived, ms, 0) };
     let cases =
         [slow("p1", 50_000, "for the leader"), slow("p2", 40_000, "for a standby"), slow("p3", 35_000, "again")];
-    let table = result(&cases, "").table_of_losses().plain_text(Lang::En);
+    let table = table_of_losses(&result(&cases, "")).plain_text(Lang::En);
     assert!(table.ends_with("   for the leader\n   kill, leader p2: for a standby\n"), "{table}");
 }
 
@@ -73,8 +83,9 @@ fn a_row_keeps_what_only_another_case_shows() {
 fn a_history_that_is_evaluated_again_can_change_the_verdict() {
     let result = result(&[case("p1", Outcome::Survived, 100, 0)], "");
     let verdict = |gap_ms: u64, lost: &[u64]| {
-        let history = json!({"paths": {"clients": {"gap_ms": gap_ms}}, "lost": lost, "lost_count": lost.len()});
-        result.verdict_with(&result.cases[0], &history, true)
+        let path = json!({"gap_ms": gap_ms, "acked_after_fault": 9});
+        let fields = json!({"paths": {"clients": path}, "lost": lost, "lost_count": lost.len()});
+        verdict_with(&result, &result.cases[0], &history(fields), true)
     };
     assert_eq!(
         [verdict(100, &[]), verdict(31_000, &[]), verdict(100, &[7])],
@@ -104,7 +115,7 @@ fn the_outage_of_an_open_session_counts() {
     assert_eq!(reason(&[with_session(26_000, true)], ""), "");
     assert_eq!(reason(&[with_session(31_000, false)], ""), "losses that exceeded `max_outage`: a");
 
-    let targets = result(&[with_session(31_000, false)], "").table_of_targets().plain_text(Lang::En);
+    let targets = table_of_targets(&result(&[with_session(31_000, false)], "")).plain_text(Lang::En);
     let row = |measure: &str| targets.lines().find(|line| line.contains(measure)).unwrap();
     assert!(row("Worst outage  ").contains("✓ met") && row("open session").contains("✗ missed"), "{targets}");
 }
@@ -114,7 +125,7 @@ fn the_verdict_says_what_it_needs_from_clients() {
     let needs = |case: Case, addresses: &[&str], must_find_leader| {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
         let clients = Some(Clients { addresses, must_find_leader, give_up_ms: 2_000 });
-        Text::join(&Survival { clients, ..result(&[case], "") }.client_needs(), "; ").en().to_owned()
+        Text::join(&client_needs(&Survival { clients, ..result(&[case], "") }), "; ").en().to_owned()
     };
     let sound = || with_session(25_000, true);
     assert_eq!(needs(sound(), &["lb"], false), "clients must connect again after an error");

@@ -1,7 +1,7 @@
 //! The commands that replace a workload: clients that write, and the count of their lost writes.
 
 use super::script::{until, word};
-use super::{Done, Writer, texts};
+use super::{Done, Writer};
 use crate::markdown::slug;
 use labrun_lab::entry_points::{self, takes_writes};
 use labrun_lab::model::{FaultKind, Span, WorkloadStart};
@@ -51,7 +51,7 @@ impl Writer<'_> {
         }
         let table = self.text(&start.table)?;
         let direct = self.direct_address(&start.clusters)?;
-        let recorded = Some(texts(&done.fact.value["paths"])).filter(|paths| !paths.is_empty());
+        let recorded = done.fact.started_workload().map(|started| started.paths).filter(|paths| !paths.is_empty());
         let mut paths = Vec::new();
         for name in recorded.unwrap_or_else(|| start.paths.clone()) {
             let topology = &self.run.lab.topology;

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::script::word;
-use super::{Done, Writer, texts};
+use super::{Done, Writer};
 use labrun_lab::localized;
 use labrun_lab::model::{AgentKind, FaultKind, FaultStep};
+use labrun_lab::results::ChaosResult;
 use labrun_topology::Service;
 
 /// A fault that has not been undone.
@@ -28,25 +29,23 @@ impl Writer<'_> {
             self.script.run("docker compose up -d".to_owned());
             return Some(());
         }
-        let value = &done.fact.value;
-        let nodes = Some(texts(&value["nodes"])).filter(|nodes| !nodes.is_empty());
-        let nodes = nodes.or_else(|| Some(vec![done.fact.node.clone()?]))?;
+        let result = done.fact.fault().unwrap_or_default();
+        let nodes = Some(done.fact.nodes()).filter(|nodes| !nodes.is_empty())?;
         if step.on == "dcs_leader" {
             self.find_dcs_leader(nodes.first()?);
         }
         // No connection works without the leader's packets. Each further command would take time, and a leader that is cut
         // off accepts writes only for a few seconds.
-        let is_one_way = step.one_way || value["role"] == "leader";
-        self.fault(Active { kind: step.kind, nodes, to: texts(&value["to"]), is_one_way })
+        let is_one_way = step.one_way || result.role.as_deref() == Some("leader");
+        self.fault(Active { kind: step.kind, nodes, to: result.to, is_one_way })
     }
 
     /// Repeats the faults of the run's schedule.
     pub(super) fn chaos(&mut self, done: &Done<'_>) -> Option<()> {
-        for one in done.fact.value["injected"].as_array()? {
-            let (kind, nodes) = (serde_json::from_value(one["kind"].clone()).ok()?, texts(&one["nodes"]));
-            self.fault(Active { kind, nodes: nodes.clone(), to: texts(&one["to"]), is_one_way: false })?;
-            self.script.run(format!("sleep {}", one["held_ms"].as_u64()?.div_ceil(1000)));
-            self.heal(&nodes);
+        for one in done.fact.result::<ChaosResult>()?.injected {
+            self.fault(Active { kind: one.kind, nodes: one.nodes.clone(), to: one.to, is_one_way: false })?;
+            self.script.run(format!("sleep {}", one.held_ms.div_ceil(1000)));
+            self.heal(&one.nodes);
         }
         Some(())
     }

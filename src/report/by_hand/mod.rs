@@ -21,7 +21,7 @@ mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use self::expressions::Expressions;
 use self::nodes::{Nodes, address_variable};
@@ -30,6 +30,7 @@ use self::values::{Origin, Values};
 use crate::evidence::Evidence;
 use crate::redact;
 use labrun_lab::model::{EntryPointsStep, Lang, Step, StepAction, WorkloadStep};
+use labrun_lab::results::{EntryPointsResult, SettingResult};
 use labrun_lab::{locale, localized};
 use labrun_record::{CheckResult, Fact, Run, StepResult, Verdict, definition};
 
@@ -209,8 +210,14 @@ impl<'r> Writer<'r> {
             StepAction::Dcs(_) => self.key(done),
             StepAction::Haproxy(_) => self.statistics(done),
             StepAction::Cluster(_) | StepAction::Wait(_) => self.cluster(done),
-            StepAction::EntryPoints(_) => self.on_each(done, ("tested", "name"), EntryPointsStep::QUERY),
-            StepAction::Setting(setting) => self.on_each(done, ("found", "node"), &setting.statement()),
+            StepAction::EntryPoints(_) => {
+                let tested = done.fact.result::<EntryPointsResult>()?.tested;
+                self.on_each(tested.iter().map(|point| &point.name), EntryPointsStep::QUERY)
+            }
+            StepAction::Setting(setting) => {
+                let found = done.fact.result::<SettingResult>()?.found;
+                self.on_each(found.iter().map(|setting| &setting.node), &setting.statement())
+            }
             StepAction::Roles(_) => self.roles_step(done),
             StepAction::Exec(exec) => self.exec(exec, done),
             StepAction::Edit(edit) => self.edit(edit, done),
@@ -236,7 +243,7 @@ impl<'r> Writer<'r> {
 
     /// Keeps the values that a step captures.
     fn capture(&mut self, done: &Done<'_>) {
-        let result = self.with_host_names(&done.fact.value);
+        let result = self.with_host_names(done.fact);
         for (name, expression) in &done.step.capture {
             let word = match &done.step.action {
                 StepAction::Sql(sql) if sql.sessions.is_some() => None,
@@ -244,7 +251,7 @@ impl<'r> Writer<'r> {
                     Expressions { values: &self.values, result: &result }.word(expression)
                 }
                 // A repetition can have more failovers than the run, or fewer.
-                _ if expression.trim() == "cluster.timeline" => self.timeline(&result["cluster"]),
+                _ if expression.trim() == "cluster.timeline" => self.timeline(done),
                 _ => None,
             };
             let fixed: &[&str] = match &done.step.action {
@@ -266,15 +273,17 @@ impl<'r> Writer<'r> {
     }
 
     /// A step's result, with the members' addresses in the project.
-    fn with_host_names(&self, result: &Value) -> Value {
-        let mut result = result.clone();
-        for member in result.pointer_mut("/cluster/members").and_then(Value::as_array_mut).into_iter().flatten() {
-            let node = member["node"].as_str().and_then(|node| self.nodes.get(node));
-            if let Some(node) = node {
-                member["connect"] = format!("{}:{}", node.name, node.service.ports().0).into();
+    fn with_host_names(&self, fact: &Fact) -> Value {
+        let Some(mut result) = fact.cluster() else { return fact.value.clone() };
+        for member in &mut result.cluster.members {
+            if let Some(node) = self.nodes.get(&member.node) {
+                member.connect = Some(format!("{}:{}", node.name, node.service.ports().0));
             }
         }
-        result
+        // Only the members are replaced, so that a field which the run lacks stays unknown.
+        let mut value = fact.value.clone();
+        value["cluster"]["members"] = json!(result.cluster.members);
+        value
     }
 
     /// Fills the templates in a value, and masks the secrets in it.
@@ -298,9 +307,4 @@ impl<'r> Writer<'r> {
             other => other.to_string(),
         })
     }
-}
-
-/// The texts in a list.
-fn texts(list: &Value) -> Vec<String> {
-    list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }

@@ -8,10 +8,12 @@ use serde_json::{Value, json};
 use super::nodes::address_variable;
 use super::script::{placeholder, until, word, words};
 use super::values::Origin;
-use super::{Done, Writer, texts};
+use super::{Done, Writer};
 use crate::markdown::slug;
 use labrun_lab::localized;
 use labrun_lab::model::{RoleGroup, Span, WorkloadCommands, WorkloadStart};
+use labrun_lab::results::{ExecResult, RolesResult, StartedCommands};
+use labrun_record::Source;
 
 fn variable(node: &str) -> String {
     format!("node_{}", slug(node).replace('-', "_"))
@@ -20,6 +22,16 @@ fn variable(node: &str) -> String {
 /// The name of a workload in functions and files.
 fn label(workload: &str) -> String {
     format!("workload_{}", slug(workload).replace('-', "_"))
+}
+
+/// The node that the option `to` of a step has selected.
+fn addressee(done: &Done<'_>) -> Option<String> {
+    match &done.fact.source {
+        Source::Fault { .. } => done.fact.fault()?.to.into_iter().next(),
+        Source::Operation { .. } => done.fact.operation()?.to,
+        Source::Workload { .. } => done.fact.result::<StartedCommands>()?.to,
+        _ => done.fact.result::<ExecResult>()?.to,
+    }
 }
 
 impl Writer<'_> {
@@ -64,23 +76,23 @@ impl Writer<'_> {
     /// Finds the nodes for the roles that a step names.
     pub(super) fn find_targets(&mut self, done: &Done<'_>) {
         for (keys, role) in done.step.action.targets() {
-            let to = &done.fact.value["to"];
-            let node = if keys.ends_with(&["to"]) { to.as_str().or(to[0].as_str()) } else { done.fact.node.as_deref() };
+            let node = if keys.ends_with(&["to"]) { addressee(done) } else { done.fact.node.clone() };
             if let Some(node) = node.filter(|_| self.run.lab.topology.group_with(&role).is_some()) {
-                self.wait_for_role(&role, &[node.to_owned()]);
+                self.wait_for_role(&role, &[node]);
             }
         }
     }
 
     /// Waits for the roles that the step's conditions are about, and shows all roles.
     pub(super) fn roles_step(&mut self, done: &Done<'_>) -> Option<()> {
+        let result = done.fact.result::<RolesResult>()?;
         for role in self.run.lab.topology.own_roles().chain([RoleGroup::DOWN]) {
             if done.mentions(&format!("roles.{role}")) || done.mentions(&format!("'{role}'")) {
-                self.wait_for_role(role, &texts(&done.fact.value["roles"][role]));
+                self.wait_for_role(role, result.roles.get(role).map_or(&[], Vec::as_slice));
             }
         }
         self.wait_for_commands(done);
-        self.script.run(format!("show_roles {}", words(done.fact.value["role_of"].as_object()?.keys())));
+        self.script.run(format!("show_roles {}", words(result.role_of.keys())));
         Some(())
     }
 
@@ -112,7 +124,8 @@ impl Writer<'_> {
         done: &Done<'_>,
     ) -> Option<()> {
         let (name, on) = (label(&start.name), self.nodes.container(done.fact.node.as_deref()?));
-        let (first, host) = (done.fact.value["to"].as_str(), placeholder("to"));
+        let started = done.fact.result::<StartedCommands>()?;
+        let (first, host) = (started.to.as_deref(), placeholder("to"));
         let to = first.map(|node| (node, host.as_str()));
         let role = self.text(commands.to.as_deref().unwrap_or_default())?;
         let find = match self.run.lab.topology.group_with(&role) {

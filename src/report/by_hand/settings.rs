@@ -151,7 +151,8 @@ impl Writer<'_> {
             None => serde_json::from_str(body).ok()?,
         };
         let (method, path) = operate.operation.call();
-        let status = operate.expect_status.map(u64::from).or(done.fact.value["status"].as_u64()).unwrap_or(200);
+        let result = done.fact.operation()?;
+        let status = operate.expect_status.or(result.response.status).unwrap_or(200);
         let url = self.nodes.url(node, path)?;
         let mut command = format!("request {status} {url} -X {method} -d {}", word(&body.to_string()));
         if operate.operation == Operation::Switchover && status == 200 {
@@ -167,7 +168,7 @@ impl Writer<'_> {
         self.script.run(command);
         self.roles.may_have_changed();
         match operate.operation {
-            Operation::Switchover => self.roles.candidate = done.fact.value["to"].as_str().map(str::to_owned),
+            Operation::Switchover => self.roles.candidate = result.to,
             Operation::Reload => self.has_read_its_file(node),
             // Patroni notices a pause only in its next loop. Until then, it would repair what the next steps break.
             Operation::Configure if body["pause"] == true && done.has_passed() => {

@@ -1,6 +1,7 @@
 //! The commands of `sql` steps.
 
 use labrun_lab::model::{MASK, SqlStep, percent_encoded};
+use labrun_lab::results::SqlResult;
 use labrun_record::{Fact, Source, SqlClient, SqlStage};
 
 use super::script::{until, word};
@@ -10,10 +11,10 @@ use crate::commands::one_block;
 use crate::markdown::slug;
 
 impl Writer<'_> {
-    /// Sends a query to each node or entry point that a field in a list of the step's result names.
-    pub(super) fn on_each(&mut self, done: &Done<'_>, (list, field): (&str, &str), query: &str) -> Option<()> {
-        for item in done.fact.value[list].as_array()? {
-            let server = self.nodes.sql_address(item[field].as_str()?)?;
+    /// Sends a query to each of these nodes or entry points.
+    pub(super) fn on_each<'n>(&mut self, targets: impl Iterator<Item = &'n String>, query: &str) -> Option<()> {
+        for target in targets {
+            let server = self.nodes.sql_address(target)?;
             self.wait(&format!("sql {} {}", word(&server), word(query)));
         }
         Some(())
@@ -43,7 +44,7 @@ impl Writer<'_> {
             (None, Some(count)) => (format!("in_sessions {count} {sent}"), Vec::new()),
             (None, None) => (format!("sql {sent}"), self.tests(done)),
         };
-        match done.fact.value["sqlstate"].as_str() {
+        match done.fact.result::<SqlResult>()?.sqlstate.as_deref() {
             Some(_) if client.stage == SqlStage::NotSent => {
                 self.command(done, &format!("{password}no_login {command}"), &[])
             }

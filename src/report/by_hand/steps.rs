@@ -1,13 +1,14 @@
 //! The commands of steps that send a request or run a program.
 
 use labrun_lab::model::{DcsKind, ExecStep, HttpMethod, HttpStep, LogsStep, MASK};
+use labrun_lab::results::{DcsResult, ExecResult, LogsResult, Response};
 use labrun_lab::{expr, localized};
 use labrun_record::Source;
 use serde_json::Value;
 
 use super::expressions::Expressions;
 use super::script::{until, with_placeholders, word};
-use super::{Done, Writer, texts};
+use super::{Done, Writer};
 use crate::commands::{delete_verb, etcdctl, zookeeper_shell};
 
 /// The number of lines of a log step without `last`.
@@ -15,7 +16,8 @@ const LOG_LINES: usize = 50;
 
 impl Writer<'_> {
     pub(super) fn exec(&mut self, exec: &ExecStep, done: &Done<'_>) -> Option<()> {
-        let to = done.fact.value["to"].as_str().map(|node| (node, self.nodes.host(node)));
+        let result = done.fact.result::<ExecResult>()?;
+        let to = result.to.as_deref().map(|node| (node, self.nodes.host(node)));
         let argv = self.words_for(&exec.argv, to.as_ref().map(|(node, host)| (*node, host.as_str())))?;
         let node = done.fact.node.as_deref()?;
         let mut tests = self.tests(done);
@@ -49,12 +51,13 @@ impl Writer<'_> {
 
     pub(super) fn http(&mut self, http: &HttpStep, done: &Done<'_>) -> Option<()> {
         let request = self.request(http, done)?;
-        let status = http.expect_status.map(u64::from).or(done.fact.value["status"].as_u64()).unwrap_or(200);
+        let response = done.fact.result::<Response>()?;
+        let status = http.expect_status.or(response.status).unwrap_or(200);
         // The flags of the REST API, such as `pause`, are true or missing.
         let names = done.conditions().into_iter().filter_map(|condition| expr::check_expression(condition).ok());
         let tests = names.flatten().filter_map(|name| {
             let key = name.strip_prefix("body.").filter(|key| !key.contains('.'))?;
-            match done.fact.value["body"].get(key) {
+            match response.body.get(key) {
                 Some(Value::Bool(true)) => Some(format!("has {}", word(&format!("\"{key}\": true")))),
                 None => Some(format!("lacks {}", word(&format!("\"{key}\"")))),
                 Some(_) => None,
@@ -130,7 +133,7 @@ impl Writer<'_> {
         };
         let container = self.nodes.container(&server.name);
         let command = |verb: &str| format!("docker exec {container} {shell} {verb} {}", word(path));
-        if done.fact.value["exists"] == false {
+        if !done.fact.result::<DcsResult>()?.exists {
             // ZooKeeper's shell fails if there is no such key.
             self.script.run(format!("{} || true", command("get")));
             return Some(());
@@ -148,7 +151,7 @@ impl Writer<'_> {
         let (flags, pattern) = pattern.strip_prefix("(?i)").map_or(("-E", pattern.as_str()), |rest| ("-Ei", rest));
         let container = self.nodes.container(done.fact.node.as_deref()?);
         let arguments = format!("{container} {} {flags} -e {}", logs.last.unwrap_or(LOG_LINES), word(pattern));
-        let has_lines = !texts(&done.fact.value["lines"]).is_empty();
+        let has_lines = !done.fact.result::<LogsResult>()?.lines.is_empty();
         self.script.run(match done.result.deadline.as_ref().filter(|_| done.has_waited() && has_lines) {
             Some((ms, _)) => format!("wait_for_log {} {arguments}", ms.div_ceil(1000)),
             None => format!("log_of {arguments}"),

@@ -4,13 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
 use super::script::{until, word, words};
-use super::{Done, Writer, texts};
+use super::{Done, Writer};
 use labrun_lab::design::ClusterSettings;
 use labrun_lab::localized;
 use labrun_lab::model::FaultKind;
+use labrun_lab::results::{ClusterResult, MemberView, ProxyState};
 use labrun_record::Source;
 use labrun_topology::Service;
 
@@ -37,25 +36,24 @@ impl Roles {
 
 impl Writer<'_> {
     pub(super) fn cluster(&mut self, done: &Done<'_>) -> Option<()> {
-        let cluster = &done.fact.value["cluster"];
-        let members = cluster["members"].as_array()?;
-        let named = |keep: &dyn Fn(&Value) -> bool| -> Vec<&str> {
-            members.iter().filter(|member| keep(member)).filter_map(|member| member["node"].as_str()).collect()
+        let ClusterResult { cluster, proxy } = done.fact.cluster()?;
+        let named = |keep: &dyn Fn(&MemberView) -> bool| -> Vec<&str> {
+            cluster.members.iter().filter(|member| keep(member)).map(|member| member.node.as_str()).collect()
         };
-        let leader = cluster["leader"].as_str();
+        let leader = cluster.leader.as_deref();
         let is_about = |topics: &[&str]| topics.iter().any(|topic| done.mentions(topic));
-        let has_primary = !named(&|member| member["primary"] == true).is_empty();
+        let has_primary = !named(&|member| member.primary).is_empty();
         if self.run.is_plain() {
             // Steps change the roles there, so no other node can have won an election.
-            for node in named(&|member| member["primary"] == true && is_about(&["leader", "primary"])) {
+            for node in named(&|member| member.primary && is_about(&["leader", "primary"])) {
                 self.wait(&format!("accepts_writes {}", word(&self.nodes.sql_address(node)?)));
             }
         } else if let Some(leader) = leader.filter(|_| is_about(&["leader", "primary", "replicas", "sync_standbys"])) {
-            if named(&|member| member["primary"] == true).contains(&leader) {
+            if named(&|member| member.primary).contains(&leader) {
                 self.wait_for_leader(leader)?;
             } else if done.mentions("standby_leader") {
                 // Patroni gives up the leader key when its cluster becomes a standby cluster.
-                let rivals = named(&|member| member["node"] != leader && member["role"] != "down");
+                let rivals = named(&|member| member.node != leader && member.role != "down");
                 self.elect(leader, &rivals, "/standby-leader")?;
             }
         }
@@ -65,17 +63,17 @@ impl Writer<'_> {
             }
         }
         if is_about(&["streaming", "replicas", "sync_standbys", "disagreements"]) {
-            let standbys = named(&|member| member["state"] == "streaming");
+            let standbys = named(&|member| member.state == "streaming");
             for node in &standbys {
                 self.wait(&format!("streams {}", word(&self.nodes.sql_address(node)?)));
             }
             // Without a synchronous standby, Patroni allows neither a failover nor a switchover.
-            if cluster["synchronous"] == true && has_primary && !self.run.is_plain() {
-                self.wait_for_sync_standbys(&standbys, &texts(&cluster["sync_standbys"]))?;
+            if cluster.synchronous && has_primary && !self.run.is_plain() {
+                self.wait_for_sync_standbys(&standbys, &cluster.sync_standbys)?;
             }
         }
         if done.mentions("proxy.up") || done.mentions("proxy.ports") {
-            self.wait_for_servers(&done.fact.value["proxy"], self.nodes.proxy()?, done)?;
+            self.wait_for_servers(&proxy, self.nodes.proxy()?, done)?;
         }
         self.wait_for_writes(done);
         self.wait_for_commands(done);
@@ -236,8 +234,8 @@ impl Writer<'_> {
     }
 
     /// The word for the variable with the leader's timeline.
-    pub(super) fn timeline(&self, cluster: &Value) -> Option<String> {
-        Some(format!("\"$(timeline_of {})\"", word(&self.nodes.sql_address(cluster["leader"].as_str()?)?)))
+    pub(super) fn timeline(&self, done: &Done<'_>) -> Option<String> {
+        Some(format!("\"$(timeline_of {})\"", word(&self.nodes.sql_address(&done.fact.cluster()?.cluster.leader?)?)))
     }
 
     pub(super) fn statistics(&mut self, done: &Done<'_>) -> Option<()> {
@@ -247,7 +245,7 @@ impl Writer<'_> {
             self.script.run(format!("request 200 {}", self.statistics_url(proxy)?));
             return Some(());
         }
-        self.wait_for_servers(&done.fact.value, proxy, done)
+        self.wait_for_servers(&done.fact.result()?, proxy, done)
     }
 
     fn statistics_url(&self, proxy: &str) -> Option<String> {
@@ -259,26 +257,26 @@ impl Writer<'_> {
     }
 
     /// A project without a statistics page shows only by a query where its proxy leads.
-    fn wait_for_route(&mut self, statistics: &Value, proxy: &str) -> Option<()> {
-        if statistics["servers"].as_array()?.iter().any(|server| server["status"] == "UP") {
+    fn wait_for_route(&mut self, statistics: &ProxyState, proxy: &str) -> Option<()> {
+        if statistics.main.servers.iter().any(|server| server.status == "UP") {
             self.wait(&format!("accepts_writes {}", word(&self.nodes.sql_address(proxy)?)));
         }
         Some(())
     }
 
     /// Waits until the same servers are up: behind the main entry point, and behind those that the step is about.
-    fn wait_for_servers(&mut self, statistics: &Value, proxy: &str, done: &Done<'_>) -> Option<()> {
+    fn wait_for_servers(&mut self, statistics: &ProxyState, proxy: &str, done: &Done<'_>) -> Option<()> {
         if self.nodes.has_added_statistics(proxy) {
             return self.wait_for_route(statistics, proxy);
         }
-        let ports = statistics["ports"].as_object().into_iter().flatten();
+        let ports = statistics.ports.iter();
         let others = ports.filter(|(name, _)| done.mentions(&format!("ports.{name}"))).map(|(_, pool)| pool);
-        for pool in [statistics].into_iter().chain(others) {
-            let servers = pool["servers"].as_array()?;
-            let Some(section) = servers.first().and_then(|server| server["section"].as_str()) else { continue };
+        for pool in [&statistics.main].into_iter().chain(others) {
+            let servers = &pool.servers;
+            let Some(section) = servers.first().map(|server| server.section.as_str()) else { continue };
             // `UP 1/3` is on its way down.
-            let up = servers.iter().filter(|server| server["status"] == "UP" && server["section"] == section);
-            let up: Vec<&str> = up.filter_map(|server| server["name"].as_str()).collect();
+            let up = servers.iter().filter(|server| server.status == "UP" && server.section == section);
+            let up: Vec<&str> = up.map(|server| server.name.as_str()).collect();
             let command = format!("servers_up {} {}", self.statistics_url(proxy)?, word(section));
             match up.is_empty() {
                 true => self.once(command),

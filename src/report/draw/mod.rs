@@ -341,7 +341,7 @@ impl Artist {
     fn topology(&self) -> String {
         let mut start = self.run().clone();
         for change in &mut start.timeline {
-            change.role = roles::initial(self.run(), &change.node).unwrap_or(&change.role).to_owned();
+            change.role = roles::initial(self.run(), &change.node).unwrap_or_else(|| change.role.clone());
         }
         // The copy that `labrun check` starts publishes nothing.
         if let Some(project) = self.evidence.own_project() {

@@ -4,6 +4,7 @@ use super::Artist;
 use crate::evidence::{Scope, reference};
 use crate::functions::link;
 use crate::{commands, format, markdown, sentences, shown};
+use labrun_lab::results::StoppedWorkload;
 use labrun_lab::{locale, localized};
 use labrun_record::{Fact, Source, StepResult, Verdict};
 
@@ -59,10 +60,7 @@ impl Artist {
             Source::Workload { .. } => match sentences::start(fact, &self.evidence) {
                 Some(text) => paragraph(&text, fact),
                 // The sentences do not cover reads, requests, and errors in a history.
-                None if fact.value["verdict"] != "pass"
-                    || !fact.value["reads"].is_null()
-                    || !fact.value["requests"].is_null() =>
-                {
+                None if !fact.stopped_workload().is_some_and(|history| has_only_kept_writes(&history)) => {
                     self.result(scope, fact)? + &output()
                 }
                 None => self.result(scope, fact)?,
@@ -89,4 +87,8 @@ impl Artist {
 
 fn paragraph(text: &str, fact: &Fact) -> String {
     format!("{} {}\n\n", markdown::escape(text), link(&reference(&fact.id)))
+}
+
+fn has_only_kept_writes(history: &StoppedWorkload) -> bool {
+    history.verdict() == "pass" && history.writes().is_some() && history.sql().is_none_or(|sql| sql.reads.is_none())
 }

@@ -60,7 +60,7 @@ impl<'r> Rehearsal<'r> {
 
     /// Whether two nodes acknowledged writes at the same time.
     pub fn has_two_writers(&self) -> bool {
-        self.history.and_then(|fact| fact.value["overlap"].as_array()).is_some_and(|overlaps| !overlaps.is_empty())
+        self.history.and_then(Fact::stopped_workload).is_some_and(|history| history.has_two_writers())
     }
 
     /// Its longest outage. One without an end comes before all others.
@@ -73,7 +73,7 @@ impl<'r> Rehearsal<'r> {
         let fault_at = outage.fault_at_ms?;
         let is_undo =
             |fact: &&&Fact| matches!(&fact.source, Source::Fault { fault, .. } if fault == "heal" || fault == "start");
-        let began = |fact: &&Fact| fact.value["at"].as_u64().unwrap_or(fact.at_ms.saturating_sub(fact.took_ms));
+        let began = |fact: &&Fact| fact.began_ms().unwrap_or(fact.at_ms.saturating_sub(fact.took_ms));
         let at = self.facts.iter().filter(is_undo).map(began).find(|at| (fault_at..outage.gap.1).contains(at))?;
         Some(at - fault_at)
     }

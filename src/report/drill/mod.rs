@@ -13,7 +13,6 @@ use super::evidence::reference;
 use super::format;
 use faults::Rehearsal;
 use labrun_record::Verdict;
-use labrun_record::clients::Clients;
 use labrun_record::drill::{ClusterFacts, risks};
 use labrun_record::outage::phases;
 use labrun_record::run::Outage;
@@ -125,7 +124,7 @@ fn part(layout: &Layout<'_>, cluster: &ClusterFacts, part: &Rehearsal<'_>, paths
 fn misplaced(layout: &Layout<'_>, part: &str) -> Vec<serde_json::Value> {
     let mut all = Vec::new();
     for fact in layout.evidence.run().facts.iter().filter(|fact| fact.scope.split('/').next() == Some(part)) {
-        for finding in Clients::from_fact(fact).map(|clients| clients.findings()).unwrap_or_default() {
+        for finding in fact.clients().map(|clients| clients.findings()).unwrap_or_default() {
             all.push(json!({"text": finding.get(layout.lang), "reference": reference(&fact.id)}));
         }
     }

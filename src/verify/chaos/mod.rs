@@ -5,13 +5,14 @@ pub mod plan;
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use self::plan::{Planned, plan};
+use self::plan::plan;
 use super::Observation;
 use super::steps::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble};
 use labrun_lab::model::{ChaosStep, FaultKind, FaultStep, Lang, Span};
+use labrun_lab::results::{ChaosResult, FaultResult, InjectedFault, PlannedFault, SkippedFault};
 use labrun_record::Source;
 use labrun_record::texts::exact_seconds;
 
@@ -23,8 +24,8 @@ const TARGET_INTERVAL: Duration = Duration::from_millis(500);
 /// The results of the schedule.
 #[derive(Default)]
 struct Results {
-    injected: Vec<Value>,
-    skipped: Vec<Value>,
+    injected: Vec<InjectedFault>,
+    skipped: Vec<SkippedFault>,
     lines: Vec<String>,
 }
 
@@ -41,7 +42,7 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
             Err(Trouble::NotThere(why)) => {
                 let why = why.get(Lang::En);
                 results.lines.push(format!("{} on {}: skipped, {why}", one.kind.word(), one.on));
-                results.skipped.push(json!({"kind": one.kind, "on": one.on, "why": why}));
+                results.skipped.push(SkippedFault { kind: one.kind, on: one.on.clone(), why: why.to_owned() });
             }
             Err(trouble) => return Err(trouble),
         }
@@ -57,8 +58,12 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
             role: None,
             source: Source::Fault { fault: "chaos".to_owned(), command: format!("chaos with seed {seed}") },
             output,
-            value: json!({
-                "seed": seed, "plan": planned, "injected": results.injected, "skipped": results.skipped, "count": count,
+            value: json!(ChaosResult {
+                seed,
+                plan: planned,
+                injected: results.injected,
+                skipped: results.skipped,
+                count
             }),
         },
         unmet: None,
@@ -66,11 +71,11 @@ pub async fn run(step: &ChaosStep, env: &StepEnv<'_>) -> Attempt {
 }
 
 /// Injects the fault as soon as its target exists.
-async fn hit(one: &Planned, env: &StepEnv<'_>) -> Attempt {
+async fn hit(one: &PlannedFault, env: &StepEnv<'_>) -> Attempt {
     let fault = FaultStep {
         kind: one.kind,
-        on: one.on.to_owned(),
-        to: one.to.map(str::to_owned),
+        on: one.on.clone(),
+        to: one.to.clone(),
         one_way: false,
         delay: (one.delay_ms > 0).then(|| Span(Duration::from_millis(one.delay_ms))),
         loss: (one.loss > 0).then_some(one.loss),
@@ -88,18 +93,20 @@ async fn hit(one: &Planned, env: &StepEnv<'_>) -> Attempt {
     }
 }
 
-async fn hold(one: &Planned, seen: &ActionResult, results: &mut Results, env: &StepEnv<'_>) -> Result<(), Trouble> {
-    let hit = seen.observation.value.clone();
+async fn hold(
+    one: &PlannedFault,
+    seen: &ActionResult,
+    results: &mut Results,
+    env: &StepEnv<'_>,
+) -> Result<(), Trouble> {
+    let FaultResult { node, nodes, to, at, .. } = seen.observation.result().unwrap_or_default();
     sleep(Duration::from_millis(one.hold_ms)).await;
     if !one.kind.is_start() {
-        let on = hit["node"].as_str().unwrap_or_default().to_owned();
-        let heal = FaultStep::on_nodes(FaultKind::Heal, &[on]);
+        let heal = FaultStep::on_nodes(FaultKind::Heal, &[node]);
         env.faults.inject(&heal, env).await?;
     }
     results.lines.push(format!("{}; held for {}", seen.observation.output, exact_seconds(one.hold_ms)));
-    results.injected.push(json!({
-        "kind": one.kind, "nodes": hit["nodes"], "to": hit["to"], "at": hit["at"], "held_ms": one.hold_ms,
-    }));
+    results.injected.push(InjectedFault { kind: one.kind, nodes, to, at, held_ms: one.hold_ms });
     Ok(())
 }
 

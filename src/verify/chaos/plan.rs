@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
-
 use crate::deadlines::millis;
 use labrun_lab::Text;
 use labrun_lab::model::{ChaosStep, FaultKind};
+use labrun_lab::results::PlannedFault;
 
 /// The longest duration of a fault, by default.
 const HOLD: Duration = Duration::from_secs(10);
@@ -19,27 +18,8 @@ const SLOWEST_MS: u64 = 400;
 /// The highest packet loss on a slow connection, in percent.
 const MOST_LOSS: u64 = 10;
 
-/// One fault of the schedule. Roles are resolved when it is injected.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Planned {
-    /// When, in ms since the start of the step.
-    pub at_ms: u64,
-    /// The fault.
-    pub kind: FaultKind,
-    /// Its target.
-    pub on: &'static str,
-    /// The other end, for a fault of a connection.
-    pub to: Option<&'static str>,
-    /// How long the fault lasts.
-    pub hold_ms: u64,
-    /// The delay of a slow connection.
-    pub delay_ms: u64,
-    /// The packet loss of a slow connection.
-    pub loss: u8,
-}
-
 /// The schedule.
-pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<Planned>, Text> {
+pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<PlannedFault>, Text> {
     let mix = step.faults()?;
     let mut random = Random(seed);
     let end = millis(step.duration.0);
@@ -54,7 +34,7 @@ pub fn plan(seed: u64, step: &ChaosStep) -> Result<Vec<Planned>, Text> {
     Ok(planned)
 }
 
-fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) -> Planned {
+fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) -> PlannedFault {
     let all: u64 = mix.iter().map(|(_, weight)| u64::from(*weight)).sum();
     let mut left = random.below(all);
     let kind = mix.iter().find(|(_, weight)| {
@@ -69,11 +49,11 @@ fn draw(mix: &[(FaultKind, u32)], at_ms: u64, hold: u64, random: &mut Random) ->
     let to = kind.is_of_edge().then(|| if random.below(2) == 0 { "dcs" } else { other });
     let momentary = matches!(kind, FaultKind::Crash | FaultKind::Restart | FaultKind::Recreate);
     let is_slow = kind == FaultKind::Slow;
-    Planned {
+    PlannedFault {
         at_ms,
         kind,
-        on,
-        to,
+        on: on.to_owned(),
+        to: to.map(str::to_owned),
         hold_ms: if momentary { 0 } else { random.between(LEAST_MS, hold) },
         delay_ms: if is_slow { random.between(50, SLOWEST_MS) } else { 0 },
         loss: if is_slow { u8::try_from(random.below(MOST_LOSS + 1)).unwrap_or(0) } else { 0 },

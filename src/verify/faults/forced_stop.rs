@@ -8,6 +8,7 @@ use crate::world::World;
 use labrun_deploy::Placement;
 use labrun_lab::diagnostic::passwords;
 use labrun_lab::model::FaultKind;
+use labrun_lab::results::FaultResult;
 
 /// The exit code of a container after SIGKILL.
 const KILLED: i64 = 137;
@@ -45,8 +46,8 @@ pub(super) async fn find(spec: &FaultSpec, took_ms: u64, world: &dyn World) -> O
 impl ForcedStop {
     pub fn add_to(self, observation: &mut Observation) {
         observation.output += &format!("; {} did not end on the signal, and was killed", self.node);
-        observation.value["killed"] = json!(self.node);
-        observation.value["killed_command"] = json!(self.command);
+        let fault = observation.result().unwrap_or_default();
+        observation.value = json!(FaultResult { killed: Some(self.node), killed_command: self.command, ..fault });
     }
 }
 

@@ -7,6 +7,7 @@ use super::journal::FaultSpec;
 use crate::Observation;
 use crate::steps::target::Target;
 use labrun_lab::model::{FaultKind, Lang, Text};
+use labrun_lab::results::FaultResult;
 use labrun_record::Source;
 use labrun_record::texts::exact_seconds;
 
@@ -47,10 +48,19 @@ fn seen(spec: &FaultSpec, target: &Target, output: String, at_us: u64, took_ms: 
         role: role.clone(),
         source: Source::Fault { fault: kind.to_owned(), command: command(spec) },
         output,
-        value: json!({
-            "kind": kind, "node": node, "nodes": spec.nodes, "to": spec.to, "role": role, "member": member,
-            "timeline": timeline, "lease_holder": lease_holder, "at": at_us / 1000, "took_ms": took_ms,
-            "killed": null, "killed_command": null,
+        value: json!(FaultResult {
+            kind: kind.to_owned(),
+            node: node.clone(),
+            nodes: spec.nodes.clone(),
+            to: spec.to.clone(),
+            role: role.clone(),
+            member: member.clone(),
+            timeline: *timeline,
+            lease_holder: lease_holder.clone(),
+            at: at_us / 1000,
+            took_ms,
+            killed: None,
+            killed_command: None,
         }),
     }
 }

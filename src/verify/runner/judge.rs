@@ -9,6 +9,7 @@ use crate::scope::Scope;
 use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::expr;
 use labrun_lab::model::{Lang, Step, StepAction, Text, WorkloadStep};
+use labrun_lab::results::Response;
 use labrun_record::{Verdict, texts};
 
 /// The result of an attempt.
@@ -70,7 +71,8 @@ pub fn violated(step: &Step, attempt: &Attempt, scope: &Scope, workload: &Value)
     let own = step.expect.len() + step.never.len();
     let is_violated = |(place, expression): &(usize, String)| {
         if expression.starts_with("expect_body: ") {
-            return seen.unmet.is_some() && result["status"].as_u64().is_some_and(|status| status < 400);
+            return seen.unmet.is_some()
+                && seen.observation.result().and_then(|it: Response| it.status).is_some_and(|status| status < 400);
         }
         let clause = if (step.expect.len()..own).contains(place) { Clause::Never } else { Clause::Expect };
         // After an error, the fields that the step's own conditions read are empty.
@@ -215,6 +217,8 @@ pub fn judged_workload(step: &Step) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+
+    use labrun_lab::results::Truncation;
 
     use super::*;
     use crate::Observation;
@@ -384,7 +388,7 @@ mod tests {
                 role: None,
                 source: Source::Cluster,
                 output: String::new(),
-                value: truncated::note(result, "rows", truncated::Missing::Items, 2, 9),
+                value: truncated::note(result, "rows", Truncation::items(2, 9)),
             },
         });
         for expect in ["[3] not in rows", "[3] in rows"] {

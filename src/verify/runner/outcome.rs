@@ -9,7 +9,8 @@ use crate::steps::{ActionResult, Attempt, Reply, Trouble};
 use labrun_lab::Lab;
 use labrun_lab::expr::{self, Answer};
 use labrun_lab::model::{Step, StepAction};
-use labrun_lab::steps::{Subject, TIMES};
+use labrun_lab::results::TIMES;
+use labrun_lab::steps::Subject;
 use labrun_record::{StepOutcome, Verdict};
 
 /// A step that takes longer may have reached a time limit of its program or its connection.

@@ -21,6 +21,7 @@ use crate::{Cancel, Observation, cancellation, transcripts};
 use labrun_deploy::{Awaited, Placement};
 use labrun_lab::expr;
 use labrun_lab::model::{Budget, CheckLevel, Deadline, FaultKind, Lang, Span, Step, StepAction, Text, WorkloadStep};
+use labrun_lab::results::StoppedSql;
 use labrun_lab::text;
 use labrun_lab::types::workload;
 use labrun_operation::wait::{Answer, Unmet, until};
@@ -346,11 +347,10 @@ impl CheckRun<'_> {
 
     /// Whether the step has failed with rows that the leader of the only cluster lacks. They cannot arrive later.
     fn has_lost_writes(&self, step: &Step, tried: &Try) -> bool {
-        let Ok(ActionResult { observation: Observation { value, .. }, .. }) = &tried.attempt else { return false };
+        let Ok(ActionResult { observation, .. }) = &tried.attempt else { return false };
         judged_workload(step).is_some()
             && tried.ruling.verdict == Verdict::Fail
-            && value["table"].as_str().is_some_and(|table| !table.is_empty())
-            && value["lost_count"].as_u64().is_some_and(|count| count > 0)
+            && observation.result::<StoppedSql>().is_some_and(|sql| sql.writes.lost_count > Some(0))
             && self.run.world.deployment().clusters().len() == 1
     }
 

@@ -8,6 +8,10 @@ use serde_json::{Value, json};
 use crate::steps::evidence::{conditions, has_word, mentions};
 use crate::steps::{ActionResult, Caveat};
 use labrun_lab::model::{HttpMethod, Step, StepAction, Text, WorkloadStep};
+use labrun_lab::results::{
+    ChaosResult, ClusterResult, DcsResult, ExecResult, HaproxyResult, LogsResult, Response, SqlFileResult, SqlResult,
+    StoppedWorkload,
+};
 use labrun_lab::text;
 use labrun_record::Source;
 
@@ -20,11 +24,12 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
     let needs = |fields: &[&str]| !passes(without(result, fields));
     // A step that itself tests whether there was an observation means the empty fields.
     let tests = |names: &[&str]| names.iter().any(|name| mentions(step, name));
-    let is_empty = |list: &Value| list.as_array().is_some_and(Vec::is_empty);
+    let answer = || seen.observation.result::<SqlResult>().unwrap_or_default();
+    let response = || seen.observation.result::<Response>().unwrap_or_default();
     match &step.action {
         // A step that accepts any error is about its statement, which such a server has not seen.
         StepAction::Sql(sql)
-            if result["sqlstate"] == NOT_READY
+            if answer().sqlstate.as_deref() == Some(NOT_READY)
                 && sql.expect_error.is_none()
                 && passes(with(&with(result, "sqlstate", json!("XX000")), "error", json!("?"))) =>
         {
@@ -39,22 +44,23 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
         )),
         StepAction::Sql(_) => {
             // The rows of a file are those of its last query, whatever became of other statements.
-            let query = result["queries"].as_array().and_then(|all| all.last()).unwrap_or(result);
-            let error = query["error"].as_str().filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
+            let last_query = seen.observation.result::<SqlFileResult>().and_then(|mut file| file.queries.pop());
+            let error = last_query.map_or_else(|| answer().error, |query| query.error);
+            let error = error.filter(|_| needs(&["/rows", "/columns", "/count", "/first"]))?;
             Some(text!(
                 "шаг читает строки результата, но запрос завершился ошибкой: {error}",
                 "the step reads the rows of the result, but the statement failed: {error}"
             ))
         }
-        StepAction::Http(_) if result["error"].is_string() => needs(&["/body", "/json", "/headers"]).then(|| {
-            let error = result["error"].as_str().unwrap_or_default();
+        StepAction::Http(_) if response().error.is_some() => needs(&["/body", "/json", "/headers"]).then(|| {
+            let error = response().error.unwrap_or_default();
             text!("шаг читает ответ, но его нет: {error}", "the step reads the response, but there is none: {error}")
         }),
         StepAction::Http(http) if http.method == HttpMethod::Head && needs(&["/body", "/json"]) => {
             Some(text!("у ответа на HEAD нет тела; используйте GET", "a response to HEAD has no body; use GET"))
         }
         StepAction::Http(http)
-            if result["status"].as_u64().is_some_and(|status| (300..400).contains(&status))
+            if response().status.is_some_and(|status| (300..400).contains(&status))
                 && http.expect_status.is_none()
                 && !tests(&["status", "headers"])
                 && needs(&["/body"])
@@ -65,13 +71,15 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 "the response is a redirect, and not the page; request its address, or add a condition about `status`"
             ))
         }
-        StepAction::Http(_) | StepAction::Operate(_) if !result["body"].is_object() && !result["body"].is_array() => {
+        StepAction::Http(_) | StepAction::Operate(_)
+            if !matches!(response().body, Value::Object(_) | Value::Array(_)) =>
+        {
             let reads_field = |name: &&str| reads_field_of(step, name) && needs(&[&format!("/{name}")]);
             ["json", "body"].into_iter().find(reads_field).map(|name| {
                 text!("шаг читает поле из `{name}`, но в ответе нет объекта JSON; сначала проверьте `json is not none`", "the step reads a field of `{name}`, but the response has no JSON object; first expect `json is not none`")
             })
         }
-        StepAction::Dcs(dcs) if result["exists"] == false && !tests(&["exists"]) => {
+        StepAction::Dcs(dcs) if !seen.observation.result::<DcsResult>()?.exists && !tests(&["exists"]) => {
             let is_hollow =
                 dcs.delete || needs(&["/children"]) || (reads_field_of(step, "value") && needs(&["/value"]));
             is_hollow.then(|| {
@@ -81,7 +89,7 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 )
             })
         }
-        StepAction::Exec(_) if is_decided_by_line_break(step, result, &passes) => Some(text!(
+        StepAction::Exec(_) if is_decided_by_line_break(step, seen, &passes) => Some(text!(
             "сравнение выполняется только из-за перевода строки в конце вывода; напишите `stdout | trim`",
             "the comparison holds only because of the line break that ends the output; write `stdout | trim`"
         )),
@@ -94,10 +102,11 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
         }
         // Only a step that searches the output passes with any further text, but not with that of the error output.
         StepAction::Exec(_) if !tests(&["stderr"]) => {
-            let (stdout, stderr) = (result["stdout"].as_str()?, result["stderr"].as_str().filter(|it| !it.is_empty())?);
+            let ExecResult { stdout, stderr, .. } =
+                seen.observation.result().filter(|it: &ExecResult| !it.stderr.is_empty())?;
             let passes_after = |more: &str| passes(with(result, "stdout", json!(format!("{stdout}{more}"))));
             let unrelated = stderr.replace(|c: char| c != '\n', "\u{1}");
-            (passes_after(&unrelated) && !passes_after(stderr) && conditions(step).any(searches_for_absence)).then(
+            (passes_after(&unrelated) && !passes_after(&stderr) && conditions(step).any(searches_for_absence)).then(
                 || {
                     text!(
                         "текст, которого не должно быть в `stdout`, есть в `stderr`; добавьте условие на `stderr`",
@@ -106,13 +115,18 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 },
             )
         }
-        StepAction::Haproxy(_) if is_empty(&result["servers"]) && !tests(&["servers"]) && needs(&["/up", "/down"]) => {
+        StepAction::Haproxy(_)
+            if seen.observation.result::<HaproxyResult>()?.main.servers.is_empty()
+                && !tests(&["servers"])
+                && needs(&["/up", "/down"]) =>
+        {
             Some(text!("в статистике HAProxy нет ни одного сервера", "HAProxy's statistics list no server"))
         }
         StepAction::Cluster(_) | StepAction::Wait(_) if !tests(&["troubles"]) => {
             let of_store = ["leader", "sync_standbys", "synchronous", "timeline", "disagreements"]
                 .map(|name| format!("/cluster/{name}"));
-            let is_silent = has_store && result["cluster"]["dcs_seen"] == false;
+            let ClusterResult { cluster, proxy } = seen.observation.result()?;
+            let is_silent = has_store && !cluster.dcs_seen;
             if is_silent && !tests(&["dcs_seen"]) && needs(&of_store.each_ref().map(String::as_str)) {
                 return Some(text!(
                     "хранилище не отвечает, поэтому роли узлов неизвестны",
@@ -120,7 +134,7 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 ));
             }
             let of_proxy = ["/proxy/up", "/proxy/down", "/proxy/servers", "/cluster/proxy"];
-            (is_empty(&result["proxy"]["servers"]) && !tests(&["proxy_troubles"]) && needs(&of_proxy)).then(|| {
+            (proxy.main.servers.is_empty() && !tests(&["proxy_troubles"]) && needs(&of_proxy)).then(|| {
                 text!(
                     "нет статистики HAProxy, поэтому состояние его серверов неизвестно",
                     "there are no statistics from HAProxy, so the state of its servers is unknown"
@@ -128,8 +142,8 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
             })
         }
         StepAction::Logs(logs) if step.expects_something() || !step.require.is_empty() => {
-            let (node, count) = (result["node"].as_str()?, result["count"].as_u64()?);
-            let kept = result["lines"].as_array()?.len() as u64;
+            let LogsResult { node, count, lines, .. } = seen.observation.result()?;
+            let kept = lines.len() as u64;
             // A part of a log can show that a line is there, but not that there is none.
             let no_lines = with(result, "lines", json!([]));
             let is_about_absence = || needs(&["/lines", "/count"]) && passes(with(&no_lines, "count", json!(0)));
@@ -149,26 +163,38 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
                 text!("в `lines` только последние {kept} строк из {count}; ищите с помощью `matches` и проверяйте `count`", "`lines` has only the last {kept} of {count} lines; search with `matches` and test `count`")
             })
         }
-        StepAction::Chaos(_) if result["count"] == 0 && !tests(&["count"]) => {
+        StepAction::Chaos(_) if seen.observation.result::<ChaosResult>()?.count == 0 && !tests(&["count"]) => {
             Some(text!("не внесён ни один сбой", "no fault was injected"))
         }
         StepAction::Workload(WorkloadStep::Stop(_)) => {
-            let lacks = |count: &str, fields: &[&str]| result[count] == 0 && !tests(&[count]) && needs(fields);
-            if lacks("acked", &["/lost", "/lost_count", "/duplicated", "/overlap"]) {
+            let history: StoppedWorkload = seen.observation.result()?;
+            let (writes, sql, requests) = (history.writes(), history.sql(), history.requests());
+            let lacks =
+                |name: &str, count: Option<u64>, fields: &[&str]| count == Some(0) && !tests(&[name]) && needs(fields);
+            if lacks("acked", writes.map(|it| it.acked), &["/lost", "/lost_count", "/duplicated", "/overlap"]) {
                 Some(text!("ни одна запись не была подтверждена", "no write was acknowledged"))
-            } else if lacks("reads", &["/stale_reads", "/reads_that_went_back", "/phantom_reads"]) {
+            } else if lacks(
+                "reads",
+                sql.and_then(|it| it.reads),
+                &["/stale_reads", "/reads_that_went_back", "/phantom_reads"],
+            ) {
                 Some(text!("ни одно чтение не получило ответа", "no read was answered"))
-            } else if lacks("standby_reads", &["/standby_stale", "/standby_stale_ms"]) {
+            } else if lacks(
+                "standby_reads",
+                sql.and_then(|it| it.standby_reads),
+                &["/standby_stale", "/standby_stale_ms"],
+            ) {
                 Some(text!("реплики не ответили ни на одно чтение", "no standby answered a read"))
-            } else if lacks("requests", &["/failed"]) {
+            } else if lacks("requests", requests.map(|it| it.requests), &["/failed"]) {
                 Some(text!("не отправлен ни один запрос", "no request was sent"))
-            } else if lacks("acked", &["/answers"]) && !tests(&["failed"]) {
+            } else if lacks("acked", requests.map(|it| it.acked), &["/answers"]) && !tests(&["failed"]) {
                 Some(text!("ни один запрос не был успешным", "no request has succeeded"))
-            } else if let Some(words) = ongoing_gap(result, &passes).filter(|_| !tests(&["gap_closed", "gap_ongoing"]))
+            } else if let Some(words) =
+                ongoing_gap(&history, result, &passes).filter(|_| !tests(&["gap_closed", "gap_ongoing"]))
             {
                 Some(words)
             } else {
-                let (lost, count) = (result["lost"].as_array()?, usize::try_from(result["lost_count"].as_u64()?).ok()?);
+                let (lost, count) = (writes?.lost.as_ref()?, usize::try_from(history.lost_count()?).ok()?);
                 let all = || with(result, "lost", lost.iter().cycle().take(count).cloned().collect());
                 (lost.len() < count && !passes(all())).then(|| {
                     text!(
@@ -187,40 +213,43 @@ pub(super) fn why(step: &Step, seen: &ActionResult, has_store: bool, passes: imp
 fn counts_a_count(seen: &ActionResult) -> bool {
     let Source::Sql { statement, .. } = &seen.observation.source else { return false };
     let statement = statement.to_lowercase();
-    seen.observation.value["columns"] == json!(["count"])
+    seen.observation.result().is_some_and(|it: SqlResult| it.columns == ["count"])
         && statement.contains("count(")
         && !["group", "having", "over"].iter().any(|word| has_word(&statement, word))
 }
 
-fn is_decided_by_line_break(step: &Step, result: &Value, passes: impl Fn(Value) -> bool) -> bool {
+fn is_decided_by_line_break(step: &Step, seen: &ActionResult, passes: impl Fn(Value) -> bool) -> bool {
     let compares = |text: &str| {
         let text = text.replace(' ', "");
         // An output that equals a captured one needs its line break, and rightly so.
         let comparisons = ["stdout!=", "stdoutnotin", "stdout=='", "stdout==\"", "stdoutin["];
         !text.contains("\\n") && comparisons.iter().any(|it| text.contains(it))
     };
-    let line = result["stdout"].as_str().and_then(|text| text.strip_suffix('\n'));
-    conditions(step).any(compares) && line.is_some_and(|line| !passes(with(result, "stdout", json!(line))))
+    let stdout = seen.observation.result::<ExecResult>().unwrap_or_default().stdout;
+    let line = stdout.strip_suffix('\n');
+    conditions(step).any(compares)
+        && line.is_some_and(|line| !passes(with(&seen.observation.value, "stdout", json!(line))))
 }
 
 /// A pipe has the exit code of its last program, so only the shell's message shows that another one is missing.
-fn missing_in_pipe(seen: &ActionResult) -> Option<&str> {
+fn missing_in_pipe(seen: &ActionResult) -> Option<String> {
     let Source::Exec { argv } = &seen.observation.source else { return None };
     let script = argv.iter().skip_while(|word| *word != "-c").nth(1)?.replace("||", ";");
-    let messages = seen.observation.value["stderr"].as_str()?.lines();
+    let stderr = seen.observation.result::<ExecResult>()?.stderr;
     let missing =
-        messages.filter_map(|line| line.strip_suffix(": not found").or(line.strip_suffix(": command not found")));
+        stderr.lines().filter_map(|line| line.strip_suffix(": not found").or(line.strip_suffix(": command not found")));
     let is_piped = |program: &&str| {
         let mut pipes = script.split([';', '&', '\n']).filter_map(|command| command.rsplit_once('|'));
         pipes.any(|(before, _)| before.contains(program))
     };
-    missing.filter_map(|start| start.rsplit(' ').next()).find(is_piped)
+    missing.filter_map(|start| start.rsplit(' ').next()).find(is_piped).map(str::to_owned)
 }
 
 /// Why a limit for a gap proves nothing: the gap had not ended, and the step would not pass with a longer one.
-fn ongoing_gap(result: &Value, passes: impl Fn(Value) -> bool) -> Option<Text> {
-    let mut ongoing = result["paths"].as_object()?.iter().filter(|(_, path)| path["gap_ongoing"] == true);
-    let (name, _) = ongoing.find(|(name, path)| {
+fn ongoing_gap(history: &StoppedWorkload, result: &Value, passes: impl Fn(Value) -> bool) -> Option<Text> {
+    let mut ongoing = history.paths().into_iter().filter(|(_, path)| path.gap_ongoing);
+    let (name, _) = ongoing.find(|(name, _)| {
+        let path = &result["paths"][name];
         let mut longer = result.clone();
         for field in ["gap_ms", "gap_to", "read_only_ms"] {
             if let Some(ms) = path[field].as_u64().filter(|ms| *ms > 0 || field != "read_only_ms") {
@@ -272,6 +301,7 @@ mod tests {
     use super::*;
     use crate::Observation;
     use crate::scope::Scope;
+    use labrun_lab::results::StoppedRequests;
 
     /// All conditions are true for the result, but only the `sound` ones prove something.
     fn assert_proves(action: Value, (value, caveat): (Value, Option<Caveat>), empty: &[&str], sound: &[&str]) {
@@ -352,7 +382,7 @@ mod tests {
     #[test]
     fn a_gap_that_has_not_ended_has_no_upper_limit() {
         let path = |is_ongoing| json!({"gap_ms": 900, "gap_closed": false, "gap_ongoing": is_ongoing});
-        let result = json!({"acked": 9, "paths": {"a": path(true), "b": path(false)}});
+        let result = json!({"table": "t", "acked": 9, "paths": {"a": path(true), "b": path(false)}});
         let sound =
             ["paths.a.gap_ms > 500", "paths.b.gap_ms < 5000", "not paths.a.gap_closed and paths.a.gap_ms < 5000"];
         assert_proves(json!({"workload": {"stop": "w"}}), (result, None), &["paths.a.gap_ms < 5000"], &sound);
@@ -391,13 +421,13 @@ mod tests {
     #[test]
     fn a_workload_proves_nothing_about_operations_that_it_did_not_complete() {
         let stop = json!({"workload": {"stop": "w"}});
-        let idle = json!({"acked": 0, "lost": [], "overlap": [], "unexpected": [], "reads": 0, "stale_reads": []});
+        let idle = json!({"table": "t", "acked": 0, "lost": [], "overlap": [], "unexpected": [], "reads": 0, "stale_reads": []});
         let empty = ["lost == []", "overlap == []", "stale_reads == []"];
         assert_proves(stop.clone(), (idle, None), &empty, &["unexpected == []", "acked == 0 and lost == []"]);
-        assert_proves(stop.clone(), (json!({"requests": 0, "failed": 0}), None), &["failed == 0"], &[]);
-        let dead = json!({"requests": 9, "acked": 0, "answers": {}});
+        assert_proves(stop.clone(), (json!(StoppedRequests::default()), None), &["failed == 0"], &[]);
+        let dead = json!(StoppedRequests { requests: 9, failed: 9, ..Default::default() });
         assert_proves(stop.clone(), (dead, None), &["'old' not in answers"], &["requests > 5"]);
-        let cut = json!({"acked": 9, "lost": [1, 2], "lost_count": 5});
+        let cut = json!({"table": "t", "acked": 9, "lost": [1, 2], "lost_count": 5});
         assert_proves(stop, (cut, None), &["lost | length <= 2"], &["lost != []", "lost | length < 9"]);
     }
 }

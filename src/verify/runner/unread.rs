@@ -1,23 +1,25 @@
 //! Finds an error in a workload's history that no condition reads. Like an exit code or an HTTP status, it fails the step.
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use labrun_lab::model::{Text, WorkloadStart};
+use labrun_lab::results::StoppedWorkload;
 use labrun_lab::text;
 use labrun_record::history::judge::WRONG_BODY;
 
 const LOSS: [&str; 3] = ["lost", "lost_count", "stored"];
-const WRONG_READS: [&str; 3] = ["stale_reads", "reads_that_went_back", "phantom_reads"];
 
 /// The first such error in the result of a stopped workload. `reads` returns whether a condition reads a field.
 pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text> {
-    if result["verdict"] != "fail" || reads("verdict") {
+    let result = StoppedWorkload::deserialize(result).ok()?;
+    if result.verdict() != "fail" || reads("verdict") {
         return None;
     }
-    let has = |field: &str| result[field].as_array().is_some_and(|items| !items.is_empty());
+    let writes = result.writes().cloned().unwrap_or_default();
     let reads_any = |fields: &[&str]| fields.iter().any(|field| reads(field));
-    let (lost, acked) = (result["lost_count"].as_u64().unwrap_or(0), result["acked"].as_u64().unwrap_or(0));
-    let expects_split_brain = has("overlap") && reads("overlap");
+    let (lost, acked) = (writes.lost_count.unwrap_or(0), writes.acked);
+    let expects_split_brain = result.has_two_writers() && reads("overlap");
     // A step that tests the stored rows for all other errors allows the loss of some, as asynchronous replication does.
     let allows_loss = lost < acked && (expects_split_brain || (reads("unexpected") && reads("duplicated")));
     let unread = |field: &str, words: Text| {
@@ -33,13 +35,13 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
             text!("потеряно подтверждённых записей: {lost} из {acked}", "acknowledged writes lost: {lost} of {acked}"),
         );
     }
-    if has("overlap") && !reads("overlap") {
+    if result.has_two_writers() && !reads("overlap") {
         return unread(
             "overlap",
             text!("записи одновременно подтверждали два узла", "two nodes acknowledged writes at the same time"),
         );
     }
-    if has("unexpected") && !reads("unexpected") {
+    if has_any(&writes.unexpected) && !reads("unexpected") {
         return unread(
             "unexpected",
             text!(
@@ -48,10 +50,10 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
             ),
         );
     }
-    if has("duplicated") && !reads("duplicated") {
+    if has_any(&writes.duplicated) && !reads("duplicated") {
         return unread("duplicated", text!("запись сохранена дважды", "a write is stored twice"));
     }
-    let wrong_bodies = result["paths"][WorkloadStart::HTTP_PATH]["rejected_by"][WRONG_BODY].as_u64();
+    let wrong_bodies = result.paths().get(WorkloadStart::HTTP_PATH).and_then(|path| path.rejected_by.get(WRONG_BODY));
     if let Some(count) = wrong_bodies.filter(|_| !reads_any(&["failed", "requests", "rejected", "rejected_by"])) {
         return unread(
             "failed",
@@ -62,10 +64,20 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
         );
     }
     // Wrong reads follow from lost writes and from two writers, and one wrong read is usually of several kinds.
-    let occurred = Vec::from_iter(WRONG_READS.into_iter().filter(|field| has(field)));
+    let sql = result.sql()?;
+    let wrong_reads = [
+        ("stale_reads", &sql.stale_reads),
+        ("reads_that_went_back", &sql.reads_that_went_back),
+        ("phantom_reads", &sql.phantom_reads),
+    ];
+    let occurred: Vec<&str> = wrong_reads.iter().filter(|(_, ids)| has_any(ids)).map(|(field, _)| *field).collect();
     let is_explained = lost > 0 || expects_split_brain || reads("linearizable") || reads_any(&occurred);
-    let field = occurred.first().copied().or((result["linearizable"] == false).then_some("linearizable"));
+    let field = occurred.first().copied().or((sql.linearizable == Some(false)).then_some("linearizable"));
     unread(field.filter(|_| !is_explained)?, text!("чтение вернуло неверное значение", "a read returned a wrong value"))
+}
+
+fn has_any(ids: &Option<Vec<u64>>) -> bool {
+    ids.as_ref().is_some_and(|ids| !ids.is_empty())
 }
 
 #[cfg(test)]
@@ -74,23 +86,28 @@ mod tests {
 
     use super::*;
     use labrun_lab::model::Lang;
+    use labrun_lab::results::StoppedRequests;
 
     #[test]
     fn each_error_fails_unless_a_condition_reads_it() {
         let some_lost = json!({"acked": 9, "lost_count": 2, "stale_reads": [1], "linearizable": false});
         let others = ["unexpected", "duplicated"];
+        let overlap = json!({"older": {"node": "a"}, "newer": {"node": "b"}, "ids": [1], "from_ms": 0, "to_ms": 9});
+        let mut wrong_bodies = json!(StoppedRequests::default());
+        wrong_bodies["paths"] = json!({"http": {"rejected_by": {"body": 3}}});
         for (mut result, failing, passing, field) in [
             (json!({"acked": 9, "lost_count": 9}), &others[..], &["stored"][..], "lost_count"),
             (some_lost.clone(), &["acked", "duplicated"], &others, "lost_count"),
             (some_lost, &["overlap"], &["lost"], "lost_count"),
-            (json!({"acked": 9, "lost_count": 2, "overlap": [{}]}), &["lost"], &["overlap"], "overlap"),
+            (json!({"acked": 9, "lost_count": 2, "overlap": [overlap]}), &["lost"], &["overlap"], "overlap"),
             (json!({"unexpected": [1]}), &["lost"], &["unexpected"], "unexpected"),
             (json!({"duplicated": [1]}), &["lost"], &["verdict"], "duplicated"),
             (json!({"phantom_reads": [1]}), &["stale_reads"], &["phantom_reads"], "phantom_reads"),
             (json!({"linearizable": false}), &["stale_reads"], &["linearizable"], "linearizable"),
-            (json!({"paths": {"http": {"rejected_by": {"body": 3}}}}), &["acked"], &["failed"], "failed"),
+            (wrong_bodies, &["acked"], &["failed"], "failed"),
         ] {
             result["verdict"] = json!("fail");
+            result["table"] = json!("t");
             let found = error(&result, |name| failing.contains(&name)).unwrap();
             assert!(found.get(Lang::En).ends_with(&format!("`{field}`")), "{result}: {found:?}");
             assert_eq!(error(&result, |name| passing.contains(&name)), None, "{result}");

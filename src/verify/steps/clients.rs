@@ -11,11 +11,11 @@ use super::{ActionResult, Attempt, Reply, StepEnv, Trouble};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::model::ClientsStep;
+use labrun_lab::results::clients::{ACTION, Clients, Sessions};
 use labrun_lab::{expr, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::table;
 use labrun_record::Source;
-use labrun_record::clients::{ACTION, Clients, Sessions};
 
 /// How long clients get to return to the leader.
 const RETURN_LIMIT: Duration = Duration::from_secs(10);

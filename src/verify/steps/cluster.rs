@@ -7,6 +7,7 @@ use crate::Observation;
 use crate::world::World;
 use labrun_lab::expr;
 use labrun_lab::model::{ClusterStep, Text};
+use labrun_lab::results::{ClusterResult, ClusterState};
 use labrun_observe::ClusterView;
 use labrun_observe::table;
 use labrun_record::Source;
@@ -45,14 +46,28 @@ async fn print_nodes(world: &dyn World) -> String {
 
 /// The state as values for expressions. If there is no answer from the proxy, it has no servers that are up.
 pub(super) fn value(view: &ClusterView) -> Value {
-    let proxy = json!(view.proxy.clone().unwrap_or_default());
-    let mut cluster = json!(view);
-    cluster["proxy"] = proxy.clone();
-    cluster["proxy_troubles"] = view.proxy_troubles.iter().map(Text::en).collect();
-    cluster["possible_leaders"] = json!(view.possible_leaders());
-    cluster["delayed"] =
-        view.members.iter().filter(|it| it.is_behind_on_purpose()).map(|it| it.node.as_str()).collect();
-    json!({ "cluster": cluster, "proxy": proxy })
+    let proxy = view.proxy.as_ref().map(|proxy| haproxy::state(proxy, Clone::clone)).unwrap_or_default();
+    let delayed = view.members.iter().filter(|member| member.is_behind_on_purpose());
+    let cluster = ClusterState {
+        leader: view.leader.clone(),
+        sync_standbys: view.sync_standbys.clone(),
+        replicas: view.replicas.clone(),
+        possible_leaders: view.possible_leaders().into_iter().map(str::to_owned).collect(),
+        delayed: delayed.map(|member| member.node.clone()).collect(),
+        timeline: view.timeline,
+        synchronous: view.synchronous,
+        members: view.members.clone(),
+        disagreements: in_english(&view.disagreements),
+        proxy: proxy.clone(),
+        troubles: in_english(&view.troubles),
+        proxy_troubles: in_english(&view.proxy_troubles),
+        dcs_seen: view.dcs_seen,
+    };
+    json!(ClusterResult { cluster, proxy })
+}
+
+fn in_english(texts: &[Text]) -> Vec<String> {
+    texts.iter().map(|text| text.en().to_owned()).collect()
 }
 
 fn print(view: &ClusterView) -> String {

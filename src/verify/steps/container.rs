@@ -7,6 +7,7 @@ use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::Observation;
 use labrun_compose::project::as_written;
 use labrun_lab::model::{ContainerStep, Step};
+use labrun_lab::results::ContainerResult;
 use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 
@@ -28,7 +29,7 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -
         let node = plan.nodes.iter().find(|it| it.compose_service.as_deref() == Some(service));
         node.map_or(service, |node| &node.name).to_owned()
     };
-    let Some(mut value) =
+    let Some(mut written) =
         as_written(&plan.project, env.world.deployment().text_files(), service.unwrap_or(node), node_of)
     else {
         return Err(Trouble::NoValue(text!(
@@ -36,18 +37,17 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -
             "the project's files have no service for the node {node}"
         )));
     };
-    value["image"]["user"] = json!(user(&facts.image_user));
-    value["image"]["size_mb"] = json!((facts.image_bytes + 500_000) / 1_000_000);
-    for (name, observed) in [
-        ("node", json!(node)),
-        ("user", json!(user(&facts.user))),
-        ("state", json!(facts.state)),
-        ("health", json!(facts.health)),
-        ("exit_code", json!(facts.exit_code)),
-        ("restarts", json!(facts.restarts)),
-    ] {
-        value[name] = observed;
-    }
+    written.image.user = user(&facts.image_user).to_owned();
+    written.image.size_mb = (facts.image_bytes + 500_000) / 1_000_000;
+    let value = json!(ContainerResult {
+        node: node.clone(),
+        user: user(&facts.user).to_owned(),
+        state: facts.state,
+        health: facts.health,
+        exit_code: facts.exit_code,
+        restarts: facts.restarts,
+        ..written
+    });
     let source = Source::Step { action: "container".to_owned(), command: None };
     let observation =
         Observation { output: output(&value, whole), value, node: Some(target.node), role: target.role, source };

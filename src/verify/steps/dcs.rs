@@ -1,12 +1,13 @@
 //! Reads a key of the DCS below the cluster's path, and deletes it on request.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::http::{admitted, url};
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded, cluster, target};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::DcsStep;
+use labrun_lab::results::DcsResult;
 use labrun_lab::{Text, expr, text};
 use labrun_observe::dcs::is_shown_by_rest;
 use labrun_observe::observer::QUESTION_LIMIT;
@@ -47,10 +48,10 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
         None if step.delete => Source::Deletion { path, tls },
         None => Source::Dcs { path, tls },
     };
-    let mut value = value(&answer);
+    let mut result = result(&answer);
     if let Some(server) = &step.server {
         let server = target::resolve(&expr::render(server, &env.context())?, env.world).await?;
-        value["role"] = json!(env.world.dcs_role(&server.node).await);
+        result.role = env.world.dcs_role(&server.node).await.map(Into::into);
     }
     Ok(ActionResult {
         reply: if answer.is_ok() { Reply::Answer } else { Reply::Silence },
@@ -59,7 +60,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
         unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
-            value,
+            value: json!(result),
             node: Some(target.node),
             role: None,
             source,
@@ -80,10 +81,10 @@ async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
     let answer = env.world.dcs(scope, key).await;
     admitted(&answer)?;
     let path = if key.trim_matches('/') == "config" { "/config" } else { "/cluster" };
-    let mut value = value(&answer);
+    let mut result = result(&answer);
     // The REST API does not show leases, and 0 would say that the key has none.
-    if value["exists"] == true {
-        value["owner"] = Value::Null;
+    if result.exists {
+        result.owner = None;
     }
     // Each member gives this answer.
     let member = env.world.deployment().members_of(scope).next().map(|node| node.name.as_str());
@@ -95,7 +96,7 @@ async fn over_rest(step: &DcsStep, key: &str, env: &StepEnv<'_>) -> Attempt {
         unmet: answer.as_ref().err().map(|error| Text::of(error).into()),
         observation: Observation {
             output: bounded(&output(&answer), MAX_OUTPUT),
-            value,
+            value: json!(result),
             node: None,
             role: None,
             source: Source::Http { method: "GET".to_owned(), url, curl: Vec::new() },
@@ -114,18 +115,16 @@ fn output(answer: &Answer) -> String {
     }
 }
 
-fn value(answer: &Answer) -> Value {
+fn result(answer: &Answer) -> DcsResult {
     match answer {
-        Ok((key, children)) => json!({
-            "exists": key.is_some(),
-            "value": key.as_ref().map(DcsKey::value),
-            "owner": key.as_ref().map_or(0, |key| key.owner),
-            "children": children,
-            "role": null,
-        }),
-        Err(error) => {
-            json!({ "exists": false, "value": null, "owner": 0, "children": [], "role": null, "error": english(error) })
-        }
+        Ok((key, children)) => DcsResult {
+            exists: key.is_some(),
+            value: key.as_ref().map(DcsKey::value).unwrap_or_default(),
+            owner: Some(key.as_ref().map_or(0, |key| key.owner)),
+            children: children.clone(),
+            ..DcsResult::default()
+        },
+        Err(error) => DcsResult { owner: Some(0), error: Some(english(error)), ..DcsResult::default() },
     }
 }
 
@@ -136,11 +135,11 @@ mod tests {
     #[test]
     fn a_json_key_is_parsed() {
         let key = |data: &str| Some(DcsKey { data: data.into(), owner: 7 });
-        let leader = value(&Ok((key("postgresql0"), vec![])));
-        assert_eq!((&leader["value"], &leader["owner"]), (&json!("postgresql0"), &json!(7)));
-        let sync = value(&Ok((key("{\"sync_standby\":\"postgresql1\"}"), vec![])));
-        assert_eq!(sync["value"]["sync_standby"], "postgresql1");
+        let leader = result(&Ok((key("postgresql0"), vec![])));
+        assert_eq!((leader.value, leader.owner), (json!("postgresql0"), Some(7)));
+        let sync = result(&Ok((key("{\"sync_standby\":\"postgresql1\"}"), vec![])));
+        assert_eq!(sync.value["sync_standby"], "postgresql1");
         let missing = Ok((None, vec![]));
-        assert_eq!((value(&missing)["exists"].clone(), output(&missing)), (json!(false), "(no such key)".to_owned()));
+        assert_eq!((result(&missing).exists, output(&missing)), (false, "(no such key)".to_owned()));
     }
 }

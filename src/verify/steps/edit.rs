@@ -6,6 +6,7 @@ use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::Observation;
 use labrun_deploy::BackendKind;
 use labrun_lab::model::EditStep;
+use labrun_lab::results::EditResult;
 use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 use labrun_topology::edit;
@@ -31,7 +32,7 @@ pub(super) async fn run(step: &EditStep, env: &StepEnv<'_>) -> Attempt {
     }
     let observation = Observation {
         output: EditStep::masked_yaml(&set),
-        value: json!({"node": node, "file": file, "changed": new.is_some()}),
+        value: json!(EditResult { node: node.clone(), file: file.clone(), changed: new.is_some() }),
         node: Some(node),
         role: target.role,
         source: Source::Edit { file },

@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::bounded;
 use crate::Observation;
 use labrun_lab::model::{MASK, Step, StepAction};
-use labrun_lab::steps::{TIMES, is_secret_name};
+use labrun_lab::results::TIMES;
+use labrun_lab::steps::is_secret_name;
 
 /// The longest value that is added, in characters.
 const MAX_VALUE: usize = 2_000;

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::evidence::mentions;
 use super::limit::{Limit, shown};
-use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bounded, target};
 use crate::Observation;
 use labrun_deploy::{ExecOutput, NodeStatus, ProgramEnd};
 use labrun_lab::model::{ExecStep, Step, Text};
+use labrun_lab::results::{ExecResult, Partial, Truncation};
 use labrun_lab::{expr, localized, text};
 use labrun_record::Source;
 use labrun_record::texts::and;
@@ -84,7 +84,7 @@ pub(super) async fn run(
         unmet,
         observation: Observation {
             output: bounded(&output.join("\n"), MAX_OUTPUT) + &omitted(&ran),
-            value: with_addressee(value(&target.node, ran), to),
+            value: json!(result(&target.node, ran, to)),
             node: Some(target.node),
             role: target.role,
             source: Source::Exec { argv },
@@ -103,20 +103,15 @@ pub(crate) fn failure(ran: &ExecOutput) -> Option<Text> {
 }
 
 /// The result, with a note if an output was truncated.
-fn value(node: &str, ran: ExecOutput) -> Value {
-    let (streams, left_out) = ([("stdout", ran.stdout.len()), ("stderr", ran.stderr.len())], ran.left_out);
-    let value = json!({ "code": ran.code, "stdout": ran.stdout, "stderr": ran.stderr, "node": node });
-    let cut = streams.into_iter().zip([left_out.0, left_out.1]).filter(|(_, left_out)| *left_out > 0);
-    cut.fold(value, |value, ((name, kept), left_out)| {
-        truncated::note(value, name, Missing::Text, kept as u64, kept as u64 + left_out)
-    })
-}
-
-fn with_addressee(mut value: Value, to: Option<String>) -> Value {
-    if let Some(to) = to {
-        value["to"] = to.into();
+fn result(node: &str, ran: ExecOutput, to: Option<String>) -> ExecResult {
+    let mut partial = Partial::new();
+    for (name, text, left_out) in [("stdout", &ran.stdout, ran.left_out.0), ("stderr", &ran.stderr, ran.left_out.1)] {
+        if left_out > 0 {
+            let kept = text.len() as u64;
+            partial.insert(name.to_owned(), Truncation::bytes(kept, kept + left_out));
+        }
     }
-    value
+    ExecResult { code: ran.code, stdout: ran.stdout, stderr: ran.stderr, node: node.to_owned(), to, partial }
 }
 
 /// A note about bytes that were not stored.
@@ -130,15 +125,16 @@ fn omitted(ran: &ExecOutput) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::steps::truncated;
 
     #[test]
     fn a_truncated_output_is_not_evaluated_as_complete() {
         let ran = |left_out| ExecOutput { code: Some(0), stdout: "ready".into(), stderr: String::new(), left_out };
-        let cut = value("a", ran((7, 0)));
+        let cut = json!(result("a", ran((7, 0)), None));
         assert_eq!(cut["partial"], json!({"stdout": {"kept": 5, "of": 12, "unit": "bytes"}}));
         assert!(truncated::judged("'error' not in stdout", &cut).is_err());
         assert!(truncated::judged("stderr == ''", &cut).is_ok());
         assert_eq!(omitted(&ran((7, 0))), "\n… 7 more bytes omitted …");
-        assert!(value("a", ran((0, 0))).get("partial").is_none());
+        assert!(json!(result("a", ran((0, 0)), None)).get("partial").is_none());
     }
 }

@@ -8,6 +8,7 @@ use labrun_lab::Text;
 use labrun_lab::expr;
 use labrun_lab::locale::english;
 use labrun_lab::model::HaproxyStep;
+use labrun_lab::results::{CheckedServer, HaproxyResult, Pool, ProxyState};
 use labrun_observe::table;
 use labrun_observe::{ObserveError, ProxyView, ServerView};
 use labrun_record::Source;
@@ -43,24 +44,23 @@ pub(crate) fn observation(node: &str, answer: Result<ProxyView, ObserveError>, e
 
 /// The statistics as values for expressions; `is_node` returns whether a server's name is that of a node.
 fn value(view: &ProxyView, is_node: impl Fn(&str) -> bool) -> Value {
-    let pool = |servers: &[ServerView], up: &[String], down: &[String]| {
-        let servers: Vec<Value> = servers
-            .iter()
-            .map(|server| {
-                let node = is_node(&server.name).then(|| server.name.clone());
-                json!({
-                    "name": server.name, "section": server.section, "status": server.status, "node": node,
-                    "check_status": server.check_status, "check_code": server.check_code, "sessions": server.sessions,
-                    "settled": server.is_settled(),
-                })
-            })
-            .collect();
-        json!({ "servers": servers, "up": up, "down": down })
+    let result: HaproxyResult = state(view, |server| CheckedServer {
+        server: server.clone(),
+        node: is_node(&server.name).then(|| server.name.clone()),
+        settled: server.is_settled(),
+    });
+    json!(result)
+}
+
+/// The servers of all entry points, each in the form that `convert` gives it.
+pub(super) fn state<S: Default>(view: &ProxyView, convert: impl Fn(&ServerView) -> S) -> ProxyState<S> {
+    let pool = |servers: &[ServerView], up: &[String], down: &[String]| Pool {
+        servers: servers.iter().map(&convert).collect(),
+        up: up.to_vec(),
+        down: down.to_vec(),
     };
-    let mut value = pool(&view.servers, &view.up, &view.down);
     let ports = view.ports.iter().map(|(name, port)| (name.clone(), pool(&port.servers, &port.up, &port.down)));
-    value["ports"] = ports.collect();
-    value
+    ProxyState { main: pool(&view.servers, &view.up, &view.down), ports: ports.collect() }
 }
 
 /// The servers as a table.

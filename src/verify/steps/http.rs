@@ -13,6 +13,7 @@ use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet, bound
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::Text;
+use labrun_lab::results::{HttpResult, Response};
 use labrun_lab::steps::{HttpStep, HttpTls, secrets_in};
 use labrun_lab::text;
 use labrun_observe::http::{Answer, Call, Failure, Transport, basic_credentials};
@@ -45,11 +46,14 @@ pub(super) async fn run(step: &HttpStep, asked: &BTreeSet<String>, env: &StepEnv
     let caveat = (is_unanswered && !is_safe).then_some(Caveat::UnansweredWrite);
     let answer = answer.map_err(|failure| explained(failure.error, &target.node, call.address));
     admitted(&answer)?;
-    let mut value = value(&target.node, &answer);
     let response = answer.as_ref().ok();
-    value["json"] = json!(response.and_then(Answer::json));
-    value["headers"] = response.map_or_else(|| json!({}), |answer| json!(answer.headers));
-    env.recorder.hide([secrets_in(&value["json"]), secrets_in(&value["headers"])].concat());
+    let result = HttpResult {
+        response: response_of(&target.node, &answer),
+        json: response.and_then(Answer::json).unwrap_or_default(),
+        headers: response.into_iter().flat_map(|answer| answer.headers.clone()).collect(),
+    };
+    env.recorder.hide([secrets_in(&result.json), secrets_in(&json!(result.headers))].concat());
+    let value = json!(result);
     let counted = response.and_then(|answer| match &pattern {
         Some(pattern) => Some(pattern.find(&answer.body)?.as_str().to_owned()),
         None => Some(answer.body.clone()),
@@ -232,13 +236,14 @@ pub(super) fn output(answer: &Result<Answer, ObserveError>) -> String {
     }
 }
 
-pub(super) fn value(node: &str, answer: &Result<Answer, ObserveError>) -> Value {
+pub(super) fn response_of(node: &str, answer: &Result<Answer, ObserveError>) -> Response {
+    let node = node.to_owned();
     match answer {
         Ok(answer) => {
             let body = answer.json().unwrap_or_else(|| json!(answer.body));
-            json!({ "status": answer.status, "body": body, "node": node, "error": null })
+            Response { status: Some(answer.status), body, node, error: None }
         }
-        Err(error) => json!({ "status": null, "body": null, "node": node, "error": english(error) }),
+        Err(error) => Response { node, error: Some(english(error)), ..Response::default() },
     }
 }
 
@@ -272,7 +277,7 @@ mod tests {
     fn an_error_status_is_a_failure_unless_the_step_checks_the_status() {
         assert!(unmet(None, &BTreeSet::new(), &answer(503)).is_some());
         assert_eq!(unmet(None, &BTreeSet::from(["status".to_owned()]), &answer(503)), None);
-        assert_eq!(value("b", &answer(200))["body"]["role"], "replica");
+        assert_eq!(response_of("b", &answer(200)).body["role"], "replica");
     }
 
     #[test]

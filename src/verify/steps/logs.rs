@@ -6,12 +6,12 @@ use std::ops::ControlFlow;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::json;
 
-use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, bounded, target};
 use crate::Observation;
 use labrun_deploy::{LogPart, NodeLocation, NodeStatus};
 use labrun_lab::locale::english;
 use labrun_lab::model::LogsStep;
+use labrun_lab::results::{LogsResult, Partial, Truncation};
 use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 
@@ -63,21 +63,22 @@ pub(super) async fn run(step: &LogsStep, env: &StepEnv<'_>) -> Attempt {
     };
     let is_stopped = bytes == start && matches!(env.world.status(&target.node).await, Ok(NodeStatus::Stopped));
     let caveat = is_missing.then_some(Caveat::MissingLog).or(is_stopped.then_some(Caveat::StoppedLog));
-    let mut value = json!({ "lines": found.lines, "count": found.count, "node": target.node });
+    let mut partial = Partial::new();
     if let Some((kept, all)) = found.cut {
-        value = truncated::note(value, "lines", Missing::Text, kept, all);
+        partial.insert("lines".to_owned(), Truncation::bytes(kept, all));
     }
     if found.unsearched > 0 {
-        value = truncated::note(value, "count", Missing::Items, found.count, found.count + found.unsearched);
+        partial.insert("count".to_owned(), Truncation::items(found.count, found.count + found.unsearched));
     }
+    let result = LogsResult { lines: found.lines, count: found.count, node: target.node.clone(), partial };
     Ok(ActionResult {
         reply: Reply::Answer,
         answer: None,
         caveat,
         unmet: None,
         observation: Observation {
-            output: found.lines.join("\n"),
-            value,
+            output: result.lines.join("\n"),
+            value: json!(result),
             node: Some(target.node),
             role: target.role,
             source: Source::Logs { path },

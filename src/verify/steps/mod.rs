@@ -44,6 +44,7 @@ pub use container::NOT_BUILT;
 use labrun_lab::design::Design;
 use labrun_lab::expr::ExprError;
 use labrun_lab::model::{OptionError, Step, StepAction, Text, Topology, WorkloadStep};
+use labrun_lab::results::SqlResult;
 use labrun_lab::{Library, expr};
 use limit::Limit;
 use sessions::KeptSessions;
@@ -240,8 +241,9 @@ pub async fn attempt(step: &Step, env: &StepEnv<'_>, limit: &Limit) -> Attempt {
         }
         StepAction::Workload(WorkloadStep::Stop(name)) => limit.unless_stopped(env.workloads.stop(name, env)).await?,
     }?;
-    if let (StepAction::Sql(_), Value::Null) = (&step.action, &seen.observation.value["error"]) {
-        let first = &seen.observation.value["first"];
+    if let StepAction::Sql(_) = &step.action
+        && let Some(SqlResult { first, error: None, .. }) = seen.observation.result()
+    {
         seen.answer = Some(first.as_str().map_or_else(|| first.to_string(), str::to_owned));
     }
     seen.observation.output = evidence::completed(seen.observation.output, step, &seen.observation.value);

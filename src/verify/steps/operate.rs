@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 
-use super::http::{admitted, output, unmet, url, value};
+use super::http::{admitted, output, response_of, unmet, url};
 use super::target::{self, Target};
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, bounded};
 use crate::Observation;
 use crate::terminal::one_line;
 use labrun_lab::expr;
 use labrun_lab::model::{OperateStep, Operation, Text};
+use labrun_lab::results::OperateResult;
 use labrun_lab::text;
 use labrun_observe::http::{Answer, rejection};
 use labrun_record::Source;
@@ -54,14 +55,15 @@ pub(super) async fn run(step: &OperateStep, asked: &BTreeSet<String>, env: &Step
     admitted(&answer)?;
     let url = url(&target.node, path, env);
     let took_ms = (env.recorder.now_us() - at_us) / 1000;
-    let mut value = value(&target.node, &answer);
-    let more = json!({
-        "operation": step.operation.word(), "role": target.role, "member": target.member,
-        "to": to.map(|to| to.node), "at": at_us / 1000, "took_ms": took_ms,
+    let value = json!(OperateResult {
+        response: response_of(&target.node, &answer),
+        operation: step.operation.word().to_owned(),
+        role: target.role.clone(),
+        member: target.member,
+        to: to.map(|to| to.node),
+        at: at_us / 1000,
+        took_ms,
     });
-    if let (Value::Object(value), Value::Object(more)) = (&mut value, more) {
-        value.extend(more);
-    }
     Ok(ActionResult {
         reply: Reply::Answer,
         answer: None,

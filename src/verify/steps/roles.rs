@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::evidence::{expressions, mentions};
 use super::{ActionResult, Attempt, Caveat, Reply, StepEnv, Trouble, Unmet};
@@ -11,6 +11,7 @@ use crate::roles::{self, Answer};
 use labrun_lab::expr;
 use labrun_lab::locale::{self, Lang};
 use labrun_lab::model::{RoleGroup, Step};
+use labrun_lab::results::RolesResult;
 use labrun_lab::text;
 use labrun_record::Source;
 
@@ -30,12 +31,12 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
         )));
     }
     let names = env.world.deployment().role_groups().flat_map(|group| group.matches.keys()).map(String::as_str);
-    let holders =
-        |role: &str| answers.iter().filter(|(_, it)| it.role() == role).map(|(node, _)| *node).collect::<Value>();
-    let value = json!({
-        "roles": names.chain([RoleGroup::DOWN, RoleGroup::UNKNOWN]).map(|role| (role, holders(role))).collect::<Value>(),
-        "role_of": answers.iter().map(|(node, answer)| (*node, answer.role())).collect::<Value>(),
-    });
+    let mut result = RolesResult::default();
+    for role in names.chain([RoleGroup::DOWN, RoleGroup::UNKNOWN]) {
+        let holders = answers.iter().filter(|(_, answer)| answer.role() == role);
+        result.roles.insert(role.to_owned(), holders.map(|(node, _)| node.to_string()).collect());
+    }
+    result.role_of = answers.iter().map(|(node, answer)| (node.to_string(), answer.role().to_owned())).collect();
     // Such a node can have any role, so neither a pass nor a failure would be proved.
     let in_doubt = answers.iter().find(|(_, answer)| match answer {
         Answer::Failed(_) | Answer::Unmatched(_) => !mentions(step, RoleGroup::UNKNOWN),
@@ -46,7 +47,7 @@ pub(super) async fn run(step: &Step, env: &StepEnv<'_>) -> Attempt {
     let caveat = matches!(in_doubt, Some((_, Answer::Failed(_)))).then_some(Caveat::UnknownRole);
     let source = Source::Step { action: "roles".to_owned(), command: Some("labrun status".to_owned()) };
     let output = locale::within(Lang::En, || roles::print(&answers) + &counts(step, env));
-    let observation = Observation { node: None, role: None, source, output, value };
+    let observation = Observation { node: None, role: None, source, output, value: json!(result) };
     Ok(ActionResult { reply: Reply::Answer, answer: None, observation, caveat, unmet })
 }
 

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::{ActionResult, Attempt, Reply, StepEnv};
 use crate::Observation;
 use labrun_lab::model::SettingStep;
+use labrun_lab::results::{NodeSetting, SettingResult};
 use labrun_lab::{Text, text};
 use labrun_observe::table;
 use labrun_record::Source;
@@ -18,8 +19,8 @@ pub(super) async fn run(step: &SettingStep, env: &StepEnv<'_>) -> Attempt {
     let (mut found, mut unread, mut rows) = (Vec::new(), Vec::new(), Vec::new());
     for (node, answer) in nodes.into_iter().zip(&answers) {
         match answer {
-            Ok(value) => found.push(json!({"node": node, "value": value})),
-            Err(_) => unread.push(node),
+            Ok(value) => found.push(NodeSetting { node: node.to_owned(), value: value.clone() }),
+            Err(_) => unread.push(node.to_owned()),
         }
         rows.push(vec![node.to_owned(), answer.clone().unwrap_or_else(|why| format!("unknown: {}", why.en()))]);
     }
@@ -32,7 +33,7 @@ pub(super) async fn run(step: &SettingStep, env: &StepEnv<'_>) -> Attempt {
         role: None,
         source: Source::Step { action: "setting".to_owned(), command: Some(command) },
         output: table::table(&["node", step.name.as_str()], &rows).trim_end().to_owned(),
-        value: json!({"found": found, "unread": unread}),
+        value: json!(SettingResult { found, unread }),
     };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
 }

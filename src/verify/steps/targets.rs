@@ -7,6 +7,7 @@ use crate::workload::Judged;
 use crate::{Observation, outages};
 use labrun_lab::design::Design;
 use labrun_lab::model::{Targets, TargetsStep};
+use labrun_lab::results::TargetsResult;
 use labrun_lab::{Text, expr, text};
 use labrun_observe::table;
 use labrun_record::outage::targets::{lost_too_much, took_too_long};
@@ -42,9 +43,13 @@ pub(super) async fn run(step: &TargetsStep, env: &StepEnv<'_>) -> Attempt {
         role: None,
         source: Source::Step { action: "targets".to_owned(), command: None },
         output: table::table(&["target", "measured", "limit"], &rows).trim_end().to_owned(),
-        value: json!({
-            "name": name, "path": path, "targets": targets, "outage_ms": outage_ms, "lost_count": judged.lost_count(),
-            "missed": Vec::from_iter(missed.iter().map(Text::en)),
+        value: json!(TargetsResult {
+            name: name.clone(),
+            path,
+            targets,
+            outage_ms,
+            lost_count: judged.lost_count(),
+            missed: missed.iter().map(|text| text.en().to_owned()).collect(),
         }),
     };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })

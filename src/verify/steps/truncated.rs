@@ -8,10 +8,12 @@ use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
-use serde_json::{Map, Value, json};
+use serde::Deserialize;
+use serde_json::Value;
 
 use super::evidence::has_word;
 use labrun_lab::expr::{self, ExprError};
+use labrun_lab::results::{Partial, Unit};
 use labrun_lab::text;
 
 /// The field of a result that describes its truncated fields.
@@ -28,29 +30,10 @@ static INNER_ROWS: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"\b((?:result\.)?(?:queries|statements)\[[^\[\]]*\])\.rows\b(\s*\|\s*(?:length|count)\b)?").ok()
 });
 
-/// The kind of data that is missing from a field.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Missing {
-    /// The last items of a list.
-    Items,
-    /// Part of its text, or of the text of its items.
-    Text,
-}
-
-/// Adds a note to `result` that `field` contains only `kept` of `all` items or bytes.
-pub fn note(mut result: Value, field: &str, missing: Missing, kept: u64, all: u64) -> Value {
-    if let Value::Object(result) = &mut result {
-        let unit = if missing == Missing::Items { "items" } else { "bytes" };
-        let notes = result.entry(PARTIAL).or_insert_with(|| Value::Object(Map::new()));
-        notes[field] = json!({ "kept": kept, "of": all, "unit": unit });
-    }
-    result
-}
-
 /// The expression to evaluate instead of `expression`, or an error if it needs omitted data. Stored items and the
 /// length of a list are known.
 pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, ExprError> {
-    let Some(notes) = result.get(PARTIAL).and_then(Value::as_object) else { return Ok(expression.into()) };
+    let Ok(notes) = &Partial::deserialize(&result[PARTIAL]) else { return Ok(expression.into()) };
     let judged = with_lengths(expression, result, notes);
     // An invalid expression is reported when it is evaluated.
     let names = expr::check_expression(&without_known(&judged, result, notes)).unwrap_or_default();
@@ -62,8 +45,12 @@ pub fn judged<'e>(expression: &'e str, result: &Value) -> Result<Cow<'e, str>, E
     match missed {
         None => Ok(judged),
         Some((field, note)) => {
-            let (kept, all, unit) = (&note["kept"], &note["of"], note["unit"].as_str().unwrap_or_default());
-            let unit = if unit == "items" { text!("элементов", "items") } else { text!("байт", "bytes") };
+            let (kept, all) = (note.kept, note.of);
+            let unit = if note.unit == Unit::Items {
+                text!("элементов", "items")
+            } else {
+                text!("байт", "bytes")
+            };
             let message = text!(
                 "поле `{field}` обрезано ({unit}: {kept} из {all})",
                 "`{field}` is truncated ({kept} of {all} {unit})"
@@ -121,12 +108,12 @@ pub fn unequal_counts(expression: &str, context: &Value) -> Option<expr::Truth> 
     (count != expected).then(|| expr::Truth::of_unequal_counts(count, expected))
 }
 
-fn lacks_items(name: &str, notes: &Map<String, Value>) -> bool {
-    notes.get(name).is_some_and(|note| note["unit"] == "items")
+fn lacks_items(name: &str, notes: &Partial) -> bool {
+    notes.get(name).is_some_and(|note| note.unit == Unit::Items)
 }
 
 /// Replaces the length of each truncated list by its total length.
-fn with_lengths<'e>(expression: &'e str, result: &Value, notes: &Map<String, Value>) -> Cow<'e, str> {
+fn with_lengths<'e>(expression: &'e str, result: &Value, notes: &Partial) -> Cow<'e, str> {
     let Some(length) = LENGTH.as_ref() else { return expression.into() };
     length.replace_all(expression, |found: &Captures<'_>| {
         let name = &found[2];
@@ -136,7 +123,7 @@ fn with_lengths<'e>(expression: &'e str, result: &Value, notes: &Map<String, Val
 }
 
 /// Replaces everything that is known despite the truncation: stored items, and the length of a list with all its items.
-fn without_known(expression: &str, result: &Value, notes: &Map<String, Value>) -> String {
+fn without_known(expression: &str, result: &Value, notes: &Partial) -> String {
     let (Some(element), Some(length)) = (ELEMENT.as_ref(), LENGTH.as_ref()) else { return expression.to_owned() };
     let without_lengths = length.replace_all(expression, |found: &Captures<'_>| {
         if result[&found[2]].is_array() { format!("{}known", &found[1]) } else { found[0].to_owned() }
@@ -149,8 +136,18 @@ fn without_known(expression: &str, result: &Value, notes: &Map<String, Value>) -
     without_items.into_owned()
 }
 
+/// Marks a field of a result as truncated.
+#[cfg(test)]
+pub fn note(mut result: Value, field: &str, truncation: labrun_lab::results::Truncation) -> Value {
+    result[PARTIAL][field] = serde_json::json!(truncation);
+    result
+}
+
 #[cfg(test)]
 mod tests {
+    use labrun_lab::results::Truncation;
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -169,7 +166,7 @@ mod tests {
     fn only_expressions_that_need_omitted_data_have_no_value() {
         let whole = json!({"rows": [[1], [2]], "first": 1, "count": 9});
         assert_eq!(judged("rows | length == 2", &whole).as_deref(), Ok("rows | length == 2"));
-        let result = note(whole, "rows", Missing::Items, 2, 9);
+        let result = note(whole, "rows", Truncation::items(2, 9));
         for known in ["count == 9", "first == 1", "rows[0][0] == 1", "result.rows[ 1 ][0] == 2", "'rows' == leader"] {
             assert_eq!(judged(known, &result).as_deref(), Ok(known));
         }
@@ -181,9 +178,9 @@ mod tests {
 
     #[test]
     fn the_length_of_a_truncated_list_is_its_total_length() {
-        let result = note(json!({"rows": [[1]], "lines": ["a", "b"], "text": "a"}), "rows", Missing::Items, 1, 9);
-        let result = note(result, "text", Missing::Text, 1, 9);
-        let result = note(result, "lines", Missing::Text, 2, 9);
+        let result = note(json!({"rows": [[1]], "lines": ["a", "b"], "text": "a"}), "rows", Truncation::items(1, 9));
+        let result = note(result, "text", Truncation::bytes(1, 9));
+        let result = note(result, "lines", Truncation::bytes(2, 9));
         let mut context = result.clone();
         context["checks"] = json!({"rows": [1, 2]});
         context["result"] = result.clone();

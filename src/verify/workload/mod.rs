@@ -37,6 +37,7 @@ use super::watch::Pace;
 use super::world::World;
 use super::{Cancel, Canceller, Observation, cancellation};
 use labrun_lab::model::{HttpStep, WorkloadStart};
+use labrun_lab::results::{StartedRequests, StartedWorkload};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
@@ -133,7 +134,8 @@ impl Workloads {
             every.as_millis(),
             give_up.as_millis()
         );
-        let value = json!({ "name": start.name, "node": target.node, "paths": paths });
+        let workload = StartedWorkload { name: start.name.clone(), paths: paths.clone() };
+        let value = json!(StartedRequests { workload, node: target.node.clone() });
         let expected = Expected { status: request.expect_status, body: pattern, ..Expected::default() };
         let (schedule, recorder) = (Schedule { every, clients: start.clients }, Arc::clone(&self.recorder));
         self.begin(&start.name, "", paths, 0, env, |record, cancel| {

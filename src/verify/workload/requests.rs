@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use regex::Regex;
-use serde_json::{Value, json};
 
 use super::client::Schedule;
 use super::record::Record;
@@ -14,6 +13,7 @@ use crate::{Cancel, Recorder};
 use labrun_lab::Text;
 use labrun_lab::locale::english;
 use labrun_lab::model::WorkloadStart;
+use labrun_lab::results::StoppedRequests;
 use labrun_observe::http::{Answer, Call, Failure};
 use labrun_observe::table;
 use labrun_record::history::judge::WRONG_BODY;
@@ -104,26 +104,19 @@ fn answers(judgement: &Judgement) -> impl Iterator<Item = (&String, &u64)> {
 }
 
 /// The result of stopping the workload.
-pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
-    let paths = judgement.paths.iter().map(|(name, path)| {
-        let mut value = shown::path_value(path);
-        if let Value::Object(fields) = &mut value {
-            fields.retain(|name, _| !["acked_by", "reads", "read_only_ms"].contains(&name.as_str()));
-        }
-        (name, value)
-    });
+pub(super) fn result(judgement: &Judgement, about: &About<'_>) -> StoppedRequests {
     let (acked, failed) = counts(judgement);
-    json!({
-        "requests": acked + failed,
-        "acked": acked,
-        "failed": failed,
-        "acked_during_fault": judgement.acked_after_fault(),
-        "answers": answers(judgement).map(|(text, count)| (text, *count)).collect::<Value>(),
-        "paths": paths.collect::<Value>(),
-        "verdict": judgement.verdict().word(),
-        "per_second": about.per_second,
-        "stalled_ms": about.stalled_ms,
-    })
+    StoppedRequests {
+        requests: acked + failed,
+        acked,
+        failed,
+        acked_during_fault: judgement.acked_after_fault(),
+        answers: answers(judgement).map(|(text, count)| (text.clone(), *count)).collect(),
+        paths: judgement.paths.iter().map(|(name, path)| (name.clone(), shown::path_counts(path))).collect(),
+        verdict: judgement.verdict().word().to_owned(),
+        per_second: about.per_second,
+        stalled_ms: about.stalled_ms,
+    }
 }
 
 /// The same for the terminal.
@@ -140,6 +133,8 @@ pub(super) fn print(judgement: &Judgement) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use labrun_lab::model::StepAction;
     use labrun_observe::ObserveError;
     use labrun_record::history::Kind;

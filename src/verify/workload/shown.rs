@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::paths::WorkloadPath;
 use super::{Judged, requests};
-use labrun_lab::model::{Text, WorkloadCommands, WorkloadStart};
+use labrun_lab::model::{Text, WorkloadStart};
+use labrun_lab::results::{PathCounts, StoppedCommands, StoppedSql, StoppedWorkload, TwoWriters, WritePath, Writes};
 use labrun_lab::text;
 use labrun_observe::table;
 use labrun_record::history::register::{Unknown, Violation};
 use labrun_record::history::resolution::Resolution;
 use labrun_record::history::stored::Recorded;
-use labrun_record::history::{Judgement, Kind, Linearizable, Losses, Op, Overlap, PathJudgement, Reads};
+use labrun_record::history::{Judgement, Kind, Linearizable, Op, Overlap, PathJudgement, Reads};
 
 /// The maximum number of ids in a list.
 const MOST_IDS: usize = 100;
@@ -55,48 +56,53 @@ pub(super) fn started(
 
 /// The result of stopping a workload.
 pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
-    if judgement.kind == Kind::Http {
-        return requests::value(judgement, about);
-    }
-    let paths: Map<String, Value> =
-        judgement.paths.iter().map(|(name, path)| (name.clone(), path_value(path))).collect();
+    json!(match judgement.kind {
+        Kind::Http => StoppedWorkload::Requests(requests::result(judgement, about)),
+        Kind::Sql => StoppedWorkload::Sql(Box::new(sql_result(judgement, about))),
+        Kind::Commands => StoppedWorkload::Commands(StoppedCommands {
+            writes: writes(judgement, about),
+            resolution_ms: judgement.resolution.map(|it| it.usual_ms),
+            worst_resolution_ms: judgement.resolution.map(|it| it.worst_ms),
+        }),
+    })
+}
+
+fn writes(judgement: &Judgement, about: &About<'_>) -> Writes {
     let losses = judgement.losses.as_ref();
-    let list = |ids: fn(&Losses) -> &Vec<u64>| losses.map(|losses| first_ids(ids(losses)));
-    let reads = judgement.reads.as_ref();
-    let read_list = |ids: fn(&Reads) -> &Vec<u64>| reads.map(|reads| first_ids(ids(reads)));
-    let linearizable = judgement.linearizable.as_ref();
-    let mut value = json!({
-        "table": about.table,
-        "paths": paths,
-        "acked": judgement.acked(),
-        "acked_during_fault": judgement.acked_after_fault(),
-        "missed_from": about.missed_from,
-        "stored": about.stored.map(<[u64]>::len),
-        "lost": list(|losses| &losses.lost),
-        "lost_count": losses.map(|losses| losses.lost.len()),
-        "unexpected": list(|losses| &losses.unexpected),
-        "recovered": losses.map(|losses| losses.recovered.len()),
-        "duplicated": list(|losses| &losses.duplicated),
-        "overlap": judgement.overlaps.iter().map(overlap_value).collect::<Vec<_>>(),
-        "verdict": judgement.verdict().word(),
-        "reads": reads.map(|reads| reads.answered),
-        "stale_reads": read_list(|reads| &reads.stale),
-        "reads_that_went_back": read_list(|reads| &reads.went_back),
-        "phantom_reads": read_list(|reads| &reads.phantom),
-        "standby_reads": reads.map(|reads| reads.on_standby),
-        "standby_stale": reads.map(|reads| reads.standby_stale),
-        "standby_stale_ms": reads.map(|reads| reads.standby_stale_us / 1000),
-        "linearizable": linearizable.and_then(is_linearizable),
-        "linearizable_why": linearizable.and_then(why),
-        "per_second": about.per_second,
-        "stalled_ms": about.stalled_ms,
-    });
-    if let (Kind::Commands, Value::Object(fields)) = (judgement.kind, &mut value) {
-        fields.retain(|name, _| WorkloadCommands::RESULTS.contains(&name.as_str()));
-        fields.insert("resolution_ms".to_owned(), json!(judgement.resolution.map(|it| it.usual_ms)));
-        fields.insert("worst_resolution_ms".to_owned(), json!(judgement.resolution.map(|it| it.worst_ms)));
+    Writes {
+        paths: judgement.paths.iter().map(|(name, path)| (name.clone(), write_path(path))).collect(),
+        acked: judgement.acked(),
+        acked_during_fault: judgement.acked_after_fault(),
+        stored: about.stored.map(|ids| ids.len() as u64),
+        lost: losses.map(|losses| first_ids(&losses.lost)),
+        lost_count: losses.map(|losses| losses.lost.len() as u64),
+        unexpected: losses.map(|losses| first_ids(&losses.unexpected)),
+        recovered: losses.map(|losses| losses.recovered.len() as u64),
+        duplicated: losses.map(|losses| first_ids(&losses.duplicated)),
+        verdict: judgement.verdict().word().to_owned(),
+        per_second: about.per_second,
+        stalled_ms: about.stalled_ms,
     }
-    value
+}
+
+fn sql_result(judgement: &Judgement, about: &About<'_>) -> StoppedSql {
+    let reads = judgement.reads.as_ref();
+    let linearizable = judgement.linearizable.as_ref();
+    StoppedSql {
+        table: about.table.to_owned(),
+        writes: writes(judgement, about),
+        missed_from: about.missed_from,
+        overlap: judgement.overlaps.iter().map(two_writers).collect(),
+        reads: reads.map(|reads| reads.answered),
+        stale_reads: reads.map(|reads| first_ids(&reads.stale)),
+        reads_that_went_back: reads.map(|reads| first_ids(&reads.went_back)),
+        phantom_reads: reads.map(|reads| first_ids(&reads.phantom)),
+        standby_reads: reads.map(|reads| reads.on_standby),
+        standby_stale: reads.map(|reads| reads.standby_stale),
+        standby_stale_ms: reads.map(|reads| reads.standby_stale_us / 1000),
+        linearizable: linearizable.and_then(is_linearizable),
+        linearizable_why: linearizable.and_then(why),
+    }
 }
 
 /// The same for a history that was read from a file, which does not contain delays.
@@ -149,33 +155,42 @@ pub(super) fn missed_from(ops: &[Op], fault: Option<&(u64, String)>) -> Option<u
     ops.iter().filter(missed).map(|op| op.id).min()
 }
 
-pub(super) fn path_value(path: &PathJudgement) -> Value {
-    json!({
-        "acked": path.acked,
-        "acked_by": path.acked_by,
-        "rejected": path.rejected.values().sum::<u64>(),
-        "rejected_by": path.rejected,
-        "indeterminate": path.indeterminate,
-        "acked_before_fault": path.acked_before_fault,
-        "acked_after_fault": path.acked_after_fault,
-        "reads": path.reads,
-        "read_only_ms": path.read_only.iter().map(|window| window.to_us - window.from_us).max().unwrap_or(0) / 1000,
-        "gap_ms": path.gap.map(|gap| gap.len_us() / 1000),
-        "gap_from": path.gap.map(|gap| gap.from_us / 1000),
-        "gap_to": path.gap.map(|gap| gap.to_us / 1000),
-        "gap_closed": path.gap.is_some_and(|gap| gap.closed),
-        "gap_ongoing": path.is_gap_ongoing(),
-        "clients": path.clients,
-        "clients_back": path.back.map(|back| back.clients),
-        "clients_back_ms": path.back.and_then(|back| back.all_us).map(|us| us / 1000),
-    })
+fn write_path(path: &PathJudgement) -> WritePath {
+    WritePath {
+        counts: path_counts(path),
+        acked_by: path.acked_by.clone(),
+        reads: path.reads,
+        read_only_ms: path.read_only.iter().map(|window| window.to_us - window.from_us).max().unwrap_or(0) / 1000,
+    }
 }
 
-fn overlap_value(overlap: &Overlap) -> Value {
-    json!({
-        "older": overlap.older, "newer": overlap.newer, "ids": first_ids(&overlap.ids),
-        "from_ms": overlap.from_us / 1000, "to_ms": overlap.to_us / 1000,
-    })
+pub(super) fn path_counts(path: &PathJudgement) -> PathCounts {
+    PathCounts {
+        acked: path.acked,
+        rejected: path.rejected.values().sum(),
+        rejected_by: path.rejected.clone(),
+        indeterminate: path.indeterminate,
+        acked_before_fault: path.acked_before_fault,
+        acked_after_fault: path.acked_after_fault,
+        gap_ms: path.gap.map(|gap| gap.len_us() / 1000),
+        gap_from: path.gap.map(|gap| gap.from_us / 1000),
+        gap_to: path.gap.map(|gap| gap.to_us / 1000),
+        gap_closed: path.gap.is_some_and(|gap| gap.closed),
+        gap_ongoing: path.is_gap_ongoing(),
+        clients: path.clients,
+        clients_back: path.back.map(|back| back.clients),
+        clients_back_ms: path.back.and_then(|back| back.all_us).map(|us| us / 1000),
+    }
+}
+
+fn two_writers(overlap: &Overlap) -> TwoWriters {
+    TwoWriters {
+        older: overlap.older.clone(),
+        newer: overlap.newer.clone(),
+        ids: first_ids(&overlap.ids),
+        from_ms: overlap.from_us / 1000,
+        to_ms: overlap.to_us / 1000,
+    }
 }
 
 fn first_ids(ids: &[u64]) -> Vec<u64> {

@@ -18,6 +18,7 @@ use crate::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
 use crate::world::Dial;
 use crate::{Cancel, Observation};
 use labrun_lab::model::WorkloadStart;
+use labrun_lab::results::{StartedSql, StartedWorkload};
 use labrun_lab::{Text, expr, text};
 use labrun_record::Source;
 use labrun_record::history::Action;
@@ -47,7 +48,8 @@ impl Workloads {
         let output = shown::started(start, &table, &resolved, (start.interval(), give_up(start)));
         let mut paths: Vec<String> = resolved.iter().map(|path| path.name.clone()).collect();
         paths.extend(outsiders.sessions.iter().map(KeptSession::path));
-        let value = json!({ "name": start.name, "table": table, "paths": paths });
+        let workload = StartedWorkload { name: start.name.clone(), paths: paths.clone() };
+        let value = json!(StartedSql { workload, table: table.clone() });
 
         let planned = planned_clients(start, &resolved);
         let count = u32::try_from(planned.len() + outsiders.sessions.len()).unwrap_or(u32::MAX);

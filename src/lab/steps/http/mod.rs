@@ -188,17 +188,6 @@ impl Action for HttpStep {
         }
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            or_none("status", Type::Number, "the HTTP status"),
-            or_none("body", Type::Any, "the body, as JSON or as text"),
-            or_none("json", Type::Any, "the body, if it is JSON"),
-            field("headers", Type::map(Type::Text), "the headers of the response, by their names in lower case"),
-            field("node", Type::Text, "the node that was asked"),
-            or_none("error", Type::Text, "the error, if there was no answer"),
-        ])
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let request = self.filled_by(fill).masked();
         let (method, path) = (request.method.word(), request.path_and_query());

@@ -1,9 +1,9 @@
 //! What differs for a workload that runs commands.
 
-use super::{WorkloadStart, judged};
+use super::WorkloadStart;
 use crate::steps::prelude::*;
 use crate::text;
-use crate::types::cluster::addressee;
+use crate::types::nodes::addressee;
 use crate::{clusters, expr};
 
 /// Each client keeps a shell open, and starts a process for every write.
@@ -35,22 +35,6 @@ pub struct WorkloadCommands {
 }
 
 impl WorkloadCommands {
-    /// The fields of an SQL workload's result that this kind has, too.
-    pub const RESULTS: [&str; 12] = [
-        "paths",
-        "acked",
-        "acked_during_fault",
-        "stored",
-        "lost",
-        "lost_count",
-        "unexpected",
-        "recovered",
-        "duplicated",
-        "verdict",
-        "per_second",
-        "stalled_ms",
-    ];
-
     pub(super) fn properties() -> Properties {
         Properties {
             targets: &["start/commands/on", "start/commands/to"],
@@ -122,21 +106,4 @@ impl WorkloadCommands {
         }
         found
     }
-}
-
-pub(super) fn started() -> Type {
-    Type::record([
-        field("name", Type::Text, "its name"),
-        field("node", Type::Text, "the node on which the commands run"),
-        or_none("to", Type::Text, "the node that gets the first writes"),
-        field("paths", Type::list(Type::Text), "its paths"),
-    ])
-}
-
-pub(super) fn stopped(start: Option<&WorkloadStart>) -> Type {
-    let of_sql = judged(start).fields().map(|fields| (**fields).clone()).unwrap_or_default();
-    Type::record(of_sql.into_iter().filter(|(name, _)| WorkloadCommands::RESULTS.contains(&name.as_ref())).chain([
-        or_none("resolution_ms", Type::Number, "the median time between the starts of two writes"),
-        or_none("worst_resolution_ms", Type::Number, "the longest such time"),
-    ]))
 }

@@ -13,7 +13,6 @@ use super::prelude::*;
 use crate::design::routes::Routes;
 use crate::entry_points::{self, takes_writes};
 use crate::model::{Span, Topology};
-use crate::types::workload::{VERDICTS, by_path};
 use crate::{Text, pooler, text};
 
 /// Start a workload, or stop it and evaluate its history.
@@ -172,14 +171,6 @@ impl Action for WorkloadStep {
         commands.own_values(key)
     }
 
-    fn result_type() -> Type {
-        Type::record([
-            field("name", Type::Text, "its name"),
-            field("table", Type::Text, "the table that it writes to"),
-            field("paths", Type::list(Type::Text), "its paths"),
-        ])
-    }
-
     fn preview(&self, fill: Fill<'_>) -> Preview {
         match self {
             WorkloadStep::Start(start @ WorkloadStart { commands: Some(commands), .. }) => {
@@ -197,37 +188,6 @@ impl Action for WorkloadStep {
                 Preview::new(summary, json!({"stop": {"workload": name}}), None)
             }
         }
-    }
-
-    fn result(&self, started: &[&WorkloadStart]) -> Type {
-        match self {
-            WorkloadStep::Start(start) if start.http.is_some() => requests::started(),
-            WorkloadStep::Start(start) if start.commands.is_some() => commands::started(),
-            WorkloadStep::Start(_) => Self::result_type(),
-            WorkloadStep::Stop(name) => match started.iter().find(|start| start.name == *name) {
-                Some(start) if start.http.is_some() => requests::stopped(),
-                Some(start) if start.commands.is_some() => commands::stopped(Some(start)),
-                Some(start) => judged(Some(start)),
-                None => requests::stopped_or(&judged(None)),
-            },
-        }
-    }
-
-    fn sections(_: &str) -> Vec<ResultSection> {
-        vec![
-            ResultSection::new("`workload: {start: …}`", "WorkloadStep/properties/start", Self::result_type()),
-            ResultSection::new("`workload: {stop: …}`", "WorkloadStep/properties/stop", judged(None)),
-            ResultSection::new(
-                "`workload: {stop: …}` for HTTP requests",
-                "WorkloadStart/properties/http",
-                requests::stopped(),
-            ),
-            ResultSection::new(
-                "`workload: {stop: …}` for commands",
-                "WorkloadStart/properties/commands",
-                commands::stopped(None),
-            ),
-        ]
     }
 
     fn mask(&mut self) {
@@ -377,78 +337,4 @@ impl WorkloadStart {
         });
         Preview::new(summary, json!({"start": options}), None)
     }
-}
-
-/// The result of `workload: {stop: …}`. `start` is the step that started it, if known.
-fn judged(start: Option<&WorkloadStart>) -> Type {
-    let ids = || Type::list(Type::Number);
-    Type::record([
-        field("table", Type::Text, "the table that it wrote to"),
-        field("paths", by_path(start, path()), "the results of each path"),
-        field("acked", Type::Number, "acknowledged writes"),
-        field("acked_during_fault", Type::Number, "acknowledged writes that were sent after the first fault"),
-        or_none("missed_from", Type::Number, "the first write that is missing on the faulty node"),
-        or_none("stored", Type::Number, "the number of stored rows; `none` if they could not be read"),
-        or_none("lost", ids(), "writes that were acknowledged but are not stored"),
-        or_none("lost_count", Type::Number, "their number"),
-        or_none("unexpected", ids(), "writes that are stored although they were rejected or never sent"),
-        or_none("recovered", Type::Number, "the number of writes with an unknown outcome that are stored"),
-        or_none("duplicated", ids(), "writes that are stored twice"),
-        field("overlap", Type::list(overlap()), "periods in which two nodes acknowledged writes at the same time"),
-        field("verdict", Type::Word(VERDICTS), "`fail` if there was an error, `inconclusive` if it could be missed"),
-        or_none("reads", Type::Number, "answered reads; this and the following fields need readers"),
-        or_none("stale_reads", ids(), "reads on a primary that returned an old value"),
-        or_none("reads_that_went_back", ids(), "reads that returned an older value than before"),
-        or_none("phantom_reads", ids(), "reads of a value that nobody wrote, or whose write was rejected"),
-        or_none("standby_reads", Type::Number, "reads on standbys"),
-        or_none("standby_stale", Type::Number, "how many of them returned an old value"),
-        or_none("standby_stale_ms", Type::Number, "the greatest age of such a value"),
-        or_none("linearizable", Type::Bool, "whether every register is linearizable; `none` if unknown"),
-        or_none("linearizable_why", Type::Text, "why it is unknown, or which operations are the proof"),
-        field("per_second", Type::Number, "operations per second"),
-        or_none("stalled_ms", Type::Number, "the longest delay that labrun itself caused a client"),
-    ])
-}
-
-fn path() -> Type {
-    Type::record([
-        field("acked", Type::Number, "acknowledged writes"),
-        field("acked_by", Type::map(Type::Number), "their number by node"),
-        field("rejected", Type::Number, "rejected writes"),
-        field(
-            "rejected_by",
-            Type::map(Type::Number),
-            "their number by SQLSTATE, or by the text that `rejected` matched",
-        ),
-        field("indeterminate", Type::Number, "writes with an unknown outcome"),
-        field("acked_before_fault", Type::Number, "acknowledged writes that were sent before the first fault"),
-        field("acked_after_fault", Type::Number, "acknowledged writes that were sent after it"),
-        field("reads", Type::Number, "answered reads"),
-        field("read_only_ms", Type::Number, "the longest time in which the path reached only read-only nodes"),
-        or_none("gap_ms", Type::Number, "the longest time between two acknowledged writes"),
-        or_none("gap_from", Type::Number, "its start, in ms since the start of the run"),
-        or_none("gap_to", Type::Number, "its end"),
-        field("gap_closed", Type::Bool, "whether it ended with an acknowledged write"),
-        optional("gap_ongoing", Type::Bool, "whether writes had not resumed when the clients stopped"),
-        field("clients", Type::Number, "the number of writing clients"),
-        or_none("clients_back", Type::Number, "how many of them had an acknowledged write after the first fault"),
-        or_none("clients_back_ms", Type::Number, "the time from the first fault until all clients had one"),
-    ])
-}
-
-fn overlap() -> Type {
-    let server = || {
-        Type::record([
-            field("node", Type::Text, "its node"),
-            or_none("timeline", Type::Number, "its timeline"),
-            optional("standby", Type::Bool, "whether it was a standby"),
-        ])
-    };
-    Type::record([
-        field("older", server(), "the server with the older timeline"),
-        field("newer", server(), "the server with the newer timeline"),
-        field("ids", Type::list(Type::Number), "the writes that the older one acknowledged in this period"),
-        field("from_ms", Type::Number, "the start of the period, in ms since the start of the run"),
-        field("to_ms", Type::Number, "its end"),
-    ])
 }

@@ -12,11 +12,11 @@ use crate::Observation;
 use crate::steps::Trouble;
 use crate::steps::stage::Outside;
 use labrun_lab::model::{ApplicationFault, FaultKind, FaultStep};
+use labrun_lab::results::application::Case;
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_record::Source;
-use labrun_record::application::Case;
 
 /// The sessions that wait for a synchronous standby, except labrun's own.
 const WAITING: &str =

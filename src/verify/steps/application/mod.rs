@@ -17,9 +17,10 @@ use crate::Observation;
 use crate::deadlines::millis;
 use labrun_lab::design::Design;
 use labrun_lab::model::{ApplicationFault, ApplicationOptions, ApplicationStep, Lang};
+use labrun_lab::results::application::{ACTION, Application, Case};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
-use labrun_record::application::{ACTION, Application, Case};
+use labrun_record::application;
 
 pub(super) async fn run(step: &ApplicationStep, env: &StepEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
@@ -79,7 +80,7 @@ pub(super) async fn run(step: &ApplicationStep, env: &StepEnv<'_>) -> Attempt {
         node: None,
         role: None,
         source: Source::Step { action: ACTION.to_owned(), command: None },
-        output: result.table().plain_text(Lang::En).trim_end().to_owned(),
+        output: application::table(&result).plain_text(Lang::En).trim_end().to_owned(),
         value: json!(result),
     };
     Ok(ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None })

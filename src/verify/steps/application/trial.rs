@@ -16,9 +16,11 @@ use crate::steps::{Trouble, clients};
 use crate::workload::{GIVE_UP, KeptSession, Outsiders};
 use labrun_lab::design::Design;
 use labrun_lab::model::{ApplicationFault, ApplicationOptions, Budget, FaultKind};
+use labrun_lab::results::application::{Case, Finding, FindingKind};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
-use labrun_record::application::{Case, Finding, FindingKind, Observed, back_at_us, is_steady, outage_start_us};
+use labrun_record::application::judge;
+use labrun_record::application::{Observed, back_at_us, is_steady, outage_start_us};
 use labrun_record::history::most_frequent_error;
 use labrun_topology::Service;
 
@@ -318,7 +320,7 @@ impl Trial<'_> {
             Ok(stored) => observed.stored = Some(stored),
             Err(trouble) => case.doubt = Some(trouble.into_text()),
         }
-        case.judge(&observed, self.options.max_outage_ms);
+        judge(case, &observed, self.options.max_outage_ms);
         if let Some(stored) = &observed.stored {
             case.facts.push(env.recorder.observed(env.scope_name, began_ms, self.rows_observation(stored.len(), case)));
         }

@@ -17,6 +17,7 @@ use crate::workload::statement;
 use crate::world::World;
 use labrun_lab::design::routes::{Route, Routes};
 use labrun_lab::model::EntryPointsStep;
+use labrun_lab::results::{EntryPointsResult, TestedEntryPoint};
 use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ServerView, table};
@@ -43,20 +44,20 @@ pub(super) async fn run(env: &StepEnv<'_>) -> Attempt {
     for (route, seen) in tested.into_iter().zip(all) {
         let (name, problem) = (&route.at, design.problem(route, &seen));
         let (reached, words) = (Vec::from_iter(seen.reached.unwrap_or_default()), problem.as_ref().map(Text::en));
-        values.push(json!({"name": name, "reached": reached, "problem": words}));
         rows.push(vec![name.clone(), reached.join(", "), words.unwrap_or("as declared").to_owned()]);
+        values.push(TestedEntryPoint { name: name.clone(), reached, problem: words.map(str::to_owned) });
         if let Some(problem) = problem {
-            failed.push(name);
+            failed.push(name.clone());
             problems.push(text!("точка входа `{name}` {problem}", "the entry point `{name}` {problem}"));
         }
     }
-    let untested = Vec::from_iter(untested.iter().map(|route| &route.at));
+    let untested = untested.iter().map(|route| route.at.clone()).collect();
     let observation = Observation {
         node: None,
         role: None,
         source: Source::Step { action: "entry_points".to_owned(), command: Some(command) },
         output: table::table(&["entry point", "reached", "result"], &rows).trim_end().to_owned(),
-        value: json!({"tested": values, "failed": failed, "untested": untested}),
+        value: json!(EntryPointsResult { tested: values, failed, untested }),
     };
     let unmet = problems.into_iter().reduce(|all, next| texts::and(all, "; ", &next)).map(Into::into);
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })

@@ -15,10 +15,11 @@ use super::{Request, query_of, server_limits};
 use crate::world::Session;
 use labrun_deploy::GiveUp;
 use labrun_lab::model::SqlStep;
+use labrun_lab::results::{ErrorCause, Query};
 use labrun_lab::{Text, text};
 use labrun_observe::sql::{GivenUp, Login, database};
 use labrun_observe::{Room, SqlOutput};
-use labrun_record::sql_file::{ErrorCause, Query, Search};
+use labrun_record::sql_file::Search;
 
 const UNDEFINED_FILE: &str = "58P01";
 

@@ -24,16 +24,16 @@ use self::send::{Failure, send};
 pub(crate) use self::waiting::abandon;
 use super::evidence::mentions;
 use super::limit::Limit;
-use super::truncated::{self, Missing};
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
+use labrun_lab::results::Query;
+use labrun_lab::results::{Partial, SqlResult, Truncation};
 use labrun_lab::text;
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
-use labrun_record::sql_file::Query;
 use labrun_record::texts::and;
 
 pub(super) async fn run(
@@ -69,7 +69,7 @@ pub(super) async fn run(
     }
     let mut observation = ending.observation(&request, stage, shows_notices);
     if step.file.is_some() {
-        observation.value = Results::default().add_fields(observation.value);
+        observation.value = json!(Results::default().with_answer(ending.result(&request)));
     }
     Ok(ActionResult { answer: None, caveat, observation, unmet, reply: ending.reply() })
 }
@@ -99,21 +99,28 @@ impl Ending {
             (Ok(result), Some(tag)) if result.columns.is_empty() => tag.clone(),
             _ => output(&request.statement, &self.answer),
         };
-        let (output, value) =
-            add_notices((output, value(&request.target.node, &self.answer)), &self.remarks, shows_notices);
+        let output = with_notices(output, &self.remarks, shows_notices);
         let stage = if matches!(self.answer, Err(Failure::NotSent(_))) { SqlStage::NotSent } else { stage };
-        request.observation(stage, &output, value)
+        request.observation(stage, &output, json!(self.result(request)))
+    }
+
+    fn result(&self, request: &Request) -> SqlResult {
+        result(&request.target.node, &self.answer, &self.remarks)
     }
 }
 
 /// Most notices are noise, as after `DROP TABLE IF EXISTS`, so the output has them only if the step reads them.
-fn add_notices((output, mut value): (String, Value), remarks: &Remarks, are_shown: bool) -> (String, Value) {
-    value["notices"] = remarks.notices.iter().map(|(_, message)| message.as_str()).collect();
+fn with_notices(output: String, remarks: &Remarks, are_shown: bool) -> String {
+    if are_shown { [remarks.lines(), vec![output]].concat().join("\n") } else { output }
+}
+
+/// The messages of the notices. `partial` gets a note if there were more.
+fn notices(remarks: &Remarks, partial: &mut Partial) -> Vec<String> {
     if remarks.left_out > 0 {
         let kept = remarks.notices.len() as u64;
-        value = truncated::note(value, "notices", Missing::Items, kept, kept + remarks.left_out);
+        partial.insert("notices".to_owned(), Truncation::items(kept, kept + remarks.left_out));
     }
-    (if are_shown { [remarks.lines(), vec![output]].concat().join("\n") } else { output }, value)
+    remarks.notices.iter().map(|(_, message)| message.clone()).collect()
 }
 
 fn unmet(step: &SqlStep, asked: &BTreeSet<String>, answer: &Result<SqlOutput, Failure>) -> Option<Text> {
@@ -148,29 +155,37 @@ fn output(statement: &str, answer: &Result<SqlOutput, Failure>) -> String {
     }
 }
 
-fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
-    let none = SqlOutput::default();
-    let output = answer.as_ref().unwrap_or(&none);
-    let rows = typed_rows(output);
-    let first = rows.first().and_then(|row| row.first()).cloned().unwrap_or(Value::Null);
-    let (sqlstate, error) = match answer {
-        Ok(_) => (Value::Null, Value::Null),
-        Err(failure) => match failure.refusal() {
-            Some((sqlstate, message)) => (json!(sqlstate), json!(message)),
-            None => (Value::Null, json!(english(failure))),
-        },
-    };
-    let value = json!({
-        "rows": rows, "columns": output.columns, "count": output.count, "first": first, "node": node,
-        "sqlstate": sqlstate, "error": error,
-    });
-    if output.left_out == 0 {
-        return value;
+fn result(node: &str, answer: &Result<SqlOutput, Failure>, remarks: &Remarks) -> SqlResult {
+    let mut result = SqlResult { node: node.to_owned(), ..SqlResult::default() };
+    match answer {
+        Ok(output) => {
+            result.rows = typed_rows(output);
+            result.columns = output.columns.clone();
+            result.count = output.count;
+            result.first = result.rows.first().and_then(|row| row.first()).cloned().unwrap_or_default();
+            result.partial = omitted_rows(output);
+        }
+        Err(failure) => {
+            let (sqlstate, message) = failure.refusal().unzip();
+            result.sqlstate = sqlstate.map(str::to_owned);
+            result.error = Some(message.map_or_else(|| english(failure), str::to_owned));
+        }
     }
-    let kept = output.rows.len() as u64;
-    let value = truncated::note(value, "rows", Missing::Items, kept, kept + output.left_out);
-    // If no row was stored, the first value is unknown too.
-    if kept == 0 { truncated::note(value, "first", Missing::Items, 0, 1) } else { value }
+    result.notices = notices(remarks, &mut result.partial);
+    result
+}
+
+fn omitted_rows(output: &SqlOutput) -> Partial {
+    let mut partial = Partial::new();
+    if output.left_out > 0 {
+        let kept = output.rows.len() as u64;
+        partial.insert("rows".to_owned(), Truncation::items(kept, kept + output.left_out));
+        // If no row was stored, the first value is unknown too.
+        if kept == 0 {
+            partial.insert("first".to_owned(), Truncation::items(0, 1));
+        }
+    }
+    partial
 }
 
 fn query_of(text: &str, output: &SqlOutput) -> Query {
@@ -200,8 +215,13 @@ fn typed(cell: Option<&str>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::steps::truncated;
     use labrun_lab::model::Lang;
     use labrun_observe::SqlError;
+
+    fn value(node: &str, answer: &Result<SqlOutput, Failure>) -> Value {
+        json!(result(node, answer, &Remarks::default()))
+    }
 
     fn step(expect_error: Option<&str>) -> SqlStep {
         let expect_error = expect_error.map(str::to_owned);

@@ -6,11 +6,12 @@ use super::ordering::Alternatives;
 use super::other_data::{Author, Trial};
 use super::send::{Failure, KEPT};
 use super::{Request, query_of};
+use labrun_lab::results::{Difference, Obstacle, OtherData, Query};
 use labrun_lab::steps::{ModelOptions, ModelQuery, OtherDataRule};
 use labrun_lab::{Text, expr, text};
 use labrun_observe::Room;
 use labrun_observe::sql::Login;
-use labrun_record::sql_file::{Difference, Mismatch, Obstacle, OtherData, Query, RowOrder, Search, Tolerance, compare};
+use labrun_record::sql_file::{Mismatch, RowOrder, Search, Tolerance, compare};
 
 /// The size limit for the model's rows.
 const LARGEST: Room = Room { rows: 100_000, bytes: 32 << 20 };

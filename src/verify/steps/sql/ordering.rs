@@ -2,7 +2,8 @@
 
 use super::lexemes::{Class, Lexeme, lexemes};
 use super::words::is_query;
-use labrun_record::sql_file::{Query, RowOrder, Ties, Tolerance, compare};
+use labrun_lab::results::Query;
+use labrun_record::sql_file::{RowOrder, Ties, Tolerance, compare};
 
 /// The most rows after the model's `LIMIT` that can tie with its last one.
 const MAX_TIED: u64 = 10_000;

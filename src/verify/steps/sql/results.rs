@@ -2,21 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::super::truncated::{self, Missing};
 use super::super::{ActionResult, Reply, Unmet, bounded};
 use super::script::Statement;
 use super::semicolons::SYNTAX_ERROR;
 use super::send::{Failure, KEPT};
-use super::{Request, add_notices, typed_rows, unmet, value};
+use super::{Request, result, typed_rows, unmet, with_notices};
 use labrun_lab::model::SqlStep;
+use labrun_lab::results::{self, Comparison, ModelRows, Partial, SqlFileResult, SqlResult, Truncation};
+use labrun_lab::results::{Difference, ErrorCause, FileError, Query};
 use labrun_lab::{Text, text};
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
-use labrun_record::sql_file::{Difference, ErrorCause, FileError, Query, Search};
+use labrun_record::sql_file::Search;
 use labrun_record::texts::and;
 
 /// The most items of a list.
@@ -49,34 +50,42 @@ impl Lines {
 }
 
 /// The first items of a list.
-#[derive(Default)]
-struct List {
-    items: Vec<Value>,
+struct List<T> {
+    items: Vec<T>,
     count: usize,
     bytes: usize,
 }
 
-impl List {
-    fn push(&mut self, mut item: Value) {
+impl<T> Default for List<T> {
+    fn default() -> Self {
+        List { items: Vec::new(), count: 0, bytes: 0 }
+    }
+}
+
+impl<T: Serialize + Clone> List<T> {
+    fn push(&mut self, item: T) {
         self.count += 1;
-        if self.count > MAX_ITEMS || self.bytes > MAX_BYTES {
-            return;
+        if self.count <= MAX_ITEMS && self.bytes <= MAX_BYTES {
+            self.bytes += size(&json!(item));
+            self.items.push(item);
         }
-        if self.bytes + size(&item) > MAX_BYTES / 2
-            && let Some(fields) = item.as_object_mut()
-        {
-            fields.remove("rows");
-        }
-        self.bytes += size(&item);
-        self.items.push(item);
     }
 
-    fn add_to(&self, mut result: Value, field: &str) -> Value {
-        result[field] = Value::Array(self.items.clone());
-        if self.items.len() == self.count {
-            return result;
+    /// The items of the field with this name. `partial` gets a note if there were more.
+    fn kept(&self, field: &str, partial: &mut Partial) -> Vec<T> {
+        if self.items.len() < self.count {
+            partial.insert(field.to_owned(), Truncation::items(self.items.len() as u64, self.count as u64));
         }
-        truncated::note(result, field, Missing::Items, self.items.len() as u64, self.count as u64)
+        self.items.clone()
+    }
+}
+
+impl List<results::Statement> {
+    fn push_statement(&mut self, mut statement: results::Statement) {
+        if self.count < MAX_ITEMS && self.bytes + size(&json!(statement)) > MAX_BYTES / 2 {
+            statement.rows = None;
+        }
+        self.push(statement);
     }
 }
 
@@ -106,9 +115,9 @@ pub(super) struct Results {
     /// Whether the connection or the time has failed any statement.
     lacks_an_answer: bool,
     shows_notices: bool,
-    statements: List,
-    queries: List,
-    errors: List,
+    statements: List<results::Statement>,
+    queries: List<results::Statement>,
+    errors: List<FileError>,
     /// The errors for the reason of the step, each with its place.
     named_errors: Vec<Text>,
     text: String,
@@ -144,21 +153,21 @@ impl Results {
             }
         };
         // The first word itself can be misspelled.
-        let may_be_query = is_query || item["sqlstate"] == SYNTAX_ERROR;
+        let may_be_query = is_query || item.sqlstate.as_deref() == Some(SYNTAX_ERROR);
         if may_be_query
             && are_rows_shown
             && let Err(failure) = answer
             && let Some(search) = &mut self.search
         {
-            let mut query = Query::deserialize(&item).unwrap_or_default();
+            let mut query = Query::from(item.clone());
             query.error = query.error.or_else(|| Some(Text::of(failure).en().to_owned()));
             search.add(query);
         }
         if is_query && are_rows_shown {
-            self.queries.push(item.clone());
+            self.queries.push_statement(item.clone());
             self.last = answer.as_ref().cloned().unwrap_or_default();
         }
-        self.statements.push(item);
+        self.statements.push_statement(item);
         self.text_bytes += statement.without_comments().len() + 1;
         if self.text_bytes <= MAX_BYTES {
             self.text.extend([statement.without_comments(), "\n"]);
@@ -215,49 +224,40 @@ impl Results {
             self.named_errors.push(cause.iter().fold(named, |named, cause| and(named, "; ", &cause.text())));
         }
         let sqlstate = sqlstate.map(str::to_owned);
-        self.errors.push(json!(FileError {
-            line: lines.place,
-            last_line: lines.last,
-            sqlstate,
-            error: message,
-            cause
-        }));
+        self.errors.push(FileError { line: lines.place, last_line: lines.last, sqlstate, error: message, cause });
     }
 
     pub(super) fn end_session(&mut self) {
         self.joined.append(std::mem::take(&mut self.last), KEPT);
     }
 
-    fn value(&self, node: &str) -> Value {
-        let mut result = value(node, &Ok(self.joined.clone()));
+    fn result(&self, node: &str) -> SqlFileResult {
+        let mut answer = result(node, &Ok(self.joined.clone()), &self.notices);
         if let Some(first) = self.errors.items.first() {
-            result["sqlstate"] = first["sqlstate"].clone();
-            result["error"] = first["error"].clone();
+            answer.sqlstate = first.sqlstate.clone();
+            answer.error = Some(first.error.clone());
         }
-        self.add_fields(result)
+        self.with_answer(answer)
     }
 
     /// Adds the fields that only the result of a file has.
-    pub(super) fn add_fields(&self, mut result: Value) -> Value {
-        result["database"] = json!(self.database);
-        result["sql_file"] = json!(self.file);
-        result["missing_semicolons"] = json!(self.missing_semicolons);
-        result["text_lines"] = json!(self.text_lines);
-        if let Some(search) = &self.search {
-            let Query { columns, rows, count, .. } = with_kept_rows(&search.model);
-            result["comparison"] = json!({
-                "matches": search.has_match(), "nearest": search.nearest().map(with_kept_rows),
-                "difference": search.difference(), "other_data": search.other_data(),
-                "model": {"columns": columns, "rows": rows, "count": count},
-            });
-        }
-        result["text"] = json!(self.text.trim_end());
+    pub(super) fn with_answer(&self, mut answer: SqlResult) -> SqlFileResult {
+        let partial = &mut answer.partial;
         if self.text_bytes > MAX_BYTES {
-            result = truncated::note(result, "text", Missing::Text, self.text.len() as u64, self.text_bytes as u64);
+            partial.insert("text".to_owned(), Truncation::bytes(self.text.len() as u64, self.text_bytes as u64));
         }
-        result = self.statements.add_to(result, "statements");
-        result = self.queries.add_to(result, "queries");
-        self.errors.add_to(result, "errors")
+        SqlFileResult {
+            statements: self.statements.kept("statements", partial),
+            queries: self.queries.kept("queries", partial),
+            errors: self.errors.kept("errors", partial),
+            text: self.text.trim_end().to_owned(),
+            database: self.database.clone(),
+            sql_file: self.file.clone(),
+            missing_semicolons: self.missing_semicolons.clone(),
+            text_lines: self.text_lines.clone(),
+            comparison: self.search.as_ref().map(comparison),
+            answer,
+        }
     }
 
     fn unmet(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Option<Text> {
@@ -281,7 +281,7 @@ impl Results {
         let is_answered = self.interruption.as_ref().is_none_or(|failure| failure.refusal().is_some());
         let reads_errors = ["sqlstate", "error", "errors"].iter().any(|name| asked.contains(*name));
         match &step.expect_error {
-            Some(wanted) if is_answered && self.errors.items.first()?["sqlstate"] == *wanted => None,
+            Some(wanted) if is_answered && self.errors.items.first()?.sqlstate.as_ref() == Some(wanted) => None,
             Some(wanted) => Some(text!(
                 "ожидался SQLSTATE {wanted}, получено: {errors}",
                 "expected SQLSTATE {wanted}, got: {errors}"
@@ -301,23 +301,33 @@ impl Results {
             None if self.unmet(step, asked).is_some() => self.errors.count > 0,
             // The step allows errors. Those of `DROP TABLE`, for example, leave no query without its result.
             None => {
-                self.queries.items.iter().any(|query| !query["error"].is_null())
-                    || self.errors.items.iter().any(|error| error["sqlstate"] == SYNTAX_ERROR)
+                self.queries.items.iter().any(|query| query.error.is_some())
+                    || self.errors.items.iter().any(FileError::is_syntax_error)
             }
         };
         if is_rejected { Reply::OwnTextRejected } else { Reply::OwnText }
     }
 
     pub(super) fn of_step(&self, step: &SqlStep, asked: &BTreeSet<String>, request: &Request) -> ActionResult {
-        let shown = (self.output.trim_end().to_owned(), self.value(&request.target.node));
-        let (output, value) = add_notices(shown, &self.notices, self.shows_notices);
+        let output = with_notices(self.output.trim_end().to_owned(), &self.notices, self.shows_notices);
         ActionResult {
-            observation: request.observation(SqlStage::Whole, &output, value),
+            observation: request.observation(SqlStage::Whole, &output, json!(self.result(&request.target.node))),
             unmet: self.unmet(step, asked).map(Unmet::from),
             caveat: self.interruption.as_ref().and_then(|failure| failure.caveat(step, &request.statement)),
             answer: None,
             reply: self.reply(step, asked),
         }
+    }
+}
+
+fn comparison(search: &Search) -> Comparison {
+    let Query { columns, rows, count, .. } = with_kept_rows(&search.model);
+    Comparison {
+        matches: search.has_match(),
+        nearest: search.nearest().map(with_kept_rows),
+        difference: search.difference(),
+        model: ModelRows { columns, rows, count },
+        other_data: search.other_data().cloned(),
     }
 }
 
@@ -337,25 +347,27 @@ fn with_kept_rows(query: &Query) -> Query {
 }
 
 /// An item of `statements`. It has no `rows` unless all were kept, so that no condition passes on a part of them.
-fn described(statement: &Statement, answer: &Result<SqlOutput, Failure>, remarks: &Remarks) -> Value {
+fn described(statement: &Statement, answer: &Result<SqlOutput, Failure>, remarks: &Remarks) -> results::Statement {
     let none = SqlOutput::default();
     let output = answer.as_ref().unwrap_or(&none);
     let (sqlstate, error) = answer.as_ref().err().and_then(Failure::refusal).unzip();
     let command = remarks.tag.as_deref().map(|tag| tag.trim_end_matches(|c: char| c.is_ascii_digit() || c == ' '));
-    let mut item = json!({
-        "line": statement.first_line(), "text": statement.without_comments(), "command": command.unwrap_or_default(),
-        "columns": output.columns, "count": output.count.max(output.rows.len() as u64 + output.left_out),
-        "sqlstate": sqlstate, "error": error.map(|message| bounded(message, MAX_MESSAGE)),
-    });
-    if output.left_out == 0 {
-        item["rows"] = json!(typed_rows(output));
+    results::Statement {
+        line: statement.first_line(),
+        text: statement.without_comments().to_owned(),
+        command: command.unwrap_or_default().to_owned(),
+        rows: (output.left_out == 0).then(|| typed_rows(output)),
+        columns: output.columns.clone(),
+        count: output.count.max(output.rows.len() as u64 + output.left_out),
+        sqlstate: sqlstate.map(str::to_owned),
+        error: error.map(|message| bounded(message, MAX_MESSAGE)),
     }
-    item
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::steps::truncated;
     use labrun_observe::SqlError;
     use labrun_observe::sql::GivenUp;
 
@@ -381,7 +393,7 @@ mod tests {
         add(&mut results, "SELECT 1", Ok(one_row("7")));
         add(&mut results, "COMMIT", Ok(SqlOutput::default()));
         results.end_session();
-        let value = results.value("db");
+        let value = json!(results.result("db"));
         assert_eq!(json!([value["rows"], value["count"], value["queries"][2]["rows"]]), json!([[[7]], 1, [[7]]]));
         assert!(value["queries"][1].get("rows").is_none() && value["queries"][1]["count"] == 9);
         assert_eq!(value["statements"][3]["command"], "COMMIT");
@@ -391,7 +403,7 @@ mod tests {
     fn a_long_list_is_marked_as_truncated() {
         let mut results = Results::new("a.sql", false);
         (0..=MAX_ITEMS).for_each(|_| add(&mut results, "INSERT 0 1", Ok(SqlOutput::default())));
-        assert!(truncated::judged("statements[-1].command == 'INSERT'", &results.value("db")).is_err());
+        assert!(truncated::judged("statements[-1].command == 'INSERT'", &json!(results.result("db"))).is_err());
     }
 
     #[test]

@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use labrun_record::sql_file::ErrorCause;
+use labrun_lab::results::ErrorCause;
 use regex::Regex;
 
 /// A major version, and what it has added. Each pattern is matched against the message, a line break, and the statement.

@@ -3,17 +3,18 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::super::limit::Limit;
 use super::super::running::{Outcome, Running, Sight, servers};
 use super::super::sessions::{KeptSessions, Waiting};
 use super::super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use super::send::{Failure, KEPT, open};
-use super::{Ending, Request, add_notices};
+use super::{Ending, Request, notices, with_notices};
 use crate::Recorder;
 use crate::world::Session;
 use labrun_lab::model::SqlStep;
+use labrun_lab::results::{BlockedResult, Partial};
 use labrun_lab::{Text, text};
 use labrun_observe::sql::{GivenUp, Remarks};
 use labrun_record::SqlStage;
@@ -47,9 +48,17 @@ pub(super) async fn block(step: &SqlStep, shows_notices: bool, env: &StepEnv<'_>
     };
     let blocked_by = env.sessions.blockers(&wait);
     let output = format!("(waiting for {}: {})", blocked_by.join(", "), wait.event);
-    let value = json!({"blocked_by": blocked_by, "wait_event": wait.event, "node": request.target.node});
-    let (output, value) = add_notices((output, value), &session.remarks(), shows_notices);
-    let observation = request.observation(SqlStage::Blocked, &output, value);
+    let remarks = session.remarks();
+    let mut partial = Partial::new();
+    let result = BlockedResult {
+        blocked_by: blocked_by.clone(),
+        wait_event: Some(wait.event),
+        notices: notices(&remarks, &mut partial),
+        node: request.target.node.clone(),
+        partial,
+    };
+    let observation =
+        request.observation(SqlStage::Blocked, &with_notices(output, &remarks, shows_notices), json!(result));
     env.sessions.leave(Waiting { step: env.scope_name.to_owned(), request, session, running, blocked_by }, wait.server);
     Ok(ActionResult { answer: None, observation, unmet: None, caveat: None, reply: Reply::Answer })
 }
@@ -71,8 +80,12 @@ fn why_not(ending: &Ending, is_unseen: bool) -> Unmet {
 
 fn not_blocked(request: &Request, ending: &Ending, unmet: Unmet) -> ActionResult {
     let mut observation = ending.observation(request, SqlStage::Whole, true);
-    observation.value["blocked_by"] = json!([]);
-    observation.value["wait_event"] = json!(null);
+    // The statement's own result stays, as evidence.
+    if let (Value::Object(fields), Value::Object(empty)) = (&mut observation.value, json!(BlockedResult::default())) {
+        for (name, value) in empty {
+            fields.entry(name).or_insert(value);
+        }
+    }
     ActionResult { answer: None, observation, unmet: Some(unmet), caveat: None, reply: ending.reply() }
 }
 

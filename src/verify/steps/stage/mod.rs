@@ -16,10 +16,10 @@ use labrun_deploy::Concern;
 use labrun_lab::design::routes::Goal;
 use labrun_lab::design::{Design, refused_standbys};
 use labrun_lab::model::{Budget, Deadline, FaultKind, FaultStep};
+use labrun_lab::results::survival::Clients;
 use labrun_lab::{Text, text};
 use labrun_observe::{ClusterView, not_ready};
 use labrun_record::Event;
-use labrun_record::survival::Clients;
 use labrun_topology::{Service, Timing};
 
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);

@@ -15,11 +15,12 @@ use crate::steps::{Trouble, cluster, targets};
 use crate::workload::{Judged, Outsiders};
 use labrun_lab::design::Roles;
 use labrun_lab::model::{Budget, LossFault};
+use labrun_lab::results::survival::{Case, Outcome};
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
 use labrun_record::history::most_frequent_error;
 use labrun_record::outage::words::why_no_election;
-use labrun_record::survival::{CLIENTS, Case, Outcome, SessionOutage, violations};
+use labrun_record::survival::{CLIENTS, longest_session_outage, violations};
 
 /// The acknowledged writes that show that a path works.
 const ENOUGH_WRITES: u64 = 20;
@@ -226,8 +227,11 @@ impl Trial<'_> {
         let (fact, seen) = self.record(env.workloads.stop(&self.workload(), env)).await?;
         case.facts.push(fact);
         case.reasons.extend(seen.unmet.map(|unread| unread.text()));
-        case.violations = violations(&seen.observation.value, self.design.settings.sync_mode.is_on());
-        if let Some(judged) = env.workloads.result(&self.workload()) {
+        if let (Some(history), Some(judged)) = (seen.observation.result(), env.workloads.result(&self.workload())) {
+            case.violations = violations(&history, self.design.settings.sync_mode.is_on());
+            if case.outcome == Outcome::Survived {
+                case.session = longest_session_outage(&history);
+            }
             self.add_figures(&judged, case);
         }
 
@@ -245,10 +249,6 @@ impl Trial<'_> {
         case.outage_ms = judged.outage_ms(CLIENTS);
         case.acked = judged.judgement.acked();
         case.lost_count = judged.lost_count();
-
-        if case.outcome == Outcome::Survived {
-            case.session = SessionOutage::longest(&judged.judgement);
-        }
 
         let mut targets = self.options.targets;
         if self.planned.is_tolerated || case.outcome != Outcome::Survived {

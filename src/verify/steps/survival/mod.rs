@@ -19,9 +19,11 @@ use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::deadlines::millis;
 use labrun_lab::model::{FaultKind, Lang, SurvivalStep};
+use labrun_lab::results::survival::ACTION;
+use labrun_lab::results::survival::{Case, Outcome, Survival};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
-use labrun_record::survival::{self, Case, Outcome, Survival};
+use labrun_record::survival::{self};
 
 pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
@@ -66,13 +68,13 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     };
     result.summarize(&groups);
 
-    let doubt = result.doubt().map(|why| Unmet { is_undefined: true, ..why.into() });
-    let unmet = result.failure().map(Unmet::from).or(doubt);
+    let doubt = survival::doubt(&result).map(|why| Unmet { is_undefined: true, ..why.into() });
+    let unmet = survival::failure(&result).map(Unmet::from).or(doubt);
     let observation = Observation {
         node: None,
         role: None,
-        source: Source::Step { action: survival::ACTION.to_owned(), command: None },
-        output: result.table_of_cases().plain_text(Lang::En).trim_end().to_owned(),
+        source: Source::Step { action: ACTION.to_owned(), command: None },
+        output: survival::table_of_cases(&result).plain_text(Lang::En).trim_end().to_owned(),
         value: json!(result),
     };
     Ok(ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None })
@@ -98,7 +100,7 @@ async fn try_cases(
             }
             Err(trouble) => return Err(trouble),
         }
-        announce(text!("{}: {}", trial.label, case.brief()), env);
+        announce(text!("{}: {}", trial.label, survival::brief(&case)), env);
         if case.outcome == Outcome::Fatal {
             plan.skip_after_fatal(&planned);
         }

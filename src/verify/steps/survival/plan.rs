@@ -5,9 +5,9 @@ use std::time::Duration;
 use labrun_lab::design::Design;
 use labrun_lab::model::{LossFault, SurvivalOptions};
 use labrun_lab::places::{Group, GroupKind};
+use labrun_lab::results::survival::Case;
 use labrun_lab::{Text, text};
 use labrun_observe::ClusterView;
-use labrun_record::survival::Case;
 
 /// About how long a case takes besides the lease: the roles move, HAProxy follows, and the nodes return.
 const OVERHEAD: Duration = Duration::from_secs(10);

@@ -13,9 +13,11 @@ use crate::deadlines::millis;
 use crate::world::Dial;
 use labrun_lab::design::routes::Route;
 use labrun_lab::model::Budget;
+use labrun_lab::results::survival::{Case, Outcome, Reads};
+use labrun_lab::results::{EntryPointsResult, TestedEntryPoint};
 use labrun_lab::{Text, text};
 use labrun_observe::table;
-use labrun_record::survival::{self, Case, Outcome, Reads};
+use labrun_record::survival::{self};
 use labrun_record::{Source, texts};
 
 const READ_EVERY: Duration = Duration::from_millis(200);
@@ -147,7 +149,7 @@ fn observation(results: &[(&Reader<'_>, Reads)]) -> Observation {
         rows.push(vec![reader.names(), answers.len().to_string(), texts::seconds(reads.outage_ms), silence]);
 
         let used = reader.routes.iter().filter(|route| answers.iter().any(|(_, at)| *at == route.at));
-        tested.extend(used.map(|route| json!({"name": route.at})));
+        tested.extend(used.map(|route| TestedEntryPoint { name: route.at.clone(), ..TestedEntryPoint::default() }));
     }
     Observation {
         node: None,
@@ -156,6 +158,6 @@ fn observation(results: &[(&Reader<'_>, Reads)]) -> Observation {
         output: table::table(&["entry points", "answers", "longest pause", "since the last answer"], &rows)
             .trim_end()
             .to_owned(),
-        value: json!({"tested": tested}),
+        value: json!(EntryPointsResult { tested, ..EntryPointsResult::default() }),
     }
 }

@@ -4,10 +4,10 @@ use super::reads::Reader;
 use labrun_lab::design::{Flaw, Missing};
 use labrun_lab::model::LossFault;
 use labrun_lab::places::Group;
+use labrun_lab::results::survival::Outcome;
 use labrun_lab::{HealthPath, Text, text};
 use labrun_observe::ClusterView;
 use labrun_observe::ready::role_in_checks;
-use labrun_record::survival::Outcome;
 
 /// What the nodes outside the lost group were doing when labrun gave up.
 #[derive(Default)]

@@ -8,9 +8,11 @@ use tokio::time::Instant;
 use super::Trial;
 use crate::workload::{GIVE_UP, Judged, KeptSession};
 use labrun_lab::model::Targets;
+use labrun_lab::results::survival::Case;
 use labrun_lab::{Text, entry_points, text};
 use labrun_record::history::{Op, Outcome, most_frequent_error};
-use labrun_record::survival::{Case, session_path};
+use labrun_record::survival::session_path;
+use labrun_record::survival::session_time;
 use labrun_record::texts;
 
 /// How long a session is still watched after it has missed the target, so that a near miss gets its true figure.
@@ -87,7 +89,7 @@ impl Trial<'_> {
             "клиент, который держит сеанс через {}, не мог писать {}, а `max_outage` допускает {}",
             "a client that keeps its session through {} could not write for {}, and `max_outage` allows {}",
             session.entry,
-            session.time(),
+            session_time(session),
             time(limit_ms)
         );
         let writes = &judged.judgement.paths.get(&session_path(&session.entry))?.during_gap;

@@ -10,10 +10,10 @@ use crate::Observation;
 use crate::steps::{Trouble, cluster, evidence};
 use labrun_deploy::Concern;
 use labrun_lab::locale::english;
+use labrun_lab::results::survival::Case;
 use labrun_lab::{Text, text};
 use labrun_observe::SqlError;
 use labrun_record::Source;
-use labrun_record::survival::Case;
 
 /// One transaction that writes WAL, and so waits for the synchronous standby, but leaves nothing behind.
 const TEST_WRITE: &str = "CREATE TABLE labrun_test_write (); DROP TABLE labrun_test_write";

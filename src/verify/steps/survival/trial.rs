@@ -8,7 +8,7 @@ use crate::steps::stage::Stage;
 use labrun_lab::Text;
 use labrun_lab::design::Design;
 use labrun_lab::model::SurvivalOptions;
-use labrun_record::survival::Clients;
+use labrun_lab::results::survival::Clients;
 use labrun_topology::Timing;
 
 /// What all cases of a step share.

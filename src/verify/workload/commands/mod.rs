@@ -20,6 +20,7 @@ use crate::{Observation, watch};
 use labrun_deploy::{Backend, ProgramEnd, Shell};
 use labrun_lab::expr::{self, ExprError};
 use labrun_lab::model::{WorkloadCommands, WorkloadStart};
+use labrun_lab::results::{StartedCommands, StartedWorkload};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::texts::and;
@@ -77,7 +78,8 @@ impl Workloads {
         let mut shells: Vec<Shell> = (0..start.clients).map(|_| Shell::new(Arc::clone(&backend), &on)).collect();
         try_join_all(shells.iter_mut().map(Shell::open)).await.map_err(Trouble::NoValue)?;
         let paths = vec![WorkloadStart::COMMANDS_PATH.to_owned()];
-        let value = json!({ "name": start.name, "node": on, "to": to, "paths": paths });
+        let workload = StartedWorkload { name: start.name.clone(), paths: paths.clone() };
+        let value = json!(StartedCommands { workload, node: on.clone(), to: to.clone() });
         self.begin(&start.name, "", paths, last_earlier_id, env, |record, cancel| {
             *self.last_commands.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&record));
             let run = |(number, shell)| Arc::clone(&writers).run(number, shell, Arc::clone(&record), cancel.clone());

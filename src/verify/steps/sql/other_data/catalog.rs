@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::sandbox::{Role, Sandbox, identifier, literal};
-use labrun_record::sql_file::Obstacle;
+use labrun_lab::results::Obstacle;
 
 /// The number of real rows from which the rows of a table are made, and the first rows among which they are chosen.
 const SAMPLE: usize = 64;

@@ -26,8 +26,10 @@ use super::lexemes::are_same;
 use super::ordering::Alternatives;
 use super::words::is_query;
 use crate::world::{Dial, Session};
+use labrun_lab::results::{Example, Obstacle, OtherData, Query};
 use labrun_observe::sql::Login;
-use labrun_record::sql_file::{Example, Obstacle, OtherData, Query, Tolerance, compare};
+use labrun_record::sql_file::comparable_rows;
+use labrun_record::sql_file::{Tolerance, compare};
 
 /// The number of variants.
 const VARIANTS: usize = 72;
@@ -215,7 +217,7 @@ impl Trial<'_> {
 
 /// A result without the order of its columns, and with its error.
 fn sorted_cells(result: &Query) -> (Vec<Vec<Option<String>>>, bool) {
-    let mut rows = result.comparable_rows();
+    let mut rows = comparable_rows(result);
     rows.iter_mut().for_each(|row| row.sort());
     rows.sort();
     (rows, result.error.is_some())

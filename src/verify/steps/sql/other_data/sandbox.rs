@@ -15,8 +15,8 @@ use super::Author;
 use super::catalog::{Schema, Table};
 use super::variant::Variant;
 use crate::world::Session;
+use labrun_lab::results::{ExampleTable, Obstacle, Query};
 use labrun_observe::{SqlError, SqlOutput};
-use labrun_record::sql_file::{ExampleTable, Obstacle, Query};
 
 /// The time for the end of the transaction.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);

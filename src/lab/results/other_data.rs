@@ -1,10 +1,9 @@
 //! What a query that has the model's rows did on other data than the lab's.
 
-use labrun_lab::{Text, text};
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::Query;
+use super::prelude::*;
 
 /// The most rows of one table or result in a message.
 const ROWS_IN_MESSAGE: usize = 4;

@@ -1,21 +1,24 @@
 //! The result of the step `clients`: who has sessions where, and who has not followed the leader.
 
-use labrun_lab::{Text, text};
-use serde::{Deserialize, Serialize};
-
-use crate::{Fact, Source};
+use super::prelude::*;
 
 /// The key of the step.
 pub const ACTION: &str = "clients";
 
 /// The sessions of one client on one node. Its address is left out: behind a proxy, that is the proxy's, and can change.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sessions {
+    /// The node.
     pub node: String,
+    /// Whether that is a standby.
     pub on_standby: bool,
+    /// The user.
     pub user: String,
+    /// The database.
     pub database: String,
+    /// Its `application_name`.
     pub application: String,
+    /// The number of such sessions.
     pub count: u64,
 }
 
@@ -35,25 +38,20 @@ impl Sessions {
     }
 }
 
-/// The value of the step's fact.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+/// The clients of a cluster.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Clients {
+    /// The sessions of each client on each node.
     pub sessions: Vec<Sessions>,
     /// The nodes that gave no answer.
     pub unread: Vec<String>,
+    /// The sessions that clients of the former leader now have on standbys.
     pub on_standby: Vec<Sessions>,
+    /// The former sessions of clients that have none now.
     pub not_returned: Vec<Sessions>,
 }
 
 impl Clients {
-    /// `None` unless this is the fact of such a step.
-    pub fn from_fact(fact: &Fact) -> Option<Clients> {
-        if !matches!(&fact.source, Source::Step { action, .. } if action == ACTION) {
-            return None;
-        }
-        Clients::deserialize(&fact.value).ok()
-    }
-
     /// Finds the clients that used the leader `before`, and have not followed it.
     pub fn compare_with(&mut self, before: &[Sessions]) {
         for former in before.iter().filter(|sessions| !sessions.on_standby) {

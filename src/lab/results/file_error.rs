@@ -1,40 +1,38 @@
 //! An error in a file, with what the server's message does not say.
 
-use labrun_lab::{Text, text};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use super::prelude::*;
 
 /// An item of the field `errors`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FileError {
-    /// The line to which the server points, or else the first of the statement.
+    /// The line to which PostgreSQL points, or else the first line of the statement.
     pub line: usize,
-    /// The last line of the statement.
+    /// The last line of the statement, which psql names.
     #[serde(default)]
     pub last_line: usize,
-    /// `None` if the error is not from the server.
+    /// The SQLSTATE, if the error is from PostgreSQL.
     pub sqlstate: Option<String>,
     /// The message.
     pub error: String,
-    /// What labrun has found out about it.
+    /// Why it may have worked for its author.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<ErrorCause>,
 }
 
 /// Why a statement that may have worked for its author fails here.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ErrorCause {
     /// Graphical clients run the selected text, so they need no semicolons.
     Semicolon {
-        /// The line in which the next statement begins.
+        /// The line before which a semicolon is missing.
         next_line: usize,
     },
     /// A later version of PostgreSQL has such a feature.
     Version {
-        /// The first major version that has it.
+        /// The version of PostgreSQL that may be needed.
         since: u32,
-        /// That of the lab's server.
+        /// The server's version.
         server: u32,
     },
     /// The server lacks an extension.
@@ -72,11 +70,6 @@ impl ErrorCause {
 }
 
 impl FileError {
-    /// The errors in the result of a step.
-    pub fn all_in(result: &Value) -> Vec<FileError> {
-        Vec::deserialize(&result["errors"]).unwrap_or_default()
-    }
-
     /// Whether the server could not parse the statement.
     pub fn is_syntax_error(&self) -> bool {
         self.sqlstate.as_deref() == Some("42601")
