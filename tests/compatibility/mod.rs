@@ -1,4 +1,5 @@
 //! What released versions have printed and stored.
 
 mod json;
+mod results;
 mod stored;
