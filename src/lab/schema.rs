@@ -162,7 +162,7 @@ mod tests {
     fn every_result_is_in_the_description_of_its_step() {
         for result in crate::results::sections() {
             let about = check().pointer(&format!("{}/description", result.schema)).and_then(Value::as_str);
-            let about = about.expect(&result.title);
+            let about = about.expect(result.title);
             for name in result.is.fields().expect("fields").keys() {
                 assert!(about.contains(&format!("`{name}`: ")), "{}: {about}", result.title);
             }

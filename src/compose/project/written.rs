@@ -76,7 +76,7 @@ pub fn as_written(
         depends_on: needs(None),
         depends_on_healthy: needs(Some("service_healthy")),
         depends_on_completed: needs(Some("service_completed_successfully")),
-        healthcheck: test.map(|(_, words)| passwords::masked(&words.join(" ")).into()),
+        healthcheck: test.map(|(_, words)| passwords::masked(&words.join(" "))),
         restart: service.restart.as_deref().unwrap_or("no").to_owned(),
         environment: own,
         env_files: env_files.into_iter().cloned().collect(),

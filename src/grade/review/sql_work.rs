@@ -252,7 +252,7 @@ impl<'r> SqlFailure<'r> {
         let query = self.comparison.as_ref().map(|it| &it.nearest).or(statement.as_ref());
         let model = self.comparison.as_ref().map(|it| &it.model);
 
-        let others = self.file.result.errors.iter().cloned().filter(|error| Some(error) != self.error.as_ref());
+        let others = self.file.result.errors.iter().filter(|&error| Some(error) != self.error.as_ref()).cloned();
         let errors = self.error.clone().into_iter().chain(others);
         let whole_file = &self.file.result.text;
         let answered = query.filter(|query| !query.columns.is_empty());

@@ -51,7 +51,7 @@ pub(super) async fn run(step: &DcsStep, env: &StepEnv<'_>) -> Attempt {
     let mut result = result(&answer);
     if let Some(server) = &step.server {
         let server = target::resolve(&expr::render(server, &env.context())?, env.world).await?;
-        result.role = env.world.dcs_role(&server.node).await.map(Into::into);
+        result.role = env.world.dcs_role(&server.node).await;
     }
     Ok(ActionResult {
         reply: if answer.is_ok() { Reply::Answer } else { Reply::Silence },
