@@ -69,7 +69,7 @@ fn every_fault_is_injected_and_undone() {
 
 #[test]
 fn the_schedule_of_chaos_is_repeated() {
-    let injected = json!([{"kind": "pause", "nodes": ["pg-slave"], "to": [], "held_ms": 2_100}]);
+    let injected = json!([{"kind": "pause", "nodes": ["pg-slave"], "to": [], "at": 9, "held_ms": 2_100}]);
     let step = json!({"chaos": {"duration": "9s", "mix": {"pause": 1}}});
     let commands = by_hand(&run_with(vec![(step, fault(FaultKind::Pause).1, json!({"injected": injected}))]));
     assert_eq!(commands, "# step 0\ndocker pause pg-slave\nsleep 3\ndocker unpause pg-slave\n");

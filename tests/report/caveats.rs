@@ -67,7 +67,8 @@ fn a_host_is_tested_only_if_all_its_nodes_were_away_together() {
 #[test]
 fn the_faults_of_chaos_count() {
     let source = Source::Fault { fault: "chaos".to_owned(), command: String::new() };
-    let run = with_fact(fixture::passed(), source, json!({"injected": [{"kind": "kill", "nodes": ["zoo"], "at": 9}]}));
+    let kill = json!({"kind": "kill", "nodes": ["zoo"], "to": [], "at": 9, "held_ms": 0});
+    let run = with_fact(fixture::passed(), source, json!({"injected": [kill]}));
     assert!(said(&run).ends_with("a standby or the only HAProxy"));
 }
 
@@ -80,7 +81,8 @@ fn an_entry_point_is_named_until_something_may_have_used_it() {
         Source::Exec { argv: vec!["host=haproxy-read".to_owned()] },
         Source::Workload { name: "w".to_owned() },
     ] {
-        assert!(!said(&with_fact(run.clone(), source, json!({"paths": ["proxy:haproxy-read"]}))).contains("through"));
+        let value = json!({"name": "w", "paths": ["proxy:haproxy-read"]});
+        assert!(!said(&with_fact(run.clone(), source, value)).contains("through"));
     }
 }
 

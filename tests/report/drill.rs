@@ -35,7 +35,7 @@ fn drill() -> Run {
     }
     run.parts.truncate(1);
     (run.parts[0].id, run.parts[0].checks) = ("kill".to_owned(), Vec::new());
-    let history = json!({"acked": 900, "lost": [1, 2, 3], "lost_count": 3, "overlap": []});
+    let history = json!({"table": "t", "acked": 900, "lost": [1, 2, 3], "lost_count": 3, "overlap": []});
     run.facts = vec![fact("F1", 33_000, Source::Workload { name: "kill".to_owned() }, history)];
     let on = |path: &str, end: u64, lost: u64| Outage {
         workload: "kill".to_owned(),
@@ -98,7 +98,7 @@ fn nothing_is_about_a_course_and_every_link_has_a_target() {
 fn an_outage_that_labrun_ended_has_no_advice() {
     let mut run = drill();
     let heal = Source::Fault { fault: "heal".to_owned(), command: String::new() };
-    run.facts.push(fact("F2", 26_000, heal, json!({})));
+    run.facts.push(fact("F2", 26_000, heal, json!({"at": 26_000})));
     let text = english(&run);
     assert!(text.contains("undid the fault after 25 s") && !text.contains("would save"), "{text}");
 }
@@ -107,7 +107,8 @@ fn an_outage_that_labrun_ended_has_no_advice() {
 fn unknown_losses_and_open_outages_are_not_reported_as_measured() {
     let mut run = drill();
     run.verdict = Verdict::Fail;
-    run.facts[0].value = json!({"acked": 900, "lost": null, "lost_count": null, "overlap": [{}]});
+    let overlap = json!({"older": {"node": "a"}, "newer": {"node": "b"}, "ids": [1], "from_ms": 0, "to_ms": 9});
+    run.facts[0].value = json!({"table": "t", "acked": 900, "lost": null, "lost_count": null, "overlap": [overlap]});
     run.outages[1].closed = false;
     let text = english(&run);
     assert!(text.contains("was more than 31 s") && text.contains("Two nodes acknowledged writes"), "{text}");

@@ -17,7 +17,8 @@ fn run_with(steps: &[Value]) -> Run {
         definition["workload"] = json!({"stop": "w"});
         let (action, definition, facts) = ("workload".to_owned(), Some(definition), vec![id.clone()]);
         check.steps.push(StepResult { id: "judge".to_owned(), action, definition, facts, ..example.clone() });
-        let (source, value) = (Source::Workload { name: "w".into() }, json!({"verdict": "fail", "lost_count": 1}));
+        let source = Source::Workload { name: "w".into() };
+        let value = json!({"table": "t", "verdict": "fail", "lost_count": 1});
         run.facts.push(Fact { id, at_ms: place * 1_000 + 900, source, value, ..fact.clone() });
     }
     run
