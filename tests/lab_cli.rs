@@ -359,7 +359,7 @@ fn the_feedback_explains_the_rule_and_says_what_was_not_checked() {
     let page = |name: &str| {
         std::fs::read_to_string(dir.path().join("marks").join(name).join("feedback.html")).expect("a page")
     };
-    assert!(page("anna").contains("A container runs as root unless") && !page("anna").contains("cannot be pulled"));
+    assert!(page("anna").contains("PostgreSQL refuses to run as root") && !page("anna").contains("cannot be pulled"));
     assert!(page("boris").contains("were not checked: the script start.sh"));
 }
 

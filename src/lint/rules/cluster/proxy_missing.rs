@@ -11,8 +11,8 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::PartMissing,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Without HAProxy, clients must find the leader themselves. The checks of a lab connect through it.",
-        ru: "Без HAProxy клиенты должны сами искать лидера. Проверки лабораторной подключаются через него.",
+        en: "Without HAProxy, clients must find the leader themselves. The checks of a lab connect through HAProxy.",
+        ru: "Без HAProxy клиенты должны сами искать лидера. Проверки лабораторной подключаются через HAProxy.",
     },
     example: Example { file: "compose.yaml", wrong: "image: nginx", right: "image: haproxy:2.4", setup: &[] },
     check: |context| context.once(check),

@@ -10,8 +10,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::ServiceMissing,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Each node of a lab needs its own container, which must start without a profile. Its name does not matter.",
-        ru: "Каждому узлу лабораторной нужен свой контейнер, который запускается без профиля. Его имя не важно.",
+        en: "Each node of a lab needs its own container. The container must start when no Compose profile is \
+             selected. The service does not need to have the node's name.",
+        ru: "Каждому узлу лабораторной нужен свой контейнер. Контейнер должен запускаться, когда профиль Compose не \
+             выбран. Имя сервиса может отличаться от имени узла.",
     },
     example: Example { file: "compose.yaml", wrong: "  proxy:\n    scale: 0", right: "  proxy:", setup: &[] },
     check,

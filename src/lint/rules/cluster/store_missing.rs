@@ -11,10 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::PartMissing,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni elects the leader through a DCS such as etcd or ZooKeeper. The project must have the one that \
-             its nodes name.",
-        ru: "Patroni выбирает лидера через DCS, например etcd или ZooKeeper. В проекте должна быть та DCS, которую \
-             называют его узлы.",
+        en: "Patroni elects the leader through a store (DCS), such as etcd or ZooKeeper. The project must have a \
+             service for the store that is named in Patroni's settings.",
+        ru: "Patroni выбирает лидера через хранилище (DCS), например etcd или ZooKeeper. В проекте должен быть сервис \
+             с тем хранилищем, которое указано в настройках Patroni.",
     },
     example: Example {
         file: "patroni.yml",

@@ -13,8 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Two containers cannot have the same name. This happens when a service is copied.",
-        ru: "У двух контейнеров не может быть одного имени. Так бывает, когда сервис скопирован.",
+        en: "Two containers cannot have the same name. The mistake happens when a service is copied together with its \
+             `container_name`.",
+        ru: "У двух контейнеров не может быть одного имени. Ошибка возникает, когда сервис копируют вместе с его \
+             `container_name`.",
     },
     example: Example {
         file: "compose.yaml",

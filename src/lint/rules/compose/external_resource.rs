@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NotProvided,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Compose does not create a network or volume with `external: true`. On a computer that lacks it, the \
-             services that use it do not start.",
-        ru: "Сеть или том с `external: true` Compose не создаёт. На компьютере, где их нет, использующие их сервисы \
-             не запустятся.",
+        en: "If a network or volume has `external: true`, Compose expects it to exist and does not create it. On a \
+             computer without that network or volume, the services that use it do not start.",
+        ru: "Если у сети или тома указано `external: true`, Compose считает, что они уже есть, и не создаёт их. На \
+             компьютере без этой сети или тома использующие их сервисы не запустятся.",
     },
     example: Example {
         file: "compose.yaml",

@@ -17,8 +17,8 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A fixed address must be in a subnet of the project, and only one container can have it.",
-        ru: "Постоянный адрес должен входить в подсеть проекта и может быть только у одного контейнера.",
+        en: "A fixed IP address must be in a subnet of the project. Two containers cannot have the same address.",
+        ru: "Постоянный IP-адрес должен входить в подсеть проекта. У двух контейнеров не может быть одного адреса.",
     },
     example: Example {
         file: "compose.yaml",

@@ -12,10 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Containers reach each other only in a common network. A service without `networks` is in `default`, and \
-             one with that key only in those that it lists.",
-        ru: "Контейнеры видят друг друга только в общей сети. Сервис без `networks` находится в сети `default`, а с \
-             этим ключом — только в перечисленных.",
+        en: "Two containers reach each other only if they share a network. A service without the key `networks` is in \
+             the network `default`. A service with that key is only in the networks that the key lists.",
+        ru: "Два контейнера видят друг друга, только если у них есть общая сеть. Сервис без ключа `networks` \
+             находится в сети `default`. Сервис с этим ключом находится только в перечисленных сетях.",
     },
     example: Example {
         file: "compose.yaml",

@@ -10,10 +10,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::HostPort,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A port that a program of this computer listens on cannot be published. Only `labrun lint --ports` looks \
-             at that.",
-        ru: "Порт, который слушает программа этого компьютера, нельзя опубликовать. Это проверяет только `labrun \
-             lint --ports`.",
+        en: "If a program on this computer already listens on a port, a container cannot publish that port. The \
+             linter checks this rule only with `labrun lint --ports`.",
+        ru: "Если программа на этом компьютере уже слушает порт, контейнер не может его опубликовать. Это правило \
+             проверяет только `labrun lint --ports`.",
     },
     example: Example { file: "compose.yaml", wrong: "127.0.0.1:22:5000", right: "127.0.0.1::5000", setup: &[] },
     check,

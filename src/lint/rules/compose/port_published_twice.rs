@@ -13,8 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::HostPort,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A port of the host leads to one container. The second one that publishes it does not start.",
-        ru: "Порт хоста ведёт к одному контейнеру. Второй контейнер, публикующий тот же порт, не запускается.",
+        en: "A port of the host can lead to only one container. If two containers publish the same port of the host, \
+             the second container does not start.",
+        ru: "Порт хоста может вести только к одному контейнеру. Если два контейнера публикуют один и тот же порт \
+             хоста, второй контейнер не запускается.",
     },
     example: Example {
         file: "compose.yaml",

@@ -14,9 +14,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NothingListens,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "The right side of a published port is the port in the container. If the server does not listen there, \
-             the entry has no effect.",
-        ru: "Справа в записи `ports` стоит порт контейнера. Если сервер его не слушает, запись ни на что не влияет.",
+        en: "In an entry of `ports`, the number to the right of the colon is the port in the container. If the \
+             container's server does not listen on that port, the entry has no effect.",
+        ru: "В записи `ports` справа от двоеточия стоит порт контейнера. Если сервер в контейнере не слушает этот \
+             порт, запись ни на что не влияет.",
     },
     example: Example {
         file: "compose.yaml",

@@ -11,8 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "The engine creates no container with a mount whose path in the container is not absolute.",
-        ru: "Docker не создаёт контейнер с томом, путь которого в контейнере не абсолютный.",
+        en: "The target of a mount, which is its path in the container, must be absolute. Otherwise Docker does not \
+             create the container.",
+        ru: "Путь, по которому том подключается в контейнере, должен быть абсолютным. Иначе Docker не создаёт \
+             контейнер.",
     },
     example: Example {
         file: "compose.yaml",

@@ -12,10 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Some options of a service exclude each other, such as `network_mode` and `networks`, and `restart` has \
-             only a few values.",
-        ru: "Некоторые параметры сервиса исключают друг друга, например `network_mode` и `networks`, а у `restart` \
-             всего несколько значений.",
+        en: "Some options of a service exclude each other, such as `network_mode` and `networks`. The option \
+             `restart` accepts only a few values, such as `always`.",
+        ru: "Некоторые параметры сервиса исключают друг друга, например `network_mode` и `networks`. Параметр \
+             `restart` принимает всего несколько значений, например `always`.",
     },
     example: Example {
         file: "compose.yaml",

@@ -16,10 +16,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "A service needs an image, and every service, named volume, network, secret and config that it refers to \
-             must be defined in the compose file.",
-        ru: "Сервису нужен образ, а все сервисы, именованные тома, сети, секреты и конфигурации, на которые он \
-             ссылается, должны быть объявлены в файле compose.",
+        en: "A service needs `image` or `build`. The compose file must also define everything that the service refers \
+             to: other services, named volumes, networks, secrets and configs.",
+        ru: "Сервису нужен `image` или `build`. Кроме того, в файле compose должно быть объявлено всё, на что сервис \
+             ссылается: другие сервисы, именованные тома, сети, секреты и конфигурации.",
     },
     example: Example {
         file: "compose.yaml",

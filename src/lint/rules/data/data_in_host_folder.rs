@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "On Linux, Docker creates a missing folder of the host for root, and PostgreSQL may not write there. \
-             Docker Desktop hides that, so the project works only on some computers.",
-        ru: "В Linux недостающую папку хоста Docker создаёт для root, и PostgreSQL не может в неё писать. Docker \
-             Desktop это скрывает, поэтому проект работает не на всех компьютерах.",
+        en: "If a mounted folder is missing on a Linux host, Docker creates it with root as the owner. PostgreSQL \
+             then has no permission to write to the folder. Docker Desktop hides this problem, so the project works \
+             only on some computers.",
+        ru: "Если подключаемой папки нет на хосте с Linux, Docker создаёт её с владельцем root. Тогда у PostgreSQL \
+             нет права писать в эту папку. Docker Desktop скрывает эту проблему, поэтому проект работает не на всех \
+             компьютерах.",
     },
     example: Example {
         file: "compose.yaml",

@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NoVolume,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "`docker compose down` removes the containers, and with them all data that is not in a named volume or a \
-             folder of the host.",
-        ru: "`docker compose down` удаляет контейнеры, а с ними все данные, которые не лежат в именованном томе или \
-             папке хоста.",
+        en: "`docker compose down` removes the containers together with their data. Only data in a named volume or in \
+             a folder of the host is kept.",
+        ru: "`docker compose down` удаляет контейнеры вместе с их данными. Сохраняются только данные в именованном \
+             томе или в папке хоста.",
     },
     example: Example {
         file: "compose.yaml",

@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Since version 18, the image `postgres` keeps its data in a folder for each version. It does not start with a \
-             volume at the former place.",
-        ru: "Начиная с версии 18 образ `postgres` хранит данные каждой версии в своей папке. С томом на прежнем месте он \
-             не запускается.",
+        en: "Since version 18, the image `postgres` keeps its data in a separate folder for each version. The \
+             container does not start if a volume is mounted at the former data path, /var/lib/postgresql/data.",
+        ru: "Начиная с версии 18 образ `postgres` хранит данные каждой версии в отдельной папке. Контейнер не \
+             запускается, если том подключён по прежнему пути данных, /var/lib/postgresql/data.",
     },
     example: Example {
         file: "compose.yaml",

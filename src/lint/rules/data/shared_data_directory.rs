@@ -15,10 +15,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::SharedData,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Two servers in one data directory damage it. Its lock names a process, which means nothing in another \
-             container.",
-        ru: "Два сервера в одном каталоге данных портят его. Блокировка каталога называет процесс, а в другом \
-             контейнере это ничего не значит.",
+        en: "Two PostgreSQL servers that use the same data directory damage the data. PostgreSQL's lock file does not \
+             stop the second server: the file holds a process ID, and that ID means nothing in another container.",
+        ru: "Два сервера PostgreSQL с одним каталогом данных портят данные. Файл блокировки PostgreSQL не \
+             останавливает второй сервер: в файле записан номер процесса, а в другом контейнере этот номер ничего не \
+             значит.",
     },
     example: Example {
         file: "compose.yaml",

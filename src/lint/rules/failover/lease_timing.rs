@@ -11,10 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::LeaseTiming,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "`ttl` must be at least 20, and at least `loop_wait` + 2 × `retry_timeout`. Otherwise Patroni changes \
-             the values, and a failover takes another time than the file promises.",
-        ru: "`ttl` должен быть не меньше 20 и не меньше `loop_wait` + 2 × `retry_timeout`. Иначе Patroni меняет \
-             значения, и переключение занимает не то время, которое обещает файл.",
+        en: "`ttl`, the length of the leader's lease, must be at least 20 seconds, and at least `loop_wait` + 2 × \
+             `retry_timeout`. Otherwise Patroni adjusts these settings, so a failover does not take the time that you \
+             would expect from the file.",
+        ru: "`ttl`, срок аренды лидера, должен быть не меньше 20 секунд и не меньше `loop_wait` + 2 × \
+             `retry_timeout`. Иначе Patroni меняет эти настройки, и переключение занимает не то время, которого можно \
+             ожидать по файлу.",
     },
     example: Example { file: "patroni.yml", wrong: "ttl: 10", right: "ttl: 20", setup: &[] },
     check: |context| context.each_node(check),

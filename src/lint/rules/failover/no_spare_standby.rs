@@ -10,10 +10,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NoSpareStandby,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "In strict synchronous mode, a commit waits for a standby. With two nodes, the failure of either one \
-             stops all writes.",
-        ru: "В строгом синхронном режиме фиксация ждёт реплику. При двух узлах отказ любого из них останавливает все \
-             записи.",
+        en: "In strict synchronous mode, every commit waits for a standby. If a cluster has two nodes and either node \
+             fails, no standby is left, so all writes stop.",
+        ru: "В строгом синхронном режиме каждая фиксация ждёт реплику. Если в кластере два узла и любой из них \
+             отказывает, реплик не остаётся, поэтому все записи останавливаются.",
     },
     example: Example {
         file: "patroni.yml",

@@ -10,10 +10,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NobodyMayLead,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "In synchronous mode, only a synchronous standby takes over, and a node with the tag `nosync` never \
-             becomes one.",
-        ru: "В синхронном режиме лидера заменяет только синхронная реплика, а узел с тегом `nosync` ею не \
-             становится.",
+        en: "In synchronous mode, only a synchronous standby can take over as leader. A node with the tag `nosync` \
+             never becomes a synchronous standby. If all nodes have this tag, no failover is possible.",
+        ru: "В синхронном режиме заменить лидера может только синхронная реплика. Узел с тегом `nosync` никогда не \
+             становится синхронной репликой. Если этот тег есть у всех узлов, переключение невозможно.",
     },
     example: Example {
         file: "patroni.yml",

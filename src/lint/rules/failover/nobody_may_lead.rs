@@ -12,8 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NobodyMayLead,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "A node with the tag `nofailover` never takes over. A failover needs at least two nodes without it.",
-        ru: "Узел с тегом `nofailover` никогда не заменяет лидера. Для переключения нужны хотя бы два узла без него.",
+        en: "A node with the tag `nofailover` never takes over as leader. A failover needs at least two nodes without \
+             this tag.",
+        ru: "Узел с тегом `nofailover` никогда не заменяет лидера. Для переключения нужны хотя бы два узла без этого \
+             тега.",
     },
     example: Example { file: "patroni.yml", wrong: "nofailover: true", right: "nofailover: false", setup: &[] },
     check: |context| context.once(check),

@@ -15,10 +15,12 @@ pub(crate) const RULE: Rule = Rule {
     // The cluster works, though not as the lab asks.
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "If a lab asks for a synchronous standby, its first check fails without `synchronous_mode`, or if \
-             `synchronous_commit` does not wait for the standby.",
-        ru: "Если в лабораторной нужна синхронная реплика, первая проверка не пройдёт без `synchronous_mode` или с \
-             таким `synchronous_commit`, который не ждёт реплику.",
+        en: "A lab that asks for a synchronous standby needs two settings. `synchronous_mode` must be on, and \
+             `synchronous_commit` must have a value that makes commits wait for the standby. If either setting is \
+             wrong, the lab's first check fails.",
+        ru: "Если в лабораторной нужна синхронная реплика, важны две настройки. `synchronous_mode` должен быть \
+             включён, а значение `synchronous_commit` должно заставлять фиксацию ждать реплику. Если хотя бы одна \
+             настройка неверна, первая проверка лабораторной не пройдёт.",
     },
     example: Example {
         file: "patroni.yml",

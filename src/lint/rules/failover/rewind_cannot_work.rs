@@ -11,12 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::RewindCannotWork,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "pg_rewind brings an old leader back after a failover. It needs checksums or `wal_log_hints`, a user \
-             with a password, and a data directory without a socket. Until a timeline diverges, nothing shows that \
-             one is missing.",
-        ru: "pg_rewind возвращает старого лидера после переключения. Ему нужны контрольные суммы или \
-             `wal_log_hints`, пользователь с паролем и каталог данных без сокета. Пока линии времени не разойдутся, \
-             ошибка незаметна.",
+        en: "After a failover, pg_rewind undoes writes that only the old leader has, so that this node can rejoin. \
+             pg_rewind needs three things: either checksums or `wal_log_hints`; a user with a password; and no Unix \
+             socket in the data directory. You notice a mistake only when a rewind is needed.",
+        ru: "После переключения pg_rewind отменяет записи, которые есть только у старого лидера, чтобы этот узел мог \
+             вернуться. pg_rewind нужны три вещи: контрольные суммы или `wal_log_hints`; пользователь с паролем; \
+             каталог данных без Unix-сокета. Ошибка заметна, только когда понадобится откат.",
     },
     example: Example {
         file: "patroni.yml",

@@ -12,10 +12,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::RewindCannotWork,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "An old leader can have writes that the new one lacks. It then rejoins only if Patroni may rewind or \
-             replace its data.",
-        ru: "У старого лидера могут быть записи, которых нет у нового. Тогда он вернётся, только если Patroni \
-             разрешено откатить или заменить его данные.",
+        en: "After a failover, the old leader can have writes that the new leader lacks. The old leader then rejoins \
+             only if Patroni is allowed to undo these writes with pg_rewind, or to replace the old leader's data.",
+        ru: "После переключения у старого лидера могут быть записи, которых нет у нового лидера. Тогда старый лидер \
+             вернётся, только если Patroni разрешено отменить эти записи через pg_rewind или заменить данные старого \
+             лидера.",
     },
     example: Example { file: "patroni.yml", wrong: "use_pg_rewind: false", right: "use_pg_rewind: true", setup: &[] },
     check: |context| context.once(check),

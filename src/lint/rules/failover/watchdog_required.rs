@@ -11,10 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NobodyMayLead,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "With `mode: required`, a node becomes the leader only if it can open /dev/watchdog, which a container \
-             does not have.",
-        ru: "С `mode: required` узел становится лидером, только если может открыть /dev/watchdog, а в контейнере его \
-             нет.",
+        en: "If the section `watchdog` has `mode: required`, a node becomes the leader only if it can open the device \
+             /dev/watchdog. By default, a container does not have this device.",
+        ru: "Если в разделе `watchdog` указано `mode: required`, узел становится лидером, только если может открыть \
+             устройство /dev/watchdog. По умолчанию в контейнере этого устройства нет.",
     },
     example: Example {
         file: "patroni.yml",

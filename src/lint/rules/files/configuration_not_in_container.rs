@@ -14,10 +14,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NotReached,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni and HAProxy read a path in their container. The file gets there only through `COPY` or a mount, \
-             and for a missing source Docker mounts an empty folder.",
-        ru: "Patroni и HAProxy читают путь в своём контейнере. Файл попадает туда только через `COPY` или том, а \
-             вместо отсутствующего файла Docker подключает пустую папку.",
+        en: "Patroni and HAProxy read their configuration from a path inside their container. Your file gets to that \
+             path only through `COPY` or a mount. If the source of a mount is missing on the host, Docker mounts an \
+             empty folder instead.",
+        ru: "Patroni и HAProxy читают настройки по пути внутри своего контейнера. Ваш файл попадает по этому пути \
+             только через `COPY` или том. Если подключаемого файла на хосте нет, Docker подключает вместо него пустую \
+             папку.",
     },
     example: Example {
         file: "compose.yaml",

@@ -15,9 +15,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Compose starts nothing while a file under `env_file` is missing, unless that has `required: false`.",
-        ru: "Пока нет файла из `env_file`, Compose ничего не запускает, если только у файла не указано `required: \
-             false`.",
+        en: "If a file listed under `env_file` is missing, Compose starts nothing. The exception is a file whose \
+             entry has `required: false`.",
+        ru: "Если файла, указанного в `env_file`, нет, Compose ничего не запускает. Исключение — файл, у которого \
+             указано `required: false`.",
     },
     example: Example {
         file: "compose.yaml",

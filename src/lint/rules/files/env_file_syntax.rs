@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Each line of a file with variables is `NAME=value` or a comment. Compose starts nothing if it cannot \
-             parse one.",
-        ru: "Каждая строка файла с переменными — это `ИМЯ=значение` или комментарий. Если Compose не может её \
-             разобрать, он ничего не запускает.",
+        en: "In a file with variables, such as `.env`, each line must be `NAME=value` or a comment. If Compose cannot \
+             parse a line, it starts nothing.",
+        ru: "В файле с переменными, например в `.env`, каждая строка должна быть записью `ИМЯ=значение` или \
+             комментарием. Если Compose не может разобрать строку, он ничего не запускает.",
     },
     example: Example {
         file: ".env",

@@ -7,10 +7,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::TooLarge,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "A configuration file has a few KiB. One that has more than 1 MiB, is nested very deeply or has aliases \
-             that expand too far is not read.",
-        ru: "Файл настроек занимает несколько КиБ. Файл больше 1 МиБ, со слишком глубокой вложенностью или слишком \
-             большими псевдонимами не читается.",
+        en: "A normal configuration file has a few KiB. labrun does not read a file that is larger than 1 MiB. It \
+             also refuses YAML with very deep nesting, and YAML whose aliases (`*name`) expand to too many values.",
+        ru: "Обычный файл настроек занимает несколько КиБ. Файл больше 1 МиБ labrun не читает. Он также отвергает \
+             YAML с очень глубокой вложенностью и YAML, псевдонимы которого (`*имя`) разворачиваются в слишком много \
+             значений.",
     },
     example: Example {
         file: "compose.yaml",

@@ -7,10 +7,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::IndentationLost,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "In YAML, the indentation says which key belongs to which. Copying through a chat or a word processor \
-             often loses it.",
-        ru: "В YAML отступ показывает, какой ключ к какому относится. При копировании через чат или текстовый \
-             редактор отступы часто теряются.",
+        en: "In YAML, the indentation shows which section a key belongs to. The indentation is often lost when a file \
+             is copied through a chat or a word processor.",
+        ru: "В YAML отступ показывает, к какому разделу относится ключ. Когда файл копируют через чат или текстовый \
+             редактор, отступы часто теряются.",
     },
     example: Example {
         file: "patroni.yml",

@@ -11,10 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidCompose,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Windows accepts `\\` in paths, and both Windows and macOS ignore the case of names. Linux does neither. labrun \
-             uses the file that is meant.",
-        ru: "Windows допускает в путях `\\`, а регистр букв в именах не важен ни в Windows, ни в macOS. В Linux это не так. \
-             labrun берёт тот файл, который имелся в виду.",
+        en: "Windows accepts `\\` in paths, and both Windows and macOS ignore the case of names. Linux needs `/` and \
+             the exact case, so it does not find a file by such a path. labrun still uses the file that the path was \
+             meant to name.",
+        ru: "Windows допускает в путях `\\`, а регистр букв в именах не важен ни в Windows, ни в macOS. В Linux нужны \
+             `/` и точный регистр, поэтому по такому пути файл не будет найден. labrun всё же берёт тот файл, который \
+             имелся в виду.",
     },
     example: Example { file: "compose.yaml", wrong: "./HAProxy.cfg", right: "./haproxy.cfg", setup: &[] },
     check: |context| context.respelled.iter().filter_map(|one| check(context, one)).collect(),

@@ -11,10 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Linux takes the CR of a Windows line end for a part of the interpreter's name. The container then says \
-             that a file is not found, although the script exists.",
-        ru: "Linux считает символ CR из перевода строки Windows частью имени интерпретатора. Контейнер сообщает, что \
-             файл не найден, хотя скрипт на месте.",
+        en: "A script's first line names its interpreter. Windows ends lines with CR and LF, and Linux reads the CR \
+             as part of the interpreter's name. No interpreter has that name, so the container says that a file is \
+             not found, although the script exists.",
+        ru: "В первой строке скрипта указан интерпретатор. Windows заканчивает строки символами CR и LF, а Linux \
+             считает CR частью имени интерпретатора. Интерпретатора с таким именем нет, поэтому контейнер сообщает, \
+             что файл не найден, хотя скрипт на месте.",
     },
     example: Example {
         file: "start.sh",

@@ -12,8 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NothingListens,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Clients on the host reach HAProxy only if the right side of its published port is the port in `bind`.",
-        ru: "Клиенты на хосте попадают в HAProxy, только если справа в его записи `ports` стоит порт из `bind`.",
+        en: "Clients on the host reach HAProxy through an entry of `ports` in the compose file. The last number of \
+             that entry is the port in the container. It must be the port in HAProxy's `bind` line.",
+        ru: "Клиенты на хосте попадают в HAProxy через запись `ports` в файле compose. Последнее число в этой записи \
+             — порт контейнера. Он должен совпадать с портом в строке `bind` HAProxy.",
     },
     example: Example { file: "compose.yaml", wrong: "127.0.0.1::5432", right: "127.0.0.1::5000", setup: &[] },
     check: |context| context.each_service(check),

@@ -14,10 +14,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "HAProxy rejects a file that starts with a byte order mark, and since version 2.3 one whose last line \
-             has no line break. Editors show neither.",
-        ru: "HAProxy отвергает файл с меткой порядка байтов в начале, а с версии 2.3 — и файл без перевода строки в \
-             конце. В редакторе не видно ни того, ни другого.",
+        en: "HAProxy rejects a file that starts with a byte order mark (BOM). Since version 2.3, it also rejects a \
+             file whose last line does not end with a line break. Editors show neither the mark nor the missing line \
+             break.",
+        ru: "HAProxy отвергает файл с меткой порядка байтов (BOM) в начале. С версии 2.3 он отвергает и файл без \
+             перевода строки в конце. В редакторе не видно ни метки, ни отсутствия перевода строки.",
     },
     example: Example {
         file: "haproxy.cfg",

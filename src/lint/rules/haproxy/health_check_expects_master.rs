@@ -14,10 +14,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::HealthCheckPassesOnReplicas,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Since version 4.0, Patroni calls the leader's role `primary`. The bare word `master` is in the answer \
-             of every node, in `postmaster_start_time`.",
-        ru: "С версии 4.0 Patroni называет роль лидера `primary`. Само слово `master` есть в ответе каждого узла, в \
-             `postmaster_start_time`.",
+        en: "Since version 4.0, Patroni calls the leader's role `primary`, so a health check that expects the role \
+             `master` fails on every node. A check that expects just the word `master` passes on replicas too, \
+             because every node's answer contains `postmaster_start_time`.",
+        ru: "С версии 4.0 Patroni называет роль лидера `primary`, поэтому проверка, которая ждёт роль `master`, не \
+             проходит ни на одном узле. Проверка, которая ждёт просто слово `master`, проходит и на репликах: в \
+             ответе каждого узла есть `postmaster_start_time`.",
     },
     example: Example {
         file: "haproxy.cfg",

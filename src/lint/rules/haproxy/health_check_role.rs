@@ -16,12 +16,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::HealthCheckPassesOnReplicas,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "HAProxy sends sessions to every server whose check passes, so for writes it must pass only on the \
-             leader. Patroni answers `/` and `/primary` with 200 only there; `/health` and an open port say nothing \
-             about the role.",
-        ru: "HAProxy направляет сеансы на все серверы, прошедшие проверку, поэтому для записи она должна проходить \
-             только на лидере. На `/` и `/primary` Patroni отвечает 200 лишь там; `/health` и открытый порт о роли \
-             ничего не говорят.",
+        en: "HAProxy sends sessions to every server whose health check passes. For writes, the check must therefore \
+             pass only on the leader. Only the leader's Patroni answers `/` and `/primary` with status 200. A check \
+             of `/health` or of an open port also passes on replicas.",
+        ru: "HAProxy направляет сеансы на все серверы, прошедшие проверку. Поэтому в разделе для записи проверка \
+             должна проходить только на лидере. На `/` и `/primary` Patroni отвечает кодом 200 только на лидере. \
+             Проверка `/health` или открытого порта проходит и на репликах.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -12,10 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongServer,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Clients of PostgreSQL do not speak HTTP, so their sections need `mode tcp`. The health checks can use \
-             HTTP in either mode.",
-        ru: "Клиенты PostgreSQL не используют HTTP, поэтому их разделам нужен `mode tcp`. Проверки могут \
-             использовать HTTP в любом режиме.",
+        en: "Clients of PostgreSQL do not speak HTTP, so the sections of HAProxy that serve these clients need `mode \
+             tcp`. The health checks can still use HTTP with `mode tcp`.",
+        ru: "Клиенты PostgreSQL не используют HTTP, поэтому в разделах HAProxy для этих клиентов нужен `mode tcp`. \
+             Проверки могут использовать HTTP и при `mode tcp`.",
     },
     example: Example { file: "haproxy.cfg", wrong: "mode http", right: "mode tcp", setup: &[] },
     check: |context| context.each_route(check),

@@ -13,8 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Neither other containers nor published ports reach the loopback address of a container.",
-        ru: "До адреса 127.0.0.1 внутри контейнера не доходят ни другие контейнеры, ни опубликованные порты.",
+        en: "If `bind` has the loopback address (127.0.0.1), HAProxy accepts connections only from its own container. \
+             Connections from other containers and through published ports do not reach that address.",
+        ru: "Если в `bind` указан адрес 127.0.0.1, HAProxy принимает подключения только из своего контейнера. \
+             Подключения из других контейнеров и через опубликованные порты до этого адреса не доходят.",
     },
     example: Example { file: "haproxy.cfg", wrong: "bind 127.0.0.1:5000", right: "bind *:5000", setup: &[] },
     check: |context| context.each_proxy(check),

@@ -18,10 +18,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongServer,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Any node can become the leader, so the pool for writes needs a server for each. A missing one shows \
-             only after the failover to it.",
-        ru: "Лидером может стать любой узел, поэтому в разделе для записи нужен сервер для каждого. Пропуск заметен \
-             только после переключения на этот узел.",
+        en: "Any node can become the leader, so HAProxy's section for writes needs a `server` line for each node. If \
+             a node's line is missing, you notice the mistake only when that node becomes the leader.",
+        ru: "Лидером может стать любой узел, поэтому в разделе HAProxy для записи нужна строка `server` для каждого \
+             узла. Если строки для узла нет, ошибка станет заметна, только когда этот узел станет лидером.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -16,10 +16,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::ProxyStartsFirst,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "HAProxy exits if the name of a server does not resolve at its start, and a name exists only while its \
-             container runs.",
-        ru: "HAProxy завершается, если при запуске не находит имя сервера, а имя существует, только пока работает \
-             его контейнер.",
+        en: "When HAProxy starts, it resolves the host name of each server, and exits if a name does not resolve. A \
+             service's name resolves only while its container runs. HAProxy therefore exits if it starts before a \
+             node.",
+        ru: "При запуске HAProxy ищет адрес каждого сервера по имени и завершается, если не находит. Имя сервиса \
+             существует, только пока работает его контейнер. Поэтому HAProxy завершается, если запускается раньше \
+             узла.",
     },
     example: Example {
         file: "compose.yaml",

@@ -15,10 +15,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::NotChecked,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Each server needs `check`, and the check must go to Patroni's REST API. Without one, HAProxy takes a \
-             replica for the leader; on another port, it never passes.",
-        ru: "Каждому серверу нужен `check`, и проверка должна идти в REST API Patroni. Без неё HAProxy примет \
-             реплику за лидера, а на другом порту она никогда не пройдёт.",
+        en: "Each `server` line needs `check`, and the health check must go to the port of Patroni's REST API. \
+             HAProxy treats a server without `check` as always up, so it sends writes to replicas too. An HTTP check \
+             that goes to another port never passes.",
+        ru: "В каждой строке `server` нужен `check`, и проверка должна идти на порт REST API Patroni. Сервер без \
+             `check` HAProxy всегда считает исправным, поэтому отправляет записи и на реплики. HTTP-проверка, которая \
+             идёт на другой порт, никогда не проходит.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongServer,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Between containers, PostgreSQL has the port that it listens on. A published port exists only on the \
-             host.",
-        ru: "Между контейнерами у PostgreSQL тот порт, который он слушает. Опубликованный порт существует только на \
-             хосте.",
+        en: "A `server` line must have the port on which PostgreSQL listens inside its container. A published port \
+             exists only on the host, and is not used between containers.",
+        ru: "В строке `server` должен быть порт, который PostgreSQL слушает внутри своего контейнера. Опубликованный \
+             порт существует только на хосте и между контейнерами не используется.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongServer,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "PostgreSQL does not understand the PROXY protocol (`send-proxy`). It agrees on TLS with the client \
-             itself, so HAProxy must not add it (`ssl`).",
-        ru: "PostgreSQL не понимает протокол PROXY (`send-proxy`). О TLS он сам договаривается с клиентом, поэтому \
-             HAProxy не должен его добавлять (`ssl`).",
+        en: "A `server` line for PostgreSQL must have neither `send-proxy` nor `ssl`. `send-proxy` turns on the PROXY \
+             protocol, which PostgreSQL does not understand. `ssl` makes HAProxy add TLS, but PostgreSQL negotiates \
+             TLS directly with the client.",
+        ru: "В строке `server` для PostgreSQL не должно быть ни `send-proxy`, ни `ssl`. `send-proxy` включает \
+             протокол PROXY, которого PostgreSQL не понимает. С `ssl` HAProxy добавляет TLS, но PostgreSQL \
+             договаривается о TLS напрямую с клиентом.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -11,10 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::SessionsOutlive,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "A failed check only stops new sessions. The open ones stay with a node that is no longer the leader, \
-             unless HAProxy closes them.",
-        ru: "Непройденная проверка останавливает только новые сеансы. Открытые остаются на узле, который уже не \
-             лидер, если HAProxy их не закроет.",
+        en: "When a node's health check fails, HAProxy stops sending new sessions to the node. By default, open \
+             sessions stay connected, even if the node is no longer the leader. `on-marked-down shutdown-sessions` \
+             makes HAProxy close them.",
+        ru: "Когда узел не проходит проверку, HAProxy перестаёт направлять на него новые сеансы. Открытые сеансы по \
+             умолчанию остаются, даже если узел уже не лидер. С `on-marked-down shutdown-sessions` HAProxy их \
+             закрывает.",
     },
     example: Example {
         file: "haproxy.cfg",

@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::IdleTimeout,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "HAProxy closes a session that is silent for longer than its timeouts. The values for websites end long \
-             queries, psql and the connections of pools.",
-        ru: "HAProxy закрывает сеанс, который молчит дольше его тайм-аутов. Значения для сайтов обрывают долгие \
-             запросы, psql и соединения пулов.",
+        en: "HAProxy closes a session that is silent for longer than a timeout such as `timeout client`. The short \
+             timeouts that suit websites cut off long queries, idle psql sessions and idle connections in a \
+             connection pool.",
+        ru: "HAProxy закрывает сеанс, который молчит дольше тайм-аута, например `timeout client`. Короткие тайм-ауты, \
+             подходящие для сайтов, обрывают долгие запросы, простаивающие сеансы psql и простаивающие соединения в \
+             пуле.",
     },
     example: Example { file: "haproxy.cfg", wrong: "timeout client 30s", right: "timeout client 30m", setup: &[] },
     check: |context| context.each_proxy(check),

@@ -16,10 +16,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongServer,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "HAProxy reaches a node by the name of its service. `localhost` is HAProxy's own container, and with an \
-             unknown name it does not start.",
-        ru: "HAProxy находит узел по имени его сервиса. `localhost` — это контейнер самого HAProxy, а с неизвестным \
-             именем он не запускается.",
+        en: "HAProxy reaches a node by the name of the node's service. `localhost` leads to HAProxy's own container, \
+             not to a node. If a `server` line has an unknown host name, HAProxy does not start.",
+        ru: "HAProxy находит узел по имени сервиса этого узла. `localhost` ведёт в контейнер самого HAProxy, а не на \
+             узел. Если в строке `server` указано неизвестное имя хоста, HAProxy не запускается.",
     },
     example: Example {
         file: "haproxy.cfg",

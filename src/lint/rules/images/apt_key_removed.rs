@@ -14,9 +14,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Current releases of Debian and Ubuntu have no `apt-key`. The key of a repository is a file that \
-             `signed-by` names.",
-        ru: "В текущих выпусках Debian и Ubuntu нет `apt-key`. Ключ репозитория — это файл, указанный в `signed-by`.",
+        en: "Current releases of Debian and Ubuntu have no `apt-key`. Save the key of a package repository in a file \
+             instead, and name that file in the repository's option `signed-by`.",
+        ru: "В текущих выпусках Debian и Ubuntu нет `apt-key`. Сохраните ключ репозитория пакетов в файл и укажите \
+             этот файл в параметре репозитория `signed-by`.",
     },
     example: Example {
         file: "Dockerfile",

@@ -15,10 +15,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni looks for `initdb` and `postgres` in `bin_dir`. The official image has them only in the folder \
-             of its own version.",
-        ru: "Patroni ищет `initdb` и `postgres` в `bin_dir`. В официальном образе они есть только в папке его \
-             версии.",
+        en: "Patroni looks for the programs `initdb` and `postgres` in the folder `bin_dir`. In the official image of \
+             PostgreSQL, that folder's path contains the major version, so `bin_dir` must have the same version as \
+             the image.",
+        ru: "Patroni ищет программы `initdb` и `postgres` в папке `bin_dir`. В официальном образе PostgreSQL путь к \
+             этой папке содержит номер основной версии, поэтому версия в `bin_dir` должна совпадать с версией образа.",
     },
     example: Example {
         file: "patroni.yml",

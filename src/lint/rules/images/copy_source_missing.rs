@@ -13,8 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "The sources of `COPY` are relative to the build context, and the build fails if one is missing.",
-        ru: "Источники `COPY` отсчитываются от контекста сборки; если одного из них нет, сборка не удаётся.",
+        en: "The source paths of `COPY` are relative to the build context, the folder that `build` names. The build \
+             fails if a source is missing.",
+        ru: "Пути источников `COPY` отсчитываются от контекста сборки — папки, указанной в `build`. Если какого-то \
+             источника нет, сборка не удаётся.",
     },
     example: Example {
         file: "Dockerfile",

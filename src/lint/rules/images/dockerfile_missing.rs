@@ -12,8 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "`build` names a folder with a Dockerfile. The option `dockerfile` is relative to `context`.",
-        ru: "`build` указывает на папку с Dockerfile. Параметр `dockerfile` отсчитывается от `context`.",
+        en: "`build` names the build context, a folder that must contain a Dockerfile. If the option `dockerfile` \
+             names another file, its path is relative to that folder (`context`).",
+        ru: "`build` указывает на контекст сборки — папку, в которой должен быть Dockerfile. Если параметр \
+             `dockerfile` называет другой файл, его путь отсчитывается от этой папки (`context`).",
     },
     example: Example { file: "compose.yaml", wrong: "build: ./node", right: "build: .", setup: &[] },
     check: |context| context.each_service(check),

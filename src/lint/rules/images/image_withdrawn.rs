@@ -14,9 +14,9 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Many tutorials name images that their makers have since removed. They work only on a computer that \
-             still has a copy.",
-        ru: "Во многих руководствах указаны образы, которые их авторы уже удалили. Они работают только на \
+        en: "Many tutorials name images that have since been removed by their makers. Such an image works only on a \
+             computer that still has a copy.",
+        ru: "Во многих руководствах указаны образы, которые их авторы уже удалили. Такой образ работает только на \
              компьютере, где осталась копия.",
     },
     example: Example {

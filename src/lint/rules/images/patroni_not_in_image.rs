@@ -11,8 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "The official image of PostgreSQL has no Patroni, so nothing in it reads Patroni's file or variables.",
-        ru: "В официальном образе PostgreSQL нет Patroni, поэтому его файл и переменные там никто не читает.",
+        en: "The official image of PostgreSQL does not contain Patroni, so no program in the container reads \
+             Patroni's file or variables.",
+        ru: "В официальном образе PostgreSQL нет Patroni, поэтому ни одна программа в контейнере не читает файл и \
+             переменные Patroni.",
     },
     example: Example { file: "compose.yaml", wrong: "image: postgres:15", right: "build: .", setup: &[] },
     check,

@@ -14,10 +14,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Build,
     explanation: Explanation {
-        en: "Since Debian 12, pip refuses to install packages into the system's Python (PEP 668). Older tutorials do \
-             just that.",
+        en: "Since Debian 12, pip refuses to install packages into the system's Python (PEP 668). Older tutorials \
+             still install packages that way. Use a virtual environment instead.",
         ru: "Начиная с Debian 12 pip отказывается ставить пакеты в Python системы (PEP 668). В старых руководствах \
-             делается именно это.",
+             пакеты ставят именно так. Используйте виртуальное окружение.",
     },
     example: Example {
         file: "Dockerfile",

@@ -12,10 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni runs `initdb` and `postgres` in its own container. Neither the image of Python nor the package \
-             `postgresql-client` has them.",
-        ru: "Patroni запускает `initdb` и `postgres` в своём контейнере. Их нет ни в образе Python, ни в пакете \
-             `postgresql-client`.",
+        en: "Patroni runs the programs `initdb` and `postgres` in its own container, so its image must contain them. \
+             Neither the image of Python nor the package `postgresql-client` contains these programs.",
+        ru: "Patroni запускает программы `initdb` и `postgres` в своём контейнере, поэтому они должны быть в его \
+             образе. Этих программ нет ни в образе Python, ни в пакете `postgresql-client`.",
     },
     example: Example { file: "Dockerfile", wrong: "FROM python:3.12", right: "FROM postgres:15", setup: &[] },
     check: |context| context.each_node(check),

@@ -12,10 +12,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A container runs as root unless its image or `user` says otherwise, and PostgreSQL refuses root. The \
-             official image changes the user only for its own command `postgres`.",
-        ru: "Контейнер работает от root, если в образе или в `user` не указано иное, а PostgreSQL от root не \
-             запускается. Официальный образ меняет пользователя только для своей команды `postgres`.",
+        en: "PostgreSQL refuses to run as root. A container runs as root by default; its image or the service's \
+             option `user` can name another user. The official image of PostgreSQL changes the user only for the \
+             command `postgres`, so Patroni still runs as root.",
+        ru: "PostgreSQL отказывается работать от root. По умолчанию контейнер работает от root; другого пользователя \
+             можно указать в образе или в параметре сервиса `user`. Официальный образ PostgreSQL меняет пользователя \
+             только для команды `postgres`, поэтому Patroni по-прежнему работает от root.",
     },
     example: Example { file: "Dockerfile", wrong: "USER root", right: "USER postgres", setup: &[] },
     check: |context| context.each_node(check),

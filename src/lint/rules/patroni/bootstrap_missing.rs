@@ -13,9 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Only a node with `bootstrap.dcs` creates a cluster. If none has it, there is never a first leader.",
-        ru: "Кластер создаёт только узел с `bootstrap.dcs`. Если этого раздела нет ни у кого, первый лидер не \
-             появится.",
+        en: "Only a node whose settings have the section `bootstrap.dcs` can create a new cluster. If no node has \
+             that section, the cluster never gets its first leader.",
+        ru: "Новый кластер может создать только узел, в настройках которого есть раздел `bootstrap.dcs`. Если этого \
+             раздела нет ни у одного узла, первый лидер не появится.",
     },
     example: Example { file: "patroni.yml", wrong: "boostrap:", right: "bootstrap:", setup: &[] },
     check: |context| context.once(check),

@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::UnreadKey,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Parameters such as `max_connections` and `wal_level` must be the same on all nodes, so Patroni takes \
-             them only from the DCS.",
-        ru: "Такие параметры, как `max_connections` и `wal_level`, должны совпадать на всех узлах, поэтому Patroni \
-             берёт их только из DCS.",
+        en: "Parameters such as `max_connections` and `wal_level` must be the same on all nodes. Patroni therefore \
+             takes them only from the store (DCS), and ignores them in a node's own `postgresql.parameters`. Set them \
+             under `bootstrap.dcs.postgresql.parameters`.",
+        ru: "Такие параметры, как `max_connections` и `wal_level`, должны совпадать на всех узлах. Поэтому Patroni \
+             берёт их только из хранилища (DCS), а в `postgresql.parameters` отдельного узла пропускает. Задайте их в \
+             `bootstrap.dcs.postgresql.parameters`.",
     },
     example: Example {
         file: "patroni.yml",

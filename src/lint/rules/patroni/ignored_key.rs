@@ -17,10 +17,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::UnreadKey,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Patroni silently ignores a key that it does not know in that place. The cluster then runs without the \
-             setting, and no log says so. The usual cause is the indentation.",
-        ru: "Ключ, которого Patroni в этом месте не знает, он молча пропускает. Кластер работает без этой настройки, \
-             и в журнале об этом ничего нет. Обычная причина — отступ.",
+        en: "Patroni silently ignores a key that is unknown or in the wrong section. The cluster then runs without \
+             the setting, and no log says so. The usual cause is wrong indentation.",
+        ru: "Неизвестный ключ или ключ не в своём разделе Patroni молча пропускает. Кластер работает без этой \
+             настройки, и в журнале об этом ничего нет. Обычная причина — неверный отступ.",
     },
     example: Example {
         file: "patroni.yml",

@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::UnreadKey,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Only some settings of Patroni have a variable; `ttl` and the others under `bootstrap` have none. Spilo \
-             passes none of them on.",
-        ru: "Переменные есть лишь у части настроек Patroni; у `ttl` и остальных настроек из `bootstrap` их нет. \
-             Spilo не передаёт Patroni ни одну из них.",
+        en: "Only some settings of Patroni can be set by a `PATRONI_*` environment variable. No variable exists for \
+             `ttl` or the other settings under `bootstrap`. Spilo, an image that contains Patroni, does not pass \
+             variables such as `PATRONI_NAME` on to Patroni at all.",
+        ru: "Лишь часть настроек Patroni можно задать переменными окружения `PATRONI_*`. Для `ttl` и остальных \
+             настроек из `bootstrap` переменных нет. Spilo, образ с Patroni, вообще не передаёт в Patroni такие \
+             переменные, как `PATRONI_NAME`.",
     },
     example: Example {
         file: "compose.yaml",

@@ -14,10 +14,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni passes the items of `bootstrap.initdb` to initdb as long options. If initdb rejects one, no \
-             cluster is created.",
-        ru: "Элементы `bootstrap.initdb` Patroni передаёт initdb как длинные параметры. Если initdb отвергнет один \
-             из них, кластер не будет создан.",
+        en: "Patroni passes each item of `bootstrap.initdb` to initdb as a long option: `data-checksums` becomes \
+             `--data-checksums`. If initdb rejects an option, no cluster is created.",
+        ru: "Каждый элемент `bootstrap.initdb` Patroni передаёт initdb как длинный параметр: `data-checksums` \
+             превращается в `--data-checksums`. Если initdb отвергнет параметр, кластер не будет создан.",
     },
     example: Example { file: "patroni.yml", wrong: "- data-checksums: true", right: "- data-checksums", setup: &[] },
     check: |context| context.each_node(check),

@@ -15,10 +15,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni fails on a value of the wrong kind, such as a password that YAML reads as a number, or lines of \
-             pg_hba that are not a list.",
-        ru: "Patroni завершается ошибкой из-за значения не того вида: например, пароля, который YAML читает как \
-             число, или строк pg_hba не в виде списка.",
+        en: "Patroni fails on a value of the wrong kind. For example, a password of digits needs quotes, because YAML \
+             otherwise reads it as a number. The lines under `pg_hba` must be written as a list.",
+        ru: "Patroni завершается ошибкой из-за значения не того вида. Например, паролю из цифр нужны кавычки, иначе \
+             YAML прочитает его как число. Строки в `pg_hba` должны быть записаны списком.",
     },
     example: Example { file: "patroni.yml", wrong: "password: 12345", right: "password: secret", setup: &[] },
     check: |context| context.each_node(check),

@@ -11,8 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::UnreadKey,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Of two equal keys in one section, Patroni reads only the second one, with everything below it.",
-        ru: "Из двух одинаковых ключей одного раздела Patroni читает только второй, со всем его содержимым.",
+        en: "If a key appears twice in one section, Patroni reads only the second occurrence. It ignores the first \
+             occurrence and everything that is indented below that occurrence.",
+        ru: "Если ключ встречается в одном разделе дважды, Patroni читает только второе вхождение. Первое вхождение \
+             он пропускает вместе со всем его содержимым.",
     },
     example: Example { file: "patroni.yml", wrong: "tags:\n  nosync: true\ntags:", right: "tags:", setup: &[] },
     check: |context| context.each_node(check),

@@ -13,10 +13,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni drops unknown parameters and invalid numbers, but it checks neither texts nor how values fit \
-             together. PostgreSQL does, and exits.",
-        ru: "Неизвестные параметры и неверные числа Patroni отбрасывает, но строки и сочетания значений не \
-             проверяет. Их проверяет PostgreSQL — и завершается.",
+        en: "Patroni drops PostgreSQL parameters that have an unknown name or an invalid number. It does not check \
+             text values, or whether the values fit together. PostgreSQL checks both, and exits if it finds a \
+             mistake.",
+        ru: "Параметры PostgreSQL с неизвестным именем или неверным числом Patroni отбрасывает. Строковые значения и \
+             сочетания значений он не проверяет. Их проверяет PostgreSQL и при ошибке завершается.",
     },
     example: Example {
         file: "patroni.yml",

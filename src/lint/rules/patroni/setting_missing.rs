@@ -12,8 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni exits without the name of its cluster, the addresses to listen on and a data directory.",
-        ru: "Без имени кластера, адресов для подключений и каталога данных Patroni завершается.",
+        en: "Patroni exits if any of these settings is missing: the name of the cluster (`scope`), the addresses to \
+             listen on (`restapi.listen` and `postgresql.listen`), and the data directory (`postgresql.data_dir`).",
+        ru: "Patroni завершается, если нет хотя бы одной из этих настроек: имени кластера (`scope`), адресов для \
+             подключений (`restapi.listen` и `postgresql.listen`) и каталога данных (`postgresql.data_dir`).",
     },
     example: Example { file: "patroni.yml", wrong: "", right: "scope: shop\n", setup: &[] },
     check: |context| context.each_node(check),

@@ -14,10 +14,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "`patroni --validate-config` rejects a value of the wrong type. Patroni itself often runs on, but not \
-             with what the file was meant to say.",
-        ru: "`patroni --validate-config` отвергает значение неверного типа. Сам Patroni часто продолжает работу, но \
-             не с той настройкой, которая имелась в виду.",
+        en: "`patroni --validate-config` rejects a value of the wrong type. A normal start of Patroni often succeeds \
+             with such a value, but the setting does not have the effect that you intended.",
+        ru: "`patroni --validate-config` отвергает значение неверного типа. Обычный запуск Patroni с таким значением \
+             часто удаётся, но настройка действует не так, как вы задумали.",
     },
     example: Example { file: "patroni.yml", wrong: "use_pg_rewind: ture", right: "use_pg_rewind: true", setup: &[] },
     check: |context| context.each_node(check),

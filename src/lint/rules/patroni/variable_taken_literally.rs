@@ -11,10 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Patroni does not replace `${NAME}` in its file. The cluster can run nevertheless, with that very text \
-             as a password or a name.",
-        ru: "Patroni не подставляет `${ИМЯ}` в своём файле. Кластер при этом может работать, но паролем или именем \
-             станет сам этот текст.",
+        en: "Patroni does not replace `${NAME}` in its file with the variable's value. The cluster may still run, but \
+             it then uses the literal text `${NAME}` as the password or name.",
+        ru: "Patroni не заменяет `${ИМЯ}` в своём файле значением переменной. Кластер при этом может работать, но \
+             паролем или именем станет сам текст `${ИМЯ}`.",
     },
     example: Example { file: "patroni.yml", wrong: "scope: ${CLUSTER}", right: "scope: shop", setup: &[] },
     check: |context| context.each_node(check),

@@ -11,10 +11,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Replicas connect to the leader's `postgresql.connect_address`: the name of its service, and the port in \
-             its container. A wrong one shows only when that node leads.",
-        ru: "Реплики подключаются к `postgresql.connect_address` лидера: это имя его сервиса и порт в его \
-             контейнере. Ошибка заметна, только когда этот узел — лидер.",
+        en: "Replicas connect to the leader at the leader's `postgresql.connect_address`. On each node, this address \
+             must have the name of the node's service and the port inside the node's container. You notice a wrong \
+             address only when its node is the leader.",
+        ru: "Реплики подключаются к лидеру по его `postgresql.connect_address`. У каждого узла в этом адресе должны \
+             быть имя сервиса узла и порт внутри его контейнера. Неверный адрес заметен, только когда его узел — \
+             лидер.",
     },
     example: Example {
         file: "compose.yaml",

@@ -12,10 +12,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Without `connect_address`, a node announces the address that it listens on. `0.0.0.0` leads every other \
-             node to itself.",
-        ru: "Без `connect_address` узел сообщает адрес, который слушает. Адрес `0.0.0.0` приводит любой другой узел \
-             к самому себе.",
+        en: "`connect_address` tells the other nodes where to reach a node. Without this setting, the node announces \
+             the address that it listens on. If that address is `0.0.0.0`, any other node that uses the address \
+             connects to itself.",
+        ru: "`connect_address` сообщает другим узлам, как подключиться к узлу. Без этой настройки узел сообщает \
+             адрес, который слушает. Если это `0.0.0.0`, любой другой узел по такому адресу подключается к самому \
+             себе.",
     },
     example: Example {
         file: "compose.yaml",

@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Patroni creates its users with the names and passwords in its settings. A user without a password gets \
-             in only where pg_hba says `trust`.",
-        ru: "Patroni создаёт пользователей с именами и паролями из своих настроек. Пользователь без пароля войдёт \
-             только там, где в pg_hba указано `trust`.",
+        en: "Patroni creates PostgreSQL users with the names and passwords under `postgresql.authentication`. A user \
+             without a password can log in only if the matching line of pg_hba has the method `trust`.",
+        ru: "Patroni создаёт пользователей PostgreSQL с именами и паролями из `postgresql.authentication`. \
+             Пользователь без пароля войдёт, только если в подходящей строке pg_hba указан метод `trust`.",
     },
     example: Example { file: "patroni.yml", wrong: "", right: "      password: replicate\n", setup: &[] },
     check: |context| context.each_node(check),

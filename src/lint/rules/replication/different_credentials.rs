@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::OtherPassword,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "The first leader creates the users once. The other nodes log in with their own copies of the names and \
-             passwords, so these must be the same.",
-        ru: "Пользователей один раз создаёт первый лидер. Остальные узлы входят со своими копиями имён и паролей, \
-             поэтому они должны совпадать.",
+        en: "The first leader creates the PostgreSQL users once, from its own settings. Every other node logs in with \
+             the names and passwords in that node's settings. The names and passwords must therefore be the same on \
+             all nodes.",
+        ru: "Пользователей PostgreSQL один раз создаёт первый лидер по своим настройкам. Каждый из остальных узлов \
+             входит с именами и паролями из собственных настроек. Поэтому имена и пароли должны совпадать на всех \
+             узлах.",
     },
     example: Example {
         file: "compose.yaml",

@@ -17,10 +17,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::OtherScope,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Nodes find each other by `scope` and `namespace`. With different ones, each becomes the leader of its \
-             own cluster, and both accept writes.",
-        ru: "Узлы находят друг друга по `scope` и `namespace`. Если они разные, каждый узел становится лидером \
-             своего кластера, и оба принимают записи.",
+        en: "Nodes find each other by `scope` and `namespace`. If two nodes differ in either setting, each node \
+             becomes the leader of its own cluster, and both nodes accept writes.",
+        ru: "Узлы находят друг друга по `scope` и `namespace`. Если у двух узлов различается хотя бы одна из этих \
+             настроек, каждый узел становится лидером своего кластера, и оба узла принимают записи.",
     },
     example: Example {
         file: "compose.yaml",

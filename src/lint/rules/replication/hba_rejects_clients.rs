@@ -12,8 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Routing,
     explanation: Explanation {
-        en: "Clients come from the address of HAProxy, so pg_hba needs a line for other addresses than 127.0.0.1.",
-        ru: "Клиенты приходят с адреса HAProxy, поэтому в pg_hba нужна строка не только для 127.0.0.1.",
+        en: "Clients connect through HAProxy, so PostgreSQL sees the address of HAProxy's container. pg_hba needs a \
+             line that accepts this address. A line for 127.0.0.1 is not enough.",
+        ru: "Клиенты подключаются через HAProxy, поэтому PostgreSQL видит адрес контейнера HAProxy. В pg_hba нужна \
+             строка, которая разрешает этот адрес. Строки для 127.0.0.1 недостаточно.",
     },
     example: Example {
         file: "patroni.yml",

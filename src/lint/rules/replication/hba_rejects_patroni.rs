@@ -16,10 +16,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Lines under `postgresql.pg_hba` replace those of initdb. One of them must accept Patroni itself, which \
-             connects from 127.0.0.1.",
-        ru: "Строки из `postgresql.pg_hba` заменяют строки initdb. Одна из них должна пускать сам Patroni, который \
-             подключается с 127.0.0.1.",
+        en: "The lines under `postgresql.pg_hba` replace the default lines that initdb writes. Patroni itself \
+             connects to PostgreSQL from 127.0.0.1, so one of your lines must accept that connection.",
+        ru: "Строки из `postgresql.pg_hba` заменяют строки, которые по умолчанию записывает initdb. Сам Patroni \
+             подключается к PostgreSQL с 127.0.0.1, поэтому одна из ваших строк должна разрешать это подключение.",
     },
     example: Example {
         file: "patroni.yml",

@@ -13,10 +13,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::KeptOut,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Replicas need a line of pg_hba for the database `replication` and for addresses of other containers. \
-             `all` does not include it, and the first matching line counts.",
-        ru: "Репликам нужна строка pg_hba для базы `replication` и адресов других контейнеров. `all` её не включает, \
-             а действует первая подходящая строка.",
+        en: "Replicas need a line of pg_hba that has the database `replication` and covers the addresses of other \
+             containers. The database `all` does not include `replication`. PostgreSQL uses the first line that \
+             matches, so an earlier `reject` line can still block the replicas.",
+        ru: "Репликам нужна строка pg_hba с базой `replication`, которая охватывает адреса других контейнеров. База \
+             `all` не включает `replication`. PostgreSQL применяет первую подходящую строку, поэтому стоящая выше \
+             строка с `reject` всё равно может не пустить реплики.",
     },
     example: Example {
         file: "patroni.yml",

@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::InvalidSetting,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "PostgreSQL does not start with a line of pg_hba that it cannot parse. An address needs the length of \
-             its network, and a method must follow.",
-        ru: "PostgreSQL не запускается со строкой pg_hba, которую не может разобрать. У адреса должна быть длина \
-             сети, а за ним — метод.",
+        en: "PostgreSQL does not start if it cannot parse a line of pg_hba. An IP address needs a prefix length, such \
+             as `/0`. An authentication method, such as `md5`, must follow the address.",
+        ru: "PostgreSQL не запускается, если не может разобрать строку pg_hba. У IP-адреса должна быть длина \
+             префикса, например `/0`. За адресом должен идти метод аутентификации, например `md5`.",
     },
     example: Example {
         file: "patroni.yml",

@@ -14,10 +14,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "A server in a container must listen on `0.0.0.0`. Other containers do not reach its loopback address, \
-             and it cannot listen on theirs.",
-        ru: "Сервер в контейнере должен слушать `0.0.0.0`. Его адрес 127.0.0.1 другим контейнерам недоступен, а \
-             слушать их адреса он не может.",
+        en: "A server in a container should listen on `0.0.0.0`, which means all addresses of that container. If the \
+             server listens on the loopback address (127.0.0.1), other containers cannot reach it. The server also \
+             cannot listen on the address of another container.",
+        ru: "Серверу в контейнере следует слушать `0.0.0.0`, то есть все адреса этого контейнера. Если сервер слушает \
+             127.0.0.1, другие контейнеры не могут к нему подключиться. Слушать адрес другого контейнера сервер тоже \
+             не может.",
     },
     example: Example {
         file: "patroni.yml",

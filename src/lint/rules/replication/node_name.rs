@@ -14,9 +14,9 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::SameMember,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Each node needs a name of its own in the cluster. With the name of a running node, the second one does \
-             not start.",
-        ru: "Каждому узлу нужно своё имя в кластере. С именем уже работающего узла второй не запускается.",
+        en: "Each node needs a name of its own in the cluster. A node does not start if a running node already has \
+             the same name.",
+        ru: "Каждому узлу нужно своё имя в кластере. Узел не запускается, если то же имя уже есть у работающего узла.",
     },
     example: Example { file: "compose.yaml", wrong: "PATRONI_NAME: first", right: "PATRONI_NAME: second", setup: &[] },
     check,

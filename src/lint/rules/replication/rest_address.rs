@@ -11,10 +11,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Nodes and `patronictl` ask a node at its `restapi.connect_address`. Replication works without that, but \
-             a switchover does not.",
-        ru: "Узлы и `patronictl` обращаются к узлу по его `restapi.connect_address`. Репликация работает и без \
-             этого, а плановое переключение — нет.",
+        en: "Other nodes and `patronictl` reach a node's REST API at the node's `restapi.connect_address`. If this \
+             address is wrong, replication still works, but a switchover (a planned change of the leader) fails.",
+        ru: "Другие узлы и `patronictl` обращаются к REST API узла по его `restapi.connect_address`. Если этот адрес \
+             неверен, репликация работает, но плановое переключение лидера не удаётся.",
     },
     example: Example {
         file: "compose.yaml",

@@ -12,10 +12,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongDcs,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Nodes with different DCSs do not see each other, so each elects itself. The two APIs of etcd have \
-             separate data, too.",
-        ru: "Узлы с разными DCS не видят друг друга, и каждый выбирает лидером себя. У двух API etcd данные тоже \
-             раздельные.",
+        en: "Nodes that use different stores (DCS) do not see each other, so each node elects itself leader. The \
+             sections `etcd` and `etcd3` also count as different stores: they use two APIs of etcd, and each API has \
+             its own data.",
+        ru: "Узлы с разными хранилищами (DCS) не видят друг друга, поэтому каждый узел выбирает лидером себя. Разделы \
+             `etcd` и `etcd3` тоже считаются разными хранилищами: они используют два API etcd, и у каждого API свои \
+             данные.",
     },
     example: Example {
         file: "compose.yaml",

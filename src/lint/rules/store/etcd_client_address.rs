@@ -17,10 +17,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongAddress,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "By default, etcd listens only inside its container. Patroni also asks it for the addresses in \
-             `advertise-client-urls`, and then uses only those.",
-        ru: "По умолчанию etcd слушает только внутри своего контейнера. Кроме того, Patroni запрашивает у него \
-             адреса из `advertise-client-urls` и дальше использует только их.",
+        en: "By default, etcd accepts connections only from its own container; `listen-client-urls` changes that. \
+             Once connected, Patroni asks etcd for the addresses in `advertise-client-urls`, and then uses only these \
+             addresses. They must therefore be reachable from Patroni's container.",
+        ru: "По умолчанию etcd принимает подключения только из своего контейнера; это меняет `listen-client-urls`. \
+             Подключившись, Patroni запрашивает у etcd адреса из `advertise-client-urls` и дальше использует только \
+             эти адреса. Поэтому они должны быть доступны из контейнера Patroni.",
     },
     example: Example {
         file: "compose.yaml",

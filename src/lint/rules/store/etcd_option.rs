@@ -18,10 +18,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "etcd exits at an unknown flag, an address without a protocol or port, and a setting that is both a flag \
-             and a variable.",
-        ru: "etcd завершается из-за неизвестного флага, адреса без протокола или порта и настройки, заданной и \
-             флагом, и переменной.",
+        en: "etcd exits in each of these cases: a flag is unknown; an address lacks its protocol or its port; the \
+             same setting is given both as a flag and as an environment variable.",
+        ru: "etcd завершается в каждом из этих случаев: флаг неизвестен; в адресе не хватает протокола или порта; \
+             одна и та же настройка задана и флагом, и переменной окружения.",
     },
     example: Example {
         file: "compose.yaml",

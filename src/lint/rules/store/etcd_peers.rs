@@ -16,10 +16,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "`initial-cluster` lists the name and the address of each server. A server must find itself there, \
-             listen on that address, and reach a majority.",
-        ru: "В `initial-cluster` перечислены имя и адрес каждого сервера. Сервер должен найти там себя, слушать этот \
-             адрес и видеть большинство.",
+        en: "`initial-cluster` lists the name and the address of each etcd server. A server must find its own name in \
+             this list, and listen on the address given for that name. It must also reach a majority of the listed \
+             servers.",
+        ru: "В `initial-cluster` перечислены имя и адрес каждого сервера etcd. Сервер должен найти в этом списке своё \
+             имя и слушать адрес, указанный для этого имени. Кроме того, он должен видеть большинство серверов из \
+             списка.",
     },
     example: Example {
         file: "compose.yaml",

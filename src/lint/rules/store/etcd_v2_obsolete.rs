@@ -13,10 +13,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::OldEtcdApi,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "A cluster that uses the API v2 depends on an old etcd that has it enabled, and stops with the upgrade \
-             to 3.6.",
-        ru: "Кластер с API v2 зависит от старого etcd, в котором этот API включён, и перестанет работать после \
-             обновления до 3.6.",
+        en: "Patroni's section `etcd` uses etcd's API v2, so the cluster depends on an old etcd with this API \
+             enabled. The cluster stops working when etcd is upgraded to 3.6, which has no API v2.",
+        ru: "Раздел `etcd` в Patroni использует API v2, поэтому кластер зависит от старого etcd, в котором этот API \
+             включён. Кластер перестанет работать после обновления etcd до версии 3.6, в которой нет API v2.",
     },
     example: Example {
         file: "patroni.yml",

@@ -12,10 +12,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::OldEtcdApi,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Patroni's section `etcd` uses the API v2, which is off by default since etcd 3.4 and gone since 3.6. \
-             The section `etcd3` uses the current one.",
-        ru: "Раздел `etcd` в Patroni использует API v2: с etcd 3.4 он по умолчанию выключен, а с 3.6 его нет. \
-             Текущий API использует раздел `etcd3`.",
+        en: "Patroni's section `etcd` uses etcd's API v2. This API is off by default since etcd 3.4, and was removed \
+             in etcd 3.6. The section `etcd3` uses the current API, v3.",
+        ru: "Раздел `etcd` в Patroni использует API v2. С etcd 3.4 этот API по умолчанию выключен, а в etcd 3.6 \
+             удалён. Раздел `etcd3` использует текущий API, v3.",
     },
     example: Example { file: "patroni.yml", wrong: "etcd:", right: "etcd3:", setup: &[] },
     check: |context| context.once(check),

@@ -11,10 +11,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongDcs,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "Patroni uses the first DCS for which it has settings. A variable for one DCS does not replace the \
-             section of another.",
-        ru: "Patroni использует первую DCS, для которой есть настройки. Переменная для одной DCS не заменяет раздел \
-             другой.",
+        en: "Patroni looks for the settings of each kind of store (DCS) in a fixed order, and uses only the first \
+             kind that it finds. An environment variable for one kind of store does not cancel the file's section for \
+             another kind.",
+        ru: "Patroni ищет настройки каждого вида хранилища (DCS) в постоянном порядке и использует только первый \
+             найденный вид. Переменная окружения для одного вида хранилища не отменяет раздел файла для другого вида.",
     },
     example: Example {
         file: "patroni.yml",

@@ -16,10 +16,11 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongDcs,
     effect: Effect::Replication,
     explanation: Explanation {
-        en: "Servers of a DCS form one cluster only if each lists the others. Otherwise each has its own data, and \
-             there can be two leaders.",
-        ru: "Серверы DCS образуют один кластер, только если у каждого перечислены остальные. Иначе у каждого свои \
-             данные, и лидеров может стать два.",
+        en: "The servers of a store (DCS) form one cluster only if each server's settings list the other servers. \
+             Otherwise each server has its own data, and two PostgreSQL nodes can both become leader.",
+        ru: "Серверы хранилища (DCS) образуют один кластер, только если в настройках каждого сервера перечислены \
+             остальные серверы. Иначе у каждого сервера свои данные, и лидерами могут стать сразу два узла \
+             PostgreSQL.",
     },
     example: Example {
         file: "patroni.yml",

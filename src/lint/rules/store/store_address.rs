@@ -16,10 +16,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongDcs,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A node reaches the DCS by the name of its service and the port in its container. `hosts` is a list of \
-             `HOST:PORT`, without a protocol.",
-        ru: "Узел находит DCS по имени её сервиса и порту в её контейнере. `hosts` — это список адресов `ХОСТ:ПОРТ` \
-             без протокола.",
+        en: "The address of the store (DCS) must have the name of the store's service and the port inside the store's \
+             container. `hosts` is a list of `HOST:PORT`, without a protocol such as `http://`.",
+        ru: "В адресе хранилища (DCS) должны быть имя сервиса хранилища и порт внутри его контейнера. `hosts` — это \
+             список адресов `ХОСТ:ПОРТ` без протокола вроде `http://`.",
     },
     example: Example { file: "patroni.yml", wrong: "hosts: localhost:2379", right: "hosts: store:2379", setup: &[] },
     check: |context| context.each_node(check),

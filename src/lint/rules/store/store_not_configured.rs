@@ -15,10 +15,10 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::WrongDcs,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "A node needs the address of the DCS. Patroni exits without one, and Spilo starts an etcd of its own, so \
-             that each node forms a separate cluster.",
-        ru: "Узлу нужен адрес DCS. Без него Patroni завершается, а Spilo запускает собственный etcd, и каждый узел \
-             образует отдельный кластер.",
+        en: "A node needs the address of the store (DCS). Without that address, Patroni exits. Spilo, an image that \
+             contains Patroni, starts its own etcd instead, so each Spilo node forms a separate cluster.",
+        ru: "Узлу нужен адрес хранилища (DCS). Без этого адреса Patroni завершается. Spilo, образ с Patroni, вместо \
+             этого запускает собственный etcd, поэтому каждый узел Spilo образует отдельный кластер.",
     },
     example: Example { file: "patroni.yml", wrong: "", right: "etcd3:\n  hosts: store:2379\n", setup: &[] },
     check: |context| context.each_node(check),

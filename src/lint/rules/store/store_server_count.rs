@@ -12,10 +12,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::OneZookeeper,
     effect: Effect::Advice,
     explanation: Explanation {
-        en: "A DCS works while a majority of its servers runs. Without it there is no failover, and the leader steps \
-             down. Three servers tolerate one failure; one or two tolerate none.",
-        ru: "DCS работает, пока работает большинство её серверов. Без неё нет переключения, а лидер перестаёт \
-             принимать записи. Три сервера выдерживают один отказ, один или два — ни одного.",
+        en: "The store (DCS) works only while a majority of its servers is running. When the store is down, there is \
+             no failover, and the leader steps down. A store with three servers survives the failure of one server. A \
+             store with one or two servers does not survive any failure.",
+        ru: "Хранилище (DCS) работает, только пока работает большинство его серверов. Когда хранилище недоступно, \
+             переключения нет, а лидер перестаёт принимать записи. Хранилище из трёх серверов выдерживает отказ \
+             одного сервера. Хранилище из одного или двух серверов не выдерживает ни одного отказа.",
     },
     example: Example {
         file: "compose.yaml",

@@ -18,10 +18,12 @@ pub(crate) const RULE: Rule = Rule {
     code: Code::CannotStart,
     effect: Effect::Start,
     explanation: Explanation {
-        en: "Each image of ZooKeeper makes its configuration from its own variables. A server needs a port for \
-             clients, and in an ensemble a number of its own.",
-        ru: "Каждый образ ZooKeeper создаёт настройки из своих переменных. Серверу нужен порт для клиентов, а в \
-             ансамбле — ещё и собственный номер.",
+        en: "Each image of ZooKeeper makes its configuration from environment variables, and the names of the \
+             variables differ between images. Every server needs a port for clients. In a cluster of several servers, \
+             each server also needs a unique number.",
+        ru: "Каждый образ ZooKeeper создаёт настройки из переменных окружения, и имена переменных у разных образов \
+             разные. Каждому серверу нужен порт для клиентов. В кластере из нескольких серверов каждому серверу нужен \
+             ещё и уникальный номер.",
     },
     example: Example {
         file: "compose.yaml",
