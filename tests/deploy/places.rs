@@ -55,7 +55,7 @@ fn with_a_private_output_folder_nodes_use_a_run_folder() {
     sandbox.assert_nothing_left();
 }
 
-/// In a container, root usually cannot read the working directories of other users' processes.
+/// In a container, root usually cannot read the working directories and the namespaces of other users' processes.
 #[test]
 #[ignore = "slow, needs root"]
 fn root_without_ptrace_finds_the_processes_of_the_nodes() {
@@ -71,6 +71,7 @@ fn root_without_ptrace_finds_the_processes_of_the_nodes() {
     let status = limited(&["status", "--json"]).json();
     let nodes = status["nodes"].as_array().unwrap();
     assert!(nodes.iter().all(|node| node["status"]["state"] == "running"), "{nodes:?}");
+    assert!(limited(&["exec", "zoo", "--", "sh", "-c", "ip -4 address"]).out.contains("inet 10."));
     assert!(limited(&["destroy"]).out.contains("processes"));
     sandbox.assert_nothing_left();
 }

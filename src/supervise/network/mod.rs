@@ -90,7 +90,7 @@ fn ip(commands: &[&[&str]]) -> Result<(), Error> {
 /// A namespace of a process.
 fn namespace(pid: i32, kind: &str) -> Result<File, Error> {
     let path = PathBuf::from(format!("/proc/{pid}/ns/{kind}"));
-    File::open(&path).map_err(Error::file("open", &path))
+    crate::read_private(pid, || File::open(&path)).map_err(Error::file("open", &path))
 }
 
 /// The program and its arguments as one string.
