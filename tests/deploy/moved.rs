@@ -71,7 +71,7 @@ impl Keeper {
     }
 }
 
-/// All files but the lock, which the first command creates.
+/// All files but the lock and `.gitignore`, which the first command creates.
 fn files(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![dir.to_owned()];
@@ -79,7 +79,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
         for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
             match entry.file_type().unwrap().is_dir() {
                 true => folders.push(entry.path()),
-                false if entry.file_name() == "lock" => {}
+                false if entry.file_name() == "lock" || entry.file_name() == ".gitignore" => {}
                 false => found.push(entry.path()),
             }
         }
