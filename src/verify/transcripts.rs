@@ -18,6 +18,8 @@ use labrun_lab::results::{ClusterResult, ClusterState, FaultResult, MemberView, 
 use labrun_record::{Source, SqlClient, Transcript};
 
 const LIMIT: Duration = Duration::from_secs(5);
+/// The step has just got an answer to the same statement, so psql does not hang. But on a busy disk, a commit takes seconds.
+const PSQL_LIMIT: Duration = Duration::from_secs(20);
 /// How long the keys of members can be behind their state: Patroni's usual `loop_wait`, and a little more.
 const KEY_DELAY: Duration = Duration::from_secs(12);
 const PAUSE: Duration = Duration::from_millis(300);
@@ -93,9 +95,9 @@ pub async fn of(seen: &Observation, has_faults: bool, world: &dyn World) -> Opti
         }
         _ => return None,
     };
-    let end = world.exec(&client.name, &argv, Box::pin(tokio::time::sleep(LIMIT))).await.ok()?;
+    let (verb, limit) = if argv[0] == "psql" { ("exec -e PGPASSWORD", PSQL_LIMIT) } else { ("exec", LIMIT) };
+    let end = world.exec(&client.name, &argv, Box::pin(tokio::time::sleep(limit))).await.ok()?;
     let ProgramEnd::Exited(ran) = end else { return None };
-    let verb = if argv[0] == "psql" { "exec -e PGPASSWORD" } else { "exec" };
     let output = ran.stdout + &ran.stderr;
     let transcript = transcript(verb, client, argv, output);
     transcript.filter(|it| it.output.contains(expected) && it.output.len() <= MAX_OUTPUT)

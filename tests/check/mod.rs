@@ -38,8 +38,15 @@ pub fn trials() -> Vec<Trial> {
     crate::trials("check", missing(), tests)
 }
 
+/// A step of a Dockerfile after which psql needs 6 s for the write after the fault, as on a busy laptop.
+const SLOW_PSQL: &str = r#"
+RUN printf '%s\n' '#!/bin/sh' 'case "$*" in *"after the failover"*) sleep 6 ;; esac' 'exec /usr/bin/psql "$@"' \
+    >/opt/patroni-venv/bin/psql && chmod 755 /opt/patroni-venv/bin/psql
+"#;
+
 fn all_points() {
     let desktop = Desktop::exported();
+    desktop.edit("Dockerfile", "\nUSER", &format!("{SLOW_PSQL}\nUSER"));
     desktop.as_on_windows();
     desktop.labrun(&["init", "--ci", "."]).ends(0);
     let mut job = Command::new("sh");
