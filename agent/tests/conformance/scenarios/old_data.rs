@@ -28,13 +28,25 @@ async fn with_a_snapshot(stage: &Stage) -> (Cluster, PathBuf) {
 }
 
 pub(super) async fn take_snapshot(node: &Node) -> PathBuf {
+    commit_after_copy(node, copy_data).await
+}
+
+async fn commit_after_copy(node: &Node, copy: fn(&Node) -> PathBuf) -> PathBuf {
     node.execute("create table later ()").await;
-    let snapshot = copy_data(node);
+    let snapshot = copy(node);
     node.execute("insert into later default values").await;
     snapshot
 }
 
+/// It freezes the agent too, which creates and removes files in the data directory.
 fn copy_data(node: &Node) -> PathBuf {
+    node.signal(Signal::SIGSTOP);
+    let snapshot = copy_data_beside_frozen_agent(node);
+    node.signal(Signal::SIGCONT);
+    snapshot
+}
+
+fn copy_data_beside_frozen_agent(node: &Node) -> PathBuf {
     let (snapshot, mut copy) = (node.dir.join("snapshot"), Command::new("cp"));
     copy.arg("-a").arg(node.data()).arg(&snapshot);
     node.signal_postgres(Signal::SIGSTOP);
@@ -179,7 +191,7 @@ pub async fn leader_reverted_behind_its_standby(stage: &Stage) {
     let cluster = stage.cluster(2).dcs(json!({"synchronous_mode": true})).started().await;
     cluster.synchronous(0, &[1]).await;
     cluster[0].signal(Signal::SIGSTOP);
-    let snapshot = take_snapshot(&cluster[0]).await;
+    let snapshot = commit_after_copy(&cluster[0], copy_data_beside_frozen_agent).await;
     cluster[0].kill();
     restore(&cluster[0], &snapshot);
     starts_and_finds_its_data_old(&cluster[0]).await;
