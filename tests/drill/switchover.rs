@@ -29,6 +29,10 @@ pub fn measured(mode: &str, agent: Agent) {
 
 pub fn client_that_stays() {
     let cluster = Cluster::quick("sync");
+    // The health check has left an idle session of PgBouncer, which the drill would name as a second client.
+    cluster.on("db1", "systemctl restart pgbouncer");
+    cluster.until_sql("db1", "SELECT count(*) FROM pg_stat_activity WHERE usename = $$app$$", "0");
+
     // It always connects to the same node, like a pool behind a name that has not moved.
     let session = psql("postgres", "SET application_name = shop; SELECT pg_sleep(600)");
     cluster.on("db1", &format!("(while :; do {session}\nsleep 0.2; done) >/dev/null 2>&1 </dev/null &"));
