@@ -80,6 +80,7 @@ pub fn the_output_of_a_failed_health_check_is_shown() {
         text.replace("etcdctl, endpoint, health]", "etcdctl, helth]").replace("retries: 10", "retries: 1")
     });
     assert!(row.contains(r#"store fails its `healthcheck`: Error: unknown command \"helth\""#), "{row}");
+    assert!(!row.contains("LR0865"), "a node that was never started needs no published port: {row}");
 }
 
 pub fn the_log_of_a_failed_bootstrap_is_shown() {

@@ -148,8 +148,8 @@ impl Containers {
                 Err(error @ (AttachError::Mapping(_) | AttachError::NoLogin { .. })) if is_final => {
                     return Err(Failure::Unmapped(with_remedy(&error)));
                 }
-                // Nothing has failed, so it is unknown whether the project works.
-                Err(error @ AttachError::NoWay { .. }) if is_final && services.diagnose(&[]).is_none() => {
+                // Nothing explains it, so it is unknown whether the project works.
+                Err(error @ AttachError::NoWay { .. }) if is_final && !has_failure_behind(&error, services) => {
                     return Err(Failure::Unmapped(with_remedy(&error)));
                 }
                 // A script may not have started its server yet.
@@ -164,6 +164,11 @@ impl Containers {
             tokio::time::sleep(ATTACH_INTERVAL).await;
         }
     }
+}
+
+/// Whether a port is out of reach because a node has ended, or because a failed start has left its own node out.
+fn has_failure_behind(error: &AttachError, services: &Services<'_>) -> bool {
+    services.diagnose(&[]).is_some() || matches!(error, AttachError::NoWay { node, .. } if services.has_left_out(node))
 }
 
 /// A service that is always restarted is a worker.

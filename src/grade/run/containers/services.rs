@@ -157,6 +157,11 @@ impl<'a> Services<'a> {
         ))
     }
 
+    /// Whether a failed start has left this service out.
+    pub fn has_left_out(&self, service: &str) -> bool {
+        self.start_failure.is_some() && self.any(|node| node.name == service && node.process == Process::Stopped)
+    }
+
     /// Names the services that a failed start has left out, because the checks only see that they do not answer.
     pub fn unstarted_note(&self) -> Option<Text> {
         let unstarted = self.watch.nodes.iter().filter(|node| node.process == Process::Stopped);
