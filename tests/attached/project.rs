@@ -25,6 +25,9 @@ const PORTS: [(&str, &str); 7] = [
     ("7000:7000", "{stats}:7000"),
 ];
 
+/// Docker's messages about a cached layer that was removed during a build.
+pub const LOST_LAYER: [&str; 2] = ["unknown parent image ID", "No such image: sha256:"];
+
 /// A project. When dropped, it is removed with everything that Compose created for it.
 pub struct Project {
     dir: TempDir,
@@ -110,7 +113,7 @@ impl Project {
     pub fn compose(&self, args: &[&str]) -> CommandResult {
         let mut command = compose();
         command.args(["-p", &self.name]).args(args).current_dir(self.folder()).stdin(Stdio::null());
-        CommandResult::of(command.output().unwrap())
+        run_compose(&mut command)
     }
 
     pub fn labrun_command(&self, args: &[&str]) -> Command {
@@ -191,6 +194,13 @@ pub fn compose() -> Command {
     let mut command = Command::new(&compose_words()[0]);
     command.args(&compose_words()[1..]);
     command
+}
+
+/// Runs Compose, and once more if its build has lost a cached layer, because another test has removed an image.
+pub fn run_compose(command: &mut Command) -> CommandResult {
+    let result = CommandResult::of(command.output().unwrap());
+    let has_lost_layer = result.code != 0 && LOST_LAYER.iter().any(|words| result.all().contains(words));
+    if has_lost_layer { CommandResult::of(command.output().unwrap()) } else { result }
 }
 
 fn has_version(command: &mut Command) -> bool {

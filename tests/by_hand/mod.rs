@@ -13,7 +13,7 @@ use labrun::report::{Templates, read_run, render};
 use libtest_mimic::Trial;
 use regex::Regex;
 
-use crate::attached::project::{compose_words, docker, missing, with_base_images};
+use crate::attached::project::{LOST_LAYER, compose_words, docker, missing, with_base_images};
 
 /// It needs two versions of PostgreSQL, and Debian and Ubuntu have only one.
 const NEEDS_CONTAINERS: &str = "major-upgrade";
@@ -104,6 +104,7 @@ impl Project {
         let mut bash = Command::new("timeout");
         bash.args([LIMIT, "bash"]).arg(&script).current_dir(folder).env("PREFIX", &self.prefix);
         bash.env("NAMES", names.collect::<Vec<_>>().join(" ")).env("PATIENCE", PATIENCE);
+        bash.env("LOST_LAYER", LOST_LAYER.join("|"));
         bash.env("LABRUN", env!("CARGO_BIN_EXE_labrun")).env("COMPOSE", compose_words().join(" "));
         let status = bash.stdin(Stdio::null()).stdout(output.try_clone().unwrap()).stderr(output).status().unwrap();
         let output = String::from_utf8_lossy(&fs::read(&log).unwrap()).into_owned();

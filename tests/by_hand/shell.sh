@@ -2,6 +2,7 @@
 # get its own prefix, and it publishes no ports. So several tests can run beside each other and beside a student's project.
 #
 # PREFIX is the prefix, NAMES has the names of the containers and images, and LABRUN and COMPOSE are the programs.
+# LOST_LAYER matches Docker's messages about a cached layer that is gone.
 set -e
 trap 'echo "FAILED: $BASH_COMMAND (line $LINENO)"' ERR
 
@@ -11,9 +12,21 @@ labrun() {
     -e '/^ *ports:$/d' -e '/^ *- "127.0.0.1:/d' "$3/docker-compose.yml"
 }
 
+# A test that removes its images also removes the layers that this build has just taken from the cache. It then builds again.
+compose_up() {
+  local output status=0
+  output=$(command $COMPOSE -p "$PREFIX" up "$@" 2>&1) || status=$?
+  echo "$output"
+  [[ $status != 0 && $output =~ $LOST_LAYER ]] || return $status
+  command $COMPOSE -p "$PREFIX" up "$@"
+}
+
 docker() {
   local word name words=() is_open=yes
-  if [ "$1" = compose ]; then
+  if [ "$1 ${2:-}" = 'compose up' ]; then
+    compose_up "${@:3}"
+    return
+  elif [ "$1" = compose ]; then
     command $COMPOSE -p "$PREFIX" "${@:2}"
     return
   fi

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::outcomes::{Outcomes, Stage};
 use super::variants::{self, Variant};
 pub use crate::attached::project::missing;
-use crate::attached::project::{compose, docker, with_base_images};
+use crate::attached::project::{compose, docker, run_compose, with_base_images};
 
 /// How many variants run, besides the two working projects, unless `LABRUN_LINT_SAMPLE` names others.
 const SAMPLE: usize = 6;
@@ -37,7 +37,7 @@ impl<'a> Project<'a> {
     fn compose(&self, args: &[&str]) -> bool {
         let mut command = compose();
         command.args(["-p", &self.name]).args(args).current_dir(self.dir.path()).stdin(Stdio::null());
-        command.output().unwrap().status.success()
+        run_compose(&mut command).code == 0
     }
 
     /// The value of a line in the variant that the client must know, too.
