@@ -1,6 +1,6 @@
 //! The machine: what it is, and who uses its processors.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -8,9 +8,10 @@ use nix::unistd::{SysconfVar, sysconf};
 
 use crate::harness::{cast, machine};
 use crate::results::busy::{Process, Ticks, Usage, machine_ticks, tree_ticks};
+use crate::results::figures::BEFORE_COMMIT;
 
 /// Cores, kernel, versions.
-pub fn describe() -> String {
+pub fn describe(agent: &Path) -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let kernel = kernel.trim().split('-').next().unwrap_or_default();
@@ -23,6 +24,7 @@ pub fn describe() -> String {
         ("PostgreSQL", machine::postgres_bin().join("postgres")),
         ("Patroni", cast::patroni_bin().unwrap_or_default().join("patroni")),
         ("etcd", "etcd".into()),
+        ("labrun-agent", agent.to_owned()),
     ];
     let versions: String = programs.into_iter().filter_map(version).chain(agent_commit()).collect();
     format!("{cores} cores, Linux {kernel}{versions}")
@@ -30,10 +32,7 @@ pub fn describe() -> String {
 
 fn agent_commit() -> Option<String> {
     let output = Command::new("git").args(["rev-parse", "--short=8", "HEAD"]).output().ok()?;
-    output
-        .status
-        .success()
-        .then(|| format!(", labrun-agent at commit {}", String::from_utf8_lossy(&output.stdout).trim()))
+    output.status.success().then(|| format!("{BEFORE_COMMIT}{}", String::from_utf8_lossy(&output.stdout).trim()))
 }
 
 pub fn ticks_per_second() -> f64 {

@@ -177,7 +177,8 @@ fn publish(figures: &Figures, table: Table, may_be_incomplete: bool) -> bool {
 }
 
 fn measure(arguments: &Arguments, archive: &Archive) {
-    let (mut faults, agent, machine) = (arguments.faults(), arguments.agent(), machine::describe());
+    let (mut faults, agent) = (arguments.faults(), arguments.agent());
+    let machine = machine::describe(&agent);
     check(arguments, &agent);
     if faults.iter().any(|fault| fault.needs_root()) && !can_cut_off() {
         eprintln!("No node is cut off from the network: this needs root, `ip` and `nft`.");

@@ -222,6 +222,12 @@ fn a_new_table_leaves_the_other_with_its_own_method() {
 }
 
 #[test]
+fn the_page_names_the_agents_version_but_not_its_commit() {
+    let figures = Figures { machine: "2 cores, labrun-agent 0.5.0 at commit 0123abcd".to_owned(), ..complete() };
+    assert!(page(&figures).contains("**Machine:** 2 cores, labrun-agent 0.5.0. Other programs"));
+}
+
+#[test]
 fn the_published_page_loses_nothing_when_it_is_written_again() {
     assert_eq!(page::page(&Figures::default(), &[], PUBLISHED), PUBLISHED);
 }

@@ -45,9 +45,12 @@ impl Measurement {
     }
 }
 
+/// Separates the versions from the commit in [`Figures::machine`].
+pub const BEFORE_COMMIT: &str = " at commit ";
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Figures {
-    /// The hardware and the versions.
+    /// The hardware, the versions, and the agent's commit, which keeps the figures of two builds apart.
     pub machine: String,
     pub measurements: Vec<Measurement>,
 }
@@ -75,6 +78,10 @@ impl Figures {
 
     pub fn problems(&self) -> Vec<String> {
         self.measurements.iter().filter_map(Measurement::problem).collect()
+    }
+
+    pub fn machine_without_commit(&self) -> &str {
+        self.machine.split_once(BEFORE_COMMIT).map_or(&self.machine, |(before, _)| before)
     }
 
     /// Only the measurements of this table.

@@ -153,7 +153,7 @@ fn machine(figures: &Figures) -> String {
     format!(
         "- **Machine:** {}. Other programs used at most {others:.2} cores during a\n  measurement; above {TOLERATED}, \
          this table is not written.\n",
-        figures.machine
+        figures.machine_without_commit()
     )
 }
 
