@@ -117,6 +117,8 @@ impl Browser {
 
     /// The same for the element that a JavaScript expression finds.
     pub fn click_on(&mut self, button: &str) {
+        // Until the stylesheet and the script have loaded, a button is in another place and does nothing.
+        self.until("document.readyState === 'complete'");
         self.until(&format!("Boolean({button}?.checkVisibility()) && !{button}.disabled"));
         let place = self.value(&format!(
             "(button => {{ button.scrollIntoView({{behavior: 'instant', block: 'center'}}); \
