@@ -89,6 +89,10 @@ impl Shapes {
 }
 
 fn collect(shape: &mut Shape, path: String, value: &Value) {
+    // An outage has this field only if a second phase is long, which depends on the speed of the machine.
+    if path.ends_with(".outages[].causes") {
+        return;
+    }
     let kind = match value {
         Value::Null => "null",
         Value::Bool(_) => "bool",
