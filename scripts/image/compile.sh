@@ -34,10 +34,12 @@ build() {
     fi
 }
 
-case $step in
-libraries) mkdir -p labs checks templates docs/errors ;;
+case $step:$profile in
+# Link-time optimisation is most of a release build, and the last step would repeat it.
+libraries:release) exit 0 ;;
+libraries:*) mkdir -p labs checks templates docs/errors ;;
 # The copied files can be older than the last step, and cargo would not see them.
-programs) rm -rf "$target"/*/.fingerprint/labrun-builtin-* "$target"/*/*/.fingerprint/labrun-builtin-* ;;
+programs:*) rm -rf "$target"/*/.fingerprint/labrun-builtin-* "$target"/*/*/.fingerprint/labrun-builtin-* ;;
 esac
 
 log=$(mktemp)

@@ -79,3 +79,15 @@ pub fn killed_compiler() {
     let message = result.ends(4).err;
     assert!(message.contains("Not enough memory") && message.contains("Не хватает памяти"), "{message}");
 }
+
+pub fn release_without_layer_of_libraries() {
+    let computer = Computer::new();
+    computer.install("cargo", "echo 'cargo was called' >&2; exit 101");
+    computer.install("rustc", "echo 'host: x86_64-unknown-linux-gnu'");
+    symlink(format!("{SOURCES}/scripts"), computer.0.path().join("scripts")).unwrap();
+    let compile = |step: &str| computer.run(&format!("PATH=$PATH:/usr/bin sh scripts/image/compile.sh {step} out"));
+
+    assert!(!compile("release libraries").ends(0).err.contains("cargo was called"));
+    assert!(compile("release programs").ends(1).err.contains("cargo was called"));
+    assert!(compile("dev libraries").ends(1).err.contains("cargo was called"));
+}
