@@ -35,7 +35,7 @@ fn table(labs: &BTreeMap<String, Results>, separator: u8) -> Table {
     let head = [localized!("студент", "student")].into_iter().chain(labs.keys().cloned());
     let mut table = Table::new(head.chain([localized!("сумма", "sum")]).collect(), separator);
     let mut row = |name: String, points: Vec<Option<Score>>, is_complete: bool| {
-        let sum = Some(points.iter().flatten().copied().sum::<Score>()).filter(|_| is_complete);
+        let sum = is_complete.then(|| points.iter().flatten().copied().sum::<Score>());
         let cells = points
             .into_iter()
             .chain([sum])

@@ -113,7 +113,7 @@ fn interrupt(lab: &Lab, random: &mut Random) -> bool {
 /// Inserts rows through HAProxy, and lists those that were acknowledged.
 async fn write(output: PathBuf, acknowledged: Arc<Mutex<Vec<u64>>>) {
     let mut session = None;
-    for id in 0.. {
+    for id in 0..u64::MAX {
         tokio::time::sleep(Duration::from_millis(20)).await;
         let Some(open): &Option<Sql> = &session else {
             let deployment = state::find(&output, None).unwrap();

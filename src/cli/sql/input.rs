@@ -31,7 +31,7 @@ pub fn from_stdin() -> Result<String, CliError> {
 fn decoded(bytes: Vec<u8>) -> io::Result<String> {
     let text = match bytes.strip_prefix(b"\xff\xfe") {
         Some(rest) => {
-            let units = rest.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
+            let units = rest.as_chunks().0.iter().copied().map(u16::from_le_bytes);
             String::from_utf16(&Vec::from_iter(units)).ok()
         }
         None => String::from_utf8(bytes).ok(),

@@ -57,7 +57,8 @@ fn untitled_maximum(table: &Table, rows: &[usize]) -> Option<usize> {
     let cells = |column: usize| rows.iter().map(move |row| table.cell(*row, column));
     let constant = |column: usize| {
         let first = cells(column).next()?;
-        Some((column, Maximum::parse(first)?)).filter(|_| cells(column).all(|cell| cell == first))
+        let maximum = Maximum::parse(first)?;
+        cells(column).all(|cell| cell == first).then_some((column, maximum))
     };
     let candidates: Vec<(usize, Maximum)> = (2..table.header.len()).filter_map(constant).collect();
     let [(column, maximum)] = candidates.as_slice() else { return None };
@@ -91,5 +92,5 @@ fn is_address(cell: &str) -> bool {
 /// The word and the number of `Participant 12`.
 pub fn participant(id: &str) -> Option<(&str, u64)> {
     let (word, number) = id.split_at(id.find(|letter: char| letter.is_ascii_digit())?);
-    Some((word, number.parse().ok()?)).filter(|_| word.starts_with(char::is_alphabetic))
+    word.starts_with(char::is_alphabetic).then_some((word, number.parse().ok()?))
 }

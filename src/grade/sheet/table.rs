@@ -16,7 +16,7 @@ const MAX_BYTES: u64 = 32 << 20;
 const FIRST_ROWS: usize = 30;
 const FIRST_BYTES: usize = 64 << 10;
 const BYTE_ORDER_MARK: &str = "\u{feff}";
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 /// Spreadsheets save CSV files in the code page of their system, and do not say which.
 static CODE_PAGES: [&Encoding; 14] = [
     WINDOWS_1251,

@@ -33,7 +33,7 @@ impl Meaning<'_> {
                     _ => session.and_then(|session| other_login(name, session.first?, sql)),
                 };
                 mistake.into_iter().for_each(|mistake| self.mistake(&[list, &index.to_string(), "sql"], mistake));
-                let first = Some(sql).filter(|_| is_certain && sql.expect_error.is_none());
+                let first = (is_certain && sql.expect_error.is_none()).then_some(sql);
                 let session = sessions.entry(key).or_insert(Session { first, waits: Some(false) });
                 if sql.blocks || sql.awaits {
                     session.waits = is_certain.then_some(sql.blocks);

@@ -124,7 +124,7 @@ async fn a_session_is_not_opened_with_a_wrong_certificate_or_without_required_tl
     register(address, &Server { is_encrypted: Some(true), ..other.server("db1") }).unwrap();
     let names = json!({"superuser": "a", "superuser_password": "b", "replication": "", "replication_password": ""});
     let credentials: Credentials = serde_json::from_value(names).unwrap();
-    for offer in [b'S', b'N'] {
+    for offer in *b"SN" {
         let serve = async {
             let mut stream = listener.accept().await.unwrap().0;
             stream.read_u64().await.unwrap();

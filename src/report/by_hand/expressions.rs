@@ -93,7 +93,7 @@ impl Expressions<'_> {
         if let [left, right] = split(expression, " + ")[..] {
             // The shell's own arithmetic would run commands that are hidden in a value.
             let is_number = self.values.recorded(expression, self.result)?.is_i64();
-            return Some(format!("\"$(expr {} + {})\"", self.word(left)?, self.word(right)?)).filter(|_| is_number);
+            return is_number.then_some(format!("\"$(expr {} + {})\"", self.word(left)?, self.word(right)?));
         }
         Some(format!("\"$({})\"", self.pipeline(expression)?))
     }

@@ -89,7 +89,7 @@ impl<'r> Nodes<'r> {
     /// The name of the node's cluster.
     pub fn scope(&self, node: &str) -> &str {
         let own = self.run.lab.topology.postgres_nodes().find(|(name, _)| *name == node);
-        let plain = || Some(own?.1.plain_cluster()).filter(|_| self.run.is_plain());
+        let plain = || self.run.is_plain().then_some(own?.1.plain_cluster());
         self.settings(node)["scope"].as_str().or_else(plain).unwrap_or_default()
     }
 
@@ -220,5 +220,5 @@ fn config<'r>(run: &Run, project: &Project, service: &'r ComposeService) -> Opti
     let in_container = project.files.iter().filter(|file| file.services.contains(&service.name));
     let name = in_container.filter(|_| program == "patroni").find(|file| file.target.as_ref() == Some(path))?;
     let file = run.project.iter().find(|file| file.path == name.path)?;
-    Some((path, serde_saphyr::from_str(&file.content).ok()?))
+    Some((path, labrun_lab::yaml::value(&file.content).ok()?))
 }

@@ -130,7 +130,7 @@ impl World {
             19 => Fault::Slow(node, other, self.random.between(100, 3000)),
             20 => Fault::FreezeZooKeeper,
             21 => Fault::RestartZooKeeper,
-            22 => Fault::Switchover(Some(other).filter(|_| self.random.one_in(2))),
+            22 => Fault::Switchover(self.random.one_in(2).then_some(other)),
             23 => Fault::Wipe(node),
             _ => self.draw_change(),
         }

@@ -44,7 +44,7 @@ impl World {
         use Obstacle::*;
         let obstacle = self.random.pick(&[HungArchiver, StuckSession, NoNewConnection, NoConnection, DelayedQuery]);
         let obstacle = Fault::Obstacle(node, obstacle);
-        let switchover = Fault::Switchover(Some(other).filter(|_| self.random.one_in(2)));
+        let switchover = Fault::Switchover(self.random.one_in(2).then_some(other));
         let (stop, slow) = (Fault::StopAgent(node), Fault::Slow(node, other, 3000));
         self.random.pick(&[obstacle, obstacle, obstacle, switchover, switchover, stop, slow, Fault::KillNode(other)])
     }

@@ -24,7 +24,8 @@ enum Pattern {
 impl Expect {
     /// What `option httpchk` expects by default.
     pub fn success() -> Expect {
-        Expect { pattern: Pattern::Status(vec![200..=399]), is_negated: false }
+        let accepted = 200..=399;
+        Expect { pattern: Pattern::Status(vec![accepted]), is_negated: false }
     }
 
     /// Parses the words after `expect`.

@@ -169,7 +169,8 @@ pub fn failed_line(output: &[String], last_step: Option<usize>, dockerfile: &str
     });
     if let Some((_, quoted)) = output.iter().rev().find_map(|line| line.strip_prefix(" > [")?.split_once("] ")) {
         let mut matching = starts.filter(|(line, _)| quoted.starts_with(line.trim_end_matches(['\\', ' '])));
-        return Some(matching.next()?.1).filter(|_| matching.next().is_none());
+        let first = matching.next()?.1;
+        return matching.next().is_none().then_some(first);
     }
     Some(starts.nth(last_step?.checked_sub(1)?)?.1)
 }

@@ -45,7 +45,8 @@ fn check(context: &Context, service: &Service) -> Option<Problem> {
             text!("у нескольких контейнеров `{name}` одно имя", "the containers of `{name}` all have the same name"),
             text!("удалите `container_name`", "remove `container_name`"),
         )
-    } else if let Some(restart) = restart.filter(|_| !context.surroundings.is_swarm) {
+    } else {
+        let restart = restart.filter(|_| !context.surroundings.is_swarm)?;
         (
             text!("`{restart}` — недопустимое значение `restart`", "`{restart}` is not a valid value of `restart`"),
             text!(
@@ -53,8 +54,6 @@ fn check(context: &Context, service: &Service) -> Option<Problem> {
                 "write `always`, `unless-stopped` or `on-failure`"
             ),
         )
-    } else {
-        return None;
     };
     Some(rejected_by_compose(&reason).within(context, &service.at).advice(help))
 }

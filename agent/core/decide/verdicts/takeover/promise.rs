@@ -43,7 +43,7 @@ pub fn in_force(view: &View) -> Option<(&Promise, Duration)> {
     let is_valid = cluster.leader_name() == Some(&request.leader)
         && Versions::of(cluster) == Some(request.versions())
         && request.origin.is_none_or(|origin| Origin::of(cluster) == Some(origin));
-    Some(promise).filter(|_| is_valid).zip(limit::duration(view))
+    is_valid.then_some(promise).zip(limit::duration(view))
 }
 
 /// When a silence that began at `since` is long enough. Clocks do not run at exactly the same rate.
