@@ -46,9 +46,12 @@ ENTRYPOINT ["tini", "-g", "--", "labrun-in-container"]
 
 FROM $BASE AS rust
 RUN apt-get update && \
-    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates cargo-web gcc libc6-dev mold && \
+    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev mold && \
     apt-get clean && \
     rm -rf /var/lib/apt/lists/*
+COPY scripts/image/rust.sh /tmp/
+RUN sh /tmp/rust.sh /opt/rust
+ENV PATH=/opt/rust/bin:$PATH
 WORKDIR /sources
 
 # The manifests with empty programs. An edit of the code does not change them, so the dependencies stay in the cache.

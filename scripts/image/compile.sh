@@ -34,6 +34,13 @@ build() {
     fi
 }
 
+# The CI job of a course runs this step alone, with no Rust or with Debian's.
+if [ "$step:$profile" = programs:quick ]; then
+    rust=$(realpath -m "$target/rust")
+    PATH=$rust/bin:$PATH
+    sh scripts/image/rust.sh "$rust"
+fi
+
 case $step:$profile in
 # Link-time optimisation is most of a release build, and the last step would repeat it.
 libraries:release) exit 0 ;;

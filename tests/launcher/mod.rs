@@ -11,11 +11,12 @@ use libtest_mimic::Trial;
 use crate::attached::project::missing;
 
 pub fn trials() -> Vec<Trial> {
-    let without_engine: [(&str, fn()); 4] = [
+    let without_engine: [(&str, fn()); 5] = [
         ("a_missing_or_stopped_docker_gets_a_remedy_in_both_languages", scripts::no_docker),
         ("the_image_is_built_if_it_is_missing_or_outdated", scripts::builds),
         ("a_build_with_too_little_memory_gets_a_remedy", scripts::killed_compiler),
         ("a_release_optimises_its_programs_only_once", scripts::release_without_layer_of_libraries),
+        ("the_ci_job_of_a_course_gets_a_new_enough_rust", scripts::old_rust),
     ];
     let with_engine: [(&str, fn()); 6] = [
         ("a_deployment_keeps_its_data_until_it_is_destroyed", deployments::life),

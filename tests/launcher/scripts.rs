@@ -91,3 +91,25 @@ pub fn release_without_layer_of_libraries() {
     assert!(compile("release programs").ends(1).err.contains("cargo was called"));
     assert!(compile("dev libraries").ends(1).err.contains("cargo was called"));
 }
+
+pub fn old_rust() {
+    let computer = Computer::new();
+    symlink(format!("{SOURCES}/scripts"), computer.0.path().join("scripts")).unwrap();
+    computer.install("cargo", "echo 'the installed cargo' >&2; exit 101");
+    computer.install("new-cargo", "echo 'the downloaded cargo' >&2; exit 101");
+    let compile = || {
+        computer.run("PATH=$PATH:/usr/bin RUSTUP_UPDATE_ROOT=copy:$PWD sh scripts/image/compile.sh quick programs out")
+    };
+
+    computer.install("rustc", &format!("echo 'rustc {}.0'", env!("CARGO_PKG_RUST_VERSION")));
+    assert!(compile().ends(1).err.contains("the installed cargo"));
+
+    computer.install("rustc", "echo 'rustc 1.96.0'");
+    assert!(compile().ends(4).err.contains("Check that static.rust-lang.org can be reached"));
+
+    let mirror = format!("dist/{}-unknown-linux-gnu", std::env::consts::ARCH);
+    fs::create_dir_all(computer.0.path().join(&mirror)).unwrap();
+    computer
+        .install(&format!("{mirror}/rustup-init"), "install -D new-cargo \"$RUSTUP_HOME/toolchains/new/bin/cargo\"");
+    assert!(compile().ends(1).err.contains("the downloaded cargo"));
+}
