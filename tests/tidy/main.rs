@@ -10,4 +10,5 @@ mod generated;
 mod layers;
 mod messages;
 mod pages;
+mod rust_version;
 mod sources;
