@@ -17,31 +17,32 @@ const NAME_CONSTRAINTS: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.29.
 /// `None` for any other version. Version 1 has no extensions, so there is nothing to check but its signature and dates.
 pub(super) fn version_1(certificate: &CertificateDer) -> Option<Certificate> {
     let parsed = Certificate::from_der(certificate).ok()?;
-    (parsed.tbs_certificate.version == Version::V1 && parsed.tbs_certificate.extensions.is_none()).then_some(parsed)
+    let signed = parsed.tbs_certificate();
+    (signed.version() == Version::V1 && signed.extensions().is_none()).then_some(parsed)
 }
 
 /// The public key, as a `SubjectPublicKeyInfo` in DER.
 pub(super) fn public_key(certificate: &Certificate) -> Vec<u8> {
-    certificate.tbs_certificate.subject_public_key_info.to_der().unwrap_or_default()
+    certificate.tbs_certificate().subject_public_key_info().to_der().unwrap_or_default()
 }
 
 /// Whether this CA has signed the certificate itself. One that may sign only some names is not accepted.
 pub(super) fn is_signed_by(certificate: &Certificate, authority: &CertificateDer) -> bool {
-    let (Ok(authority), Ok(signed)) = (Certificate::from_der(authority), certificate.tbs_certificate.to_der()) else {
+    let (Ok(authority), Ok(signed)) = (Certificate::from_der(authority), certificate.tbs_certificate().to_der()) else {
         return false;
     };
-    let kind = identifier(&certificate.signature_algorithm);
+    let kind = identifier(certificate.signature_algorithm());
     let mut candidates = algorithms().all.iter().filter(|one| *one.signature_alg_id() == *kind);
-    authority.tbs_certificate.subject == certificate.tbs_certificate.issuer
+    authority.tbs_certificate().subject() == certificate.tbs_certificate().issuer()
         && !has_extension(&authority, NAME_CONSTRAINTS)
-        && candidates.any(|one| has_signed(&authority, *one, &signed, certificate.signature.raw_bytes()))
+        && candidates.any(|one| has_signed(&authority, *one, &signed, certificate.signature().raw_bytes()))
 }
 
 /// Whether the certificate has no alternative names, and this host as its common name. As in libpq, `*` stands for the
 /// first part of a name.
 pub fn has_common_name(certificate: &CertificateDer, host: &ServerName) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else { return false };
-    let mut fields = certificate.tbs_certificate.subject.0.iter().flat_map(|part| part.0.iter());
+    let mut fields = certificate.tbs_certificate().subject().iter();
     let Some(name) = fields.find(|field| field.oid == COMMON_NAME).map(|field| field.value.value()) else {
         return false;
     };
@@ -91,7 +92,7 @@ fn has_signed(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let key = &owner.tbs_certificate.subject_public_key_info;
+    let key = owner.tbs_certificate().subject_public_key_info();
     *algorithm.public_key_alg_id() == *identifier(&key.algorithm)
         && algorithm.verify_signature(key.subject_public_key.raw_bytes(), message, signature).is_ok()
 }
@@ -102,5 +103,5 @@ fn identifier(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
 }
 
 fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
-    certificate.tbs_certificate.extensions.iter().flatten().any(|extension| extension.extn_id == id)
+    certificate.tbs_certificate().extensions().into_iter().flatten().any(|extension| extension.extn_id == id)
 }

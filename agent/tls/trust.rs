@@ -45,8 +45,8 @@ impl Trust {
         let old = legacy::version_1(certificate).filter(|_| !self.has_revocations);
         let is_signer = |known| old.as_ref().is_some_and(|old| legacy::is_signed_by(old, known));
         self.named.iter().any(|known| known == certificate || is_signer(known)).then(|| {
-            let parsed = x509_cert::Certificate::from_der(certificate);
-            let validity = parsed.map_err(|_| CertificateError::BadEncoding)?.tbs_certificate.validity;
+            let parsed = x509_cert::Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
+            let validity = parsed.tbs_certificate().validity();
             let (from, until) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
             match now.as_secs() {
                 now if now < from.as_secs() => Err(CertificateError::NotValidYet.into()),

@@ -109,7 +109,7 @@ impl Args {
                 tokio::join!(cluster, deployment.proxies(), ServiceState::of_all(&*backend));
             let frame = Frame {
                 deployment: deployment.name.clone(),
-                at: jiff::Zoned::now().strftime("%H:%M:%S").to_string(),
+                at: jiff::ZonedDateTime::now().strftime("%H:%M:%S").to_string(),
                 cluster: cluster.unwrap_or_default(),
                 services,
                 proxies: proxies

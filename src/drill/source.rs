@@ -101,7 +101,7 @@ fn patroni_file(path: &Path) -> Result<PatroniFile, DrillError> {
         Error::Yaml { file, .. } => DrillError::Source { given: file, why: no_yaml() },
         _ => bad(no_yaml()),
     })?;
-    Ok(PatroniFile::of(&serde_saphyr::from_str(&merged).map_err(|_| bad(no_yaml()))?))
+    Ok(PatroniFile::of(&labrun_lab::yaml::value(&merged).map_err(|_| bad(no_yaml()))?))
 }
 
 #[cfg(test)]

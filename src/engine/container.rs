@@ -98,7 +98,8 @@ impl Container<'_> {
 
     /// Starts it; no error if it is already running.
     pub async fn start(&self) -> Result<(), EngineError> {
-        self.engine.docker().start_container(self.name, None).await.map_err(self.failed(text!("запустить", "start")))
+        let started = self.engine.docker().start_container(self.name, None).await;
+        started.map(drop).map_err(self.failed(text!("запустить", "start")))
     }
 
     /// Stops it with SIGTERM, and with SIGKILL after `limit`; no error if it is already stopped.
@@ -109,6 +110,7 @@ impl Container<'_> {
             .docker()
             .stop_container(self.name, Some(options))
             .await
+            .map(drop)
             .map_err(self.failed(text!("остановить", "stop")))
     }
 

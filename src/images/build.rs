@@ -3,7 +3,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use bollard::body_full;
-use bollard::query_parameters::{BuildImageOptionsBuilder, RemoveImageOptionsBuilder};
+use bollard::query_parameters::{BuildImageOptionsBuilder, InspectImageOptions, RemoveImageOptionsBuilder};
 use futures_util::StreamExt;
 
 use super::host::Host;
@@ -159,7 +159,11 @@ fn context(one: &StandIn) -> std::io::Result<Vec<u8>> {
 /// The previous image that labrun built for this name is now untagged. Remove it unless it is in use or has another name.
 async fn drop_former(engine: &Engine, former: &Known) {
     if let Known::Ours { id, .. } = former
-        && engine.docker().inspect_image(id).await.is_ok_and(|image| image.repo_tags.unwrap_or_default().is_empty())
+        && engine
+            .docker()
+            .inspect_image(id, None::<InspectImageOptions>)
+            .await
+            .is_ok_and(|image| image.repo_tags.unwrap_or_default().is_empty())
     {
         let options = RemoveImageOptionsBuilder::new().force(false).noprune(false).build();
         let _ = engine.docker().remove_image(id, Some(options), None).await;

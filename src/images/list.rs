@@ -1,6 +1,7 @@
 //! Lists the replacements and their state.
 
 use bollard::models::ImageInspect;
+use bollard::query_parameters::InspectImageOptions;
 use serde::Serialize;
 
 use super::host::Host;
@@ -36,7 +37,7 @@ impl Known {
 
 /// Looks up the image that the engine has under this name.
 pub async fn known(engine: &Engine, image: &str) -> Result<Known, ImageError> {
-    match engine.docker().inspect_image(&name_in_engine(image)).await {
+    match engine.docker().inspect_image(&name_in_engine(image), None::<InspectImageOptions>).await {
         Ok(found) => Ok(meant(image, &found)),
         Err(bollard::errors::Error::DockerResponseServerError { status_code: 404, .. }) => Ok(Known::Missing),
         Err(error) => {

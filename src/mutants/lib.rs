@@ -193,7 +193,7 @@ fn read(library: &Library, name: &str) -> Result<Mutant, MutantError> {
     let wrong = |why: String| MutantError::Unreadable { file: file.clone(), why };
     let found = library.file(&file).map_err(|finding| wrong(finding.message.to_string()))?;
     let found = found.ok_or_else(|| wrong(localized!("такого файла нет", "the file does not exist")))?;
-    let mutant: Mutant = serde_saphyr::from_str(&found.text).map_err(|error| wrong(error.to_string()))?;
+    let mutant: Mutant = labrun_lab::yaml::typed(&found.text).map_err(|error| wrong(error.to_string()))?;
     if mutant.mutant != FORMAT {
         return Err(wrong(localized!(
             "указан формат `{}`, а нужен `{FORMAT}`",

@@ -129,7 +129,7 @@ pub fn date(rfc3339: &str, lang: Lang) -> String {
         "December",
     ];
     let Ok(at) = rfc3339.parse::<Timestamp>() else { return rfc3339.to_owned() };
-    let at = at.to_zoned(TimeZone::UTC);
+    let at = at.to_zoned_datetime(TimeZone::UTC);
     let month = usize::from(at.month().unsigned_abs()) - 1;
     let time = at.strftime("%H:%M:%S");
     match lang {

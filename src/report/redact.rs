@@ -27,7 +27,7 @@ pub fn run(run: &Run) -> Run {
 pub fn secrets(files: &[ConfigFile]) -> Vec<String> {
     let (mut passwords, mut users) = (BTreeSet::new(), BTreeSet::new());
     let yaml = files.iter().filter(|file| [".yml", ".yaml"].iter().any(|end| file.path.ends_with(end)));
-    for value in yaml.filter_map(|file| serde_saphyr::from_str::<Value>(&file.content).ok()) {
+    for value in yaml.filter_map(|file| labrun_lab::yaml::value(&file.content).ok()) {
         gather(&value, &mut passwords, &mut users);
     }
     passwords.retain(|password| password.chars().count() >= SHORTEST && !users.contains(password));
@@ -159,6 +159,12 @@ mod tests {
 
     fn file(path: &str, content: &str) -> ConfigFile {
         ConfigFile { path: path.to_owned(), content: content.to_owned(), secret: true }
+    }
+
+    #[test]
+    fn a_long_password_of_digits_is_found_with_the_others() {
+        let patroni = "a: {password: 12345678901234567890123}\nb: {password: rep-pass}\n";
+        assert_eq!(secrets(&[file("patroni.yml", patroni)]), ["12345678901234567890123", "rep-pass"]);
     }
 
     #[test]

@@ -67,7 +67,7 @@ impl RunStore {
             path: runs.to_owned(),
             source,
         })?;
-        let base = now.to_zoned(TimeZone::UTC).strftime("%Y%m%dT%H%M%SZ").to_string();
+        let base = now.to_zoned_datetime(TimeZone::UTC).strftime("%Y%m%dT%H%M%SZ").to_string();
         let mut number = 1;
         loop {
             let id = if number == 1 { base.clone() } else { format!("{base}-{number}") };

@@ -36,5 +36,5 @@ fn a_mark_reaches_all_members_of_a_team_and_nobody_else() {
         assert!(done.err.contains(why) && class.read("marks.csv").contains(why), "{why}: {}", done.err);
     }
     let feedback = zip::ZipArchive::new(fs::File::open(class.path("upload/feedback.zip")).unwrap()).unwrap();
-    assert!(feedback.len() == 2 && feedback.file_names().all(|name| name.starts_with("Team ")));
+    assert!(feedback.len() == 2 && feedback.file_names().all(|name| name.unwrap().starts_with("Team ")));
 }

@@ -164,7 +164,7 @@ pub fn xml(text: &str) -> (Vec<Element>, String) {
             }
             Xml::Empty(start) => elements.push(element(&start)),
             Xml::End(_) => depth -= 1,
-            Xml::Text(text) => words.push_str(&text.xml_content().expect("text")),
+            Xml::Text(text) => words.push_str(&text.xml10_content()),
             Xml::Eof => break,
             _ => {}
         }
@@ -176,8 +176,8 @@ pub fn xml(text: &str) -> (Vec<Element>, String) {
 fn element(start: &quick_xml::events::BytesStart<'_>) -> Element {
     let attributes = start.attributes().map(|attribute| {
         let attribute = attribute.expect("a well-formed attribute");
-        let name = String::from_utf8_lossy(attribute.key.as_ref()).into_owned();
-        (name, attribute.unescape_value().expect("a value").into_owned())
+        let name = attribute.key.as_ref().to_owned();
+        (name, attribute.normalized_value(quick_xml::XmlVersion::Implicit1_0).expect("a value").into_owned())
     });
-    Element { name: String::from_utf8_lossy(start.name().as_ref()).into_owned(), attributes: attributes.collect() }
+    Element { name: start.name().as_ref().to_owned(), attributes: attributes.collect() }
 }

@@ -198,6 +198,14 @@ impl<'de> Visitor<'de> for NodeVisitor {
         Ok(Node::Scalar(value.into(), 0..0))
     }
 
+    fn visit_i128<E>(self, value: i128) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string().into(), 0..0))
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string().into(), 0..0))
+    }
+
     fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
         Ok(Node::Scalar(value.into(), 0..0))
     }
@@ -248,6 +256,13 @@ mod tests {
         assert!(tree.nearest(&["z"]).is_none());
         let (key, _) = tree.nearest(&["b", "s"]).unwrap();
         assert!(tree.text[key.offset.unwrap()..].starts_with("s: 1800s"));
+    }
+
+    #[test]
+    fn integers_above_64_bits_keep_their_digits() {
+        let tree = parse("f", "password: 12345678901234567890123\nb: -12345678901234567890123\n").unwrap();
+        let expected = serde_json::json!({"password": "12345678901234567890123", "b": "-12345678901234567890123"});
+        assert_eq!(tree.value(), expected);
     }
 
     #[test]

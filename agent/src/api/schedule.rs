@@ -2,7 +2,7 @@
 
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 use super::answer::Answer;
 
@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str, action: &str, now: Timestamp) -> Result<Schedule
     if at < now {
         return Err(Answer::text(422, &format!("Cannot schedule {action} in the past")));
     }
-    let zoned = Zoned::new(at, TimeZone::fixed(offset));
+    let zoned = ZonedDateTime::new(at, TimeZone::fixed(offset));
     let format = if at.subsec_nanosecond() == 0 { "%Y-%m-%dT%H:%M:%S%:z" } else { "%Y-%m-%dT%H:%M:%S.%6f%:z" };
     Ok(Scheduled { text: zoned.strftime(format).to_string(), at: at.as_second() })
 }

@@ -1,18 +1,18 @@
 //! Times, as patronictl reads and prints them.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
 
 use super::{Error, terminal};
 
 pub fn now() -> String {
-    Zoned::now().strftime("%Y-%m-%d %H:%M:%S").to_string()
+    ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S").to_string()
 }
 
 /// A line about a result, with the exact time.
 pub fn stamped(text: &str) -> String {
-    format!("{} {text}", Zoned::now().strftime("%Y-%m-%d %H:%M:%S.%5f"))
+    format!("{} {text}", ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S.%5f"))
 }
 
 /// The time of an action in ISO 8601, or `None` for now. Without `given`, the user gets the `question`, with an example
@@ -22,7 +22,7 @@ pub fn schedule(given: Option<&str>, force: bool, question: &str) -> Result<Opti
         Some(text) => text.to_owned(),
         None if force => return Ok(None),
         None => {
-            let later = Zoned::now().saturating_add(std::time::Duration::from_secs(3600));
+            let later = ZonedDateTime::now().saturating_add(std::time::Duration::from_secs(3600));
             terminal::ask(&question.replace("{}", &later.strftime("%Y-%m-%dT%H:%M").to_string()), Some("now"))?
         }
     };
@@ -43,8 +43,8 @@ fn parse(text: &str, local: TimeZone) -> Option<String> {
     let pieces = DateTimeParser::new().parse_pieces(&text).ok()?;
     let zone = pieces.to_numeric_offset().map_or(local, TimeZone::fixed);
     let at = match pieces.time_zone_annotation() {
-        Some(_) => text.parse::<Zoned>().ok()?,
-        None => pieces.date().to_datetime(pieces.time().unwrap_or_default()).to_zoned(zone).ok()?,
+        Some(_) => text.parse::<ZonedDateTime>().ok()?,
+        None => pieces.date().to_datetime(pieces.time().unwrap_or_default()).to_zoned_datetime(zone).ok()?,
     };
     let format = if at.subsec_nanosecond() == 0 { "%Y-%m-%dT%H:%M:%S%:z" } else { "%Y-%m-%dT%H:%M:%S.%6f%:z" };
     Some(at.strftime(format).to_string())

@@ -211,7 +211,7 @@ const LOG_TIMEOUT: Duration = Duration::from_millis(50);
 /// Writes a line to the agent's log from a thread of its own, because the write may block if the reader is stopped or
 /// the disk hangs.
 fn log_warning(text: &str) {
-    let at = jiff::Zoned::now();
+    let at = jiff::ZonedDateTime::now();
     let line = format!("{},{:03} WARNING: {NAME}: {text}\n", at.strftime("%Y-%m-%d %H:%M:%S"), at.millisecond());
     let (done, written) = std::sync::mpsc::channel();
     let _ = std::thread::Builder::new().stack_size(64 << 10).spawn(move || {

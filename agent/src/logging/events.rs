@@ -3,7 +3,7 @@
 use std::fmt::{Debug, Write};
 use std::sync::{PoisonError, RwLock};
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use tracing::field::Field;
 use tracing::span::{self, Attributes, Id};
 use tracing::subscriber::Interest;
@@ -55,7 +55,7 @@ impl Subscriber for Events {
             };
             push_escaped(&mut message, &text);
         });
-        super::write(&Record { metadata: event.metadata(), message, at: Zoned::now() });
+        super::write(&Record { metadata: event.metadata(), message, at: ZonedDateTime::now() });
     }
 
     fn new_span(&self, _: &Attributes<'_>) -> Id {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::{Map, Value};
 use tracing::{Level, Metadata};
 
@@ -27,7 +27,7 @@ enum Part {
 pub(super) struct Record<'a> {
     pub metadata: &'a Metadata<'a>,
     pub message: String,
-    pub at: Zoned,
+    pub at: ZonedDateTime,
 }
 
 impl Line {
@@ -146,7 +146,7 @@ mod tests {
     use tracing::Callsite;
 
     fn line(log: Log) -> String {
-        let at: Zoned = "2026-01-31T12:00:00.123[UTC]".parse().unwrap();
+        let at: ZonedDateTime = "2026-01-31T12:00:00.123[UTC]".parse().unwrap();
         let callsite = tracing::callsite!(
             name: "x",
             kind: tracing::metadata::Kind::EVENT,

@@ -248,7 +248,7 @@ fn history(config: &Config, timeline: u32) -> Option<History> {
     let mut history = History::parse_file(&std::fs::read_to_string(&path).ok()?);
     let modified = std::fs::metadata(&path).and_then(|meta| meta.modified()).ok()?;
     if let Some(last) = history.0.last_mut() {
-        let at = jiff::Timestamp::try_from(modified).ok()?.to_zoned(jiff::tz::TimeZone::system());
+        let at = jiff::Timestamp::try_from(modified).ok()?.to_zoned_datetime(jiff::tz::TimeZone::system());
         last.at = Some(at.strftime("%Y-%m-%dT%H:%M:%S.%6f%:z").to_string());
     }
     Some(history)

@@ -41,7 +41,7 @@ pub fn schema() -> &'static Value {
 /// Whether a text is meant as a file of endpoints, even if it has mistakes.
 pub fn is_endpoints_file(text: &str) -> bool {
     let is_format = |value: &str| value.trim_start_matches([' ', '\t', '"', '\'']).starts_with("endpoints/");
-    match serde_saphyr::from_str::<Value>(text) {
+    match labrun_lab::yaml::value(text) {
         Ok(value) => value["labrun"].as_str().is_some_and(is_format),
         Err(_) => text.lines().filter_map(|line| line.strip_prefix("labrun:")).any(is_format),
     }
@@ -51,7 +51,7 @@ pub fn is_endpoints_file(text: &str) -> bool {
 pub fn parse(path: &Path) -> Result<EndpointsFile, AttachError> {
     let bad = |why: Text| AttachError::BadEndpoints { path: path.to_owned(), why };
     let text = text(path).map_err(|error| bad(Text::of(&error)))?;
-    let file: EndpointsFile = serde_saphyr::from_str(&text).map_err(|error| {
+    let file: EndpointsFile = labrun_lab::yaml::typed(&text).map_err(|error| {
         // The following lines quote the file, in which somebody may have written a password.
         bad(Text::Same(error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned()))
     })?;

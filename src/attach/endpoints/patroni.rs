@@ -34,7 +34,7 @@ pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, Text> 
     };
     // Patroni accepts repeated keys.
     let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
-    let settings: Value = serde_saphyr::from_str_with_options(&text, options).map_err(|error| {
+    let settings = labrun_lab::yaml::value_with(&text, options).map_err(|error| {
         // The parser's message quotes the file, which contains passwords.
         let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
         text!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")

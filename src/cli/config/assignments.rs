@@ -33,7 +33,7 @@ impl Assignments {
                         "the form is KEY=VALUE, such as ttl=20; KEY=null removes a setting"
                     ))
                 })?;
-            let value: Value = serde_saphyr::from_str(value).map_err(|error| wrong(error.to_string()))?;
+            let value = labrun_lab::yaml::value(value).map_err(|error| wrong(error.to_string()))?;
             let path = assignment::path(key).unwrap_or_default();
             let clash = paths.iter().any(|other: &Vec<String>| other.starts_with(&path) || path.starts_with(other));
             if clash || !put(&mut patch, &path, value) {

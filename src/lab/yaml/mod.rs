@@ -5,9 +5,11 @@ mod cause;
 mod indent;
 pub mod lookalikes;
 mod tree;
+mod value;
 
 pub use bounds::{MAX_BYTES, parse};
 pub use tree::{Data, Entry, Node};
+pub use value::{typed, value, value_with};
 
 /// Writes a value as block YAML. Strings that YAML 1.1 (Patroni uses PyYAML) would read as another type are quoted.
 pub fn block(value: &impl serde::Serialize) -> Result<String, String> {

@@ -265,10 +265,10 @@ mod tests {
         loop {
             match reader.read_event()? {
                 Event::Eof => return Ok(text),
-                Event::Text(words) => text.push_str(&words.decode()?),
+                Event::Text(words) => text.push_str(&words),
                 Event::GeneralRef(name) => match name.resolve_char_ref()? {
                     Some(c) => text.push(c),
-                    None => text.push_str(match &*name.decode()? {
+                    None => text.push_str(match &*name {
                         "amp" => "&",
                         "lt" => "<",
                         "gt" => ">",

@@ -51,11 +51,19 @@ const IP: usize = ETHERNET + 14;
 
 sockopt_impl!(
     /// Packets are received and sent with their `virtio_net_hdr`.
-    VnetHeader, SetOnly, libc::SOL_PACKET, libc::PACKET_VNET_HDR, bool
+    VnetHeader,
+    SetOnly,
+    libc::SOL_PACKET,
+    libc::PACKET_VNET_HDR,
+    bool
 );
 sockopt_impl!(
     /// Ignore the packets that the host itself sends through this port.
-    IgnoreOutgoing, SetOnly, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, bool
+    IgnoreOutgoing,
+    SetOnly,
+    libc::SOL_PACKET,
+    libc::PACKET_IGNORE_OUTGOING,
+    bool
 );
 
 /// Forwards packets until the process is killed.

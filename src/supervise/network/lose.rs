@@ -9,8 +9,8 @@ use std::net::IpAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use netlink_packet_core::{
-    DecodeError, DefaultNla, Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkDeserializable,
-    NetlinkHeader, NetlinkMessage, NetlinkPayload, NetlinkSerializable, NlasIterator,
+    DecodeError, DefaultNla, EmitWriter, Emitable, EncodeError, NLM_F_ACK, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST,
+    NetlinkDeserializable, NetlinkHeader, NetlinkMessage, NetlinkMessagePayload, NetlinkPayload, NlasIterator,
 };
 use nix::libc::{
     AF_INET, AF_INET6, RT_SCOPE_LINK, RT_TABLE_MAIN, RTA_DST, RTA_OIF, RTM_DELROUTE, RTM_GETROUTE, RTM_NEWROUTE,
@@ -43,23 +43,20 @@ struct Message {
     route: Vec<u8>,
 }
 
-impl NetlinkSerializable for Message {
+impl NetlinkMessagePayload for Message {
     fn message_type(&self) -> u16 {
         self.kind
     }
+}
 
-    fn buffer_len(&self) -> usize {
-        self.route.len()
-    }
-
-    fn serialize(&self, buffer: &mut [u8]) {
-        buffer[..self.route.len()].copy_from_slice(&self.route);
+impl Emitable for Message {
+    fn emit_value(&self, out: &mut EmitWriter<'_>) -> Result<(), EncodeError> {
+        out.append(&self.route);
+        Ok(())
     }
 }
 
 impl NetlinkDeserializable for Message {
-    type Error = DecodeError;
-
     fn deserialize(header: &NetlinkHeader, payload: &[u8]) -> Result<Message, DecodeError> {
         Ok(Message { kind: header.message_type, route: payload.to_vec() })
     }
@@ -70,10 +67,10 @@ pub fn lose(addresses: &[IpAddr]) -> Result<Vec<IpAddr>, Error> {
     let kernel = Kernel::reach()?;
     let (wanted, now) = (BTreeSet::from_iter(addresses.iter().copied()), kernel.lost()?);
     for address in now.difference(&wanted) {
-        kernel.ask(RTM_DELROUTE, route(*address), NLM_F_ACK, |_| ())?;
+        kernel.ask(RTM_DELROUTE, route(*address)?, NLM_F_ACK, |_| ())?;
     }
     for address in wanted.difference(&now) {
-        kernel.ask(RTM_NEWROUTE, route(*address), NLM_F_ACK | NLM_F_CREATE, |_| ())?;
+        kernel.ask(RTM_NEWROUTE, route(*address)?, NLM_F_ACK | NLM_F_CREATE, |_| ())?;
     }
     lost()
 }
@@ -84,7 +81,7 @@ pub fn lost() -> Result<Vec<IpAddr>, Error> {
 }
 
 /// The route that drops all packets to `address`.
-fn route(address: IpAddr) -> Vec<u8> {
+fn route(address: IpAddr) -> Result<Vec<u8>, Error> {
     let (family, prefix_length, destination) = match address {
         IpAddr::V4(v4) => (AF_INET as u8, 32, v4.octets().to_vec()),
         IpAddr::V6(v6) => (AF_INET6 as u8, 128, v6.octets().to_vec()),
@@ -92,16 +89,17 @@ fn route(address: IpAddr) -> Vec<u8> {
     let attributes = [DefaultNla::new(RTA_DST, destination), DefaultNla::new(RTA_OIF, LOOPBACK.to_ne_bytes().to_vec())];
     // The length of the source prefix, the type of service and the flags at the end are zero.
     let mut route = vec![family, prefix_length, 0, 0, RT_TABLE_MAIN, PROTOCOL, RT_SCOPE_LINK, RTN_UNICAST];
-    route.resize(HEADER_SIZE + attributes.as_slice().buffer_len(), 0);
-    attributes.as_slice().emit(&mut route[HEADER_SIZE..]);
-    route
+    route.resize(HEADER_SIZE, 0);
+    attributes.emit(&mut route).map_err(invalid_request)?;
+    Ok(route)
 }
 
 /// The address whose packets this route drops; `None` if it is not one of our routes.
 fn lost_by(route: &[u8]) -> Option<IpAddr> {
     let (_, attributes) =
         route.split_at_checked(HEADER_SIZE).filter(|(header, _)| header[PROTOCOL_OFFSET] == PROTOCOL)?;
-    let destination = NlasIterator::new(attributes).map_while(Result::ok).find(|found| found.kind() == RTA_DST)?;
+    let mut attributes = NlasIterator::new(attributes).ok()?;
+    let destination = attributes.find(|found| found.kind_bare() == RTA_DST)?;
     let v4 = <[u8; 4]>::try_from(destination.value()).map(IpAddr::from);
     v4.or_else(|_| <[u8; 16]>::try_from(destination.value()).map(IpAddr::from)).ok()
 }
@@ -130,9 +128,8 @@ impl Kernel {
         let message = NetlinkPayload::InnerMessage(Message { kind, route });
         let mut request = NetlinkMessage::new(NetlinkHeader::default(), message);
         request.header.flags = NLM_F_REQUEST | flags;
-        request.finalize();
-        let mut bytes = vec![0; request.buffer_len()];
-        request.serialize(&mut bytes);
+        let mut bytes = Vec::new();
+        request.emit(&mut bytes).map_err(invalid_request)?;
         send(self.0.as_raw_fd(), &bytes, MsgFlags::empty()).map_err(Error::system("ask the kernel for routes"))?;
         let mut buffer = vec![0; BUFFER_SIZE];
         loop {
@@ -143,7 +140,7 @@ impl Kernel {
                 rest = rest.get(aligned(answer.header.length)..).unwrap_or_default();
                 match answer.payload {
                     NetlinkPayload::Done(_) => return Ok(()),
-                    NetlinkPayload::Error(error) if error.code.is_none() => return Ok(()),
+                    NetlinkPayload::Error(error) if error.is_ack() => return Ok(()),
                     NetlinkPayload::Error(error) => return Err(change_failed(error.to_io())),
                     NetlinkPayload::InnerMessage(message) => each(message.route),
                     _ => {}
@@ -162,6 +159,10 @@ fn change_failed(source: std::io::Error) -> Error {
     Error::System { what: "change a route", source }
 }
 
+fn invalid_request(error: EncodeError) -> Error {
+    change_failed(std::io::Error::other(error.to_string()))
+}
+
 fn invalid_answer(error: DecodeError) -> Error {
     Error::System { what: "read the kernel's routes", source: std::io::Error::other(error.to_string()) }
 }
@@ -174,7 +175,7 @@ mod tests {
     fn our_routes_are_recognised_by_their_protocol_number() {
         for address in ["10.1.2.3", "fd00::3"] {
             let address: IpAddr = address.parse().unwrap();
-            let mut made = route(address);
+            let mut made = route(address).unwrap();
             assert_eq!(lost_by(&made), Some(address));
             made[PROTOCOL_OFFSET] = nix::libc::RTPROT_STATIC;
             assert_eq!(lost_by(&made), None, "not our route");

@@ -1,6 +1,7 @@
 //! What the engine says about a node's container and its image.
 
 use bollard::models::{ContainerStateStatusEnum, HealthStatusEnum};
+use bollard::query_parameters::InspectImageOptions;
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::text;
 
@@ -29,7 +30,7 @@ pub async fn read(engine: &Engine, name: &str) -> Result<ContainerFacts, EngineE
     let found = engine.container(name).inspect().await?;
     let id = found.image.as_deref().unwrap_or_default();
     let failed = || engine.failed(text!("проверить образ {name}", "inspect the image of {name}"));
-    let image = engine.docker().inspect_image(id).await.map_err(failed())?;
+    let image = engine.docker().inspect_image(id, None::<InspectImageOptions>).await.map_err(failed())?;
     // With containerd's store, an image's own `Size` is the compressed one, or the sum of both.
     let layers = engine.docker().image_history(id).await.map_err(failed())?;
     let state = found.state.unwrap_or_default();

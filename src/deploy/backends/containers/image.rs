@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::path::Path;
 
 use bollard::models::ImageInspect;
-use bollard::query_parameters::CreateImageOptionsBuilder;
+use bollard::query_parameters::{CreateImageOptionsBuilder, InspectImageOptions};
 use futures_util::StreamExt;
 use sha2::{Digest, Sha256};
 
@@ -39,7 +39,7 @@ pub async fn ensure(
 pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineError> {
     match engine
         .docker()
-        .inspect_image(&name_in_engine(image))
+        .inspect_image(&name_in_engine(image), None::<InspectImageOptions>)
         .await
         .map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
     {
@@ -54,7 +54,7 @@ pub async fn inspect_base(engine: &Engine, image: &str) -> Result<ImageInspect, 
     if image.is_empty() {
         return Ok(ImageInspect::default());
     }
-    let found = engine.docker().inspect_image(&name_in_engine(image)).await;
+    let found = engine.docker().inspect_image(&name_in_engine(image), None::<InspectImageOptions>).await;
     found.map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
 }
 
@@ -118,7 +118,7 @@ async fn build(
 async fn is_from(engine: &Engine, tag: &str, placement: &DockerPlacement, recipe: &str) -> Result<bool, EngineError> {
     let found = engine
         .docker()
-        .inspect_image(tag)
+        .inspect_image(tag, None::<InspectImageOptions>)
         .await
         .map_err(engine.failed(text!("проверить образ {tag}", "inspect the image {tag}")));
     let labels = match found {

@@ -75,7 +75,8 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
     let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
     for place in 0..archive.len() {
         let mut file = archive.by_index(place).map_err(damaged)?;
-        let name = encoding::name(file.name_raw(), || file.name().to_owned());
+        let raw = file.name_raw();
+        let name = encoding::name(raw, || file.name().map_or_else(|_| encoding::western(raw), String::from));
         if file.is_dir() {
             create_folder(folder, &name, budget)?;
         }
@@ -88,7 +89,7 @@ fn unzip(file: File, folder: &Path, budget: &mut Budget) -> Result<(), UnpackErr
                 let at = jiff::civil::date(at.year().cast_signed(), at.month().cast_signed(), at.day().cast_signed())
                     .at(at.hour().cast_signed(), at.minute().cast_signed(), at.second().min(59).cast_signed(), 0);
                 // zip stores local times without a zone. Within a submission, only their order matters.
-                time(at.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp().as_second())
+                time(at.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok()?.timestamp().as_second())
             });
         write(folder, &Entry { path: &name, is_program, modified }, &mut file, budget)?;
     }

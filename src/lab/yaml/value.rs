@@ -1,0 +1,41 @@
+//! Reads YAML for callers that need no locations.
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use serde_saphyr::{Error, Options};
+
+use super::Node;
+
+/// Reads any YAML as a JSON value. An integer above 64 bits, such as a password of digits, becomes text.
+pub fn value(text: &str) -> Result<Value, Error> {
+    value_with(text, Options::default())
+}
+
+/// Like [`value`], with other options of the parser.
+pub fn value_with(text: &str, options: Options) -> Result<Value, Error> {
+    // `Value` itself would reject the whole file because of such an integer.
+    serde_saphyr::from_str_with_options::<Node>(text, options).map(|node| node.to_value())
+}
+
+/// Reads a user's file into a struct. Numbers and booleans may have quotes, as in `port: "22"`.
+pub fn typed<T: DeserializeOwned>(text: &str) -> Result<T, Error> {
+    serde_saphyr::from_str_with_options(text, serde_saphyr::options! { coerce_quoted_scalars: true })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_integer_above_64_bits_keeps_its_digits() {
+        let read = value("long: 12345678901234567890123\nshort: 5\nquoted: '5'\n").unwrap();
+        assert_eq!(read, json!({"long": "12345678901234567890123", "short": 5, "quoted": "5"}));
+    }
+
+    #[test]
+    fn numbers_and_booleans_may_have_quotes() {
+        assert_eq!(typed::<(u16, bool)>("['22', \"true\"]").unwrap(), (22, true));
+    }
+}
