@@ -34,9 +34,7 @@ jobs:
           key: cargo-ubuntu-24.04-${{ hashFiles('.github/actions/rust/action.yml', 'Cargo.lock', 'Cargo.toml') }}
           path: |
             ~/.cargo/registry
-            target/debug/.fingerprint
             target/debug/build
-            target/debug/deps
       # Some tests need root. Their servers run as another user, who must be able to reach the sources.
       - name: Run the tests
         env:

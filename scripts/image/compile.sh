@@ -34,6 +34,14 @@ build() {
     fi
 }
 
+host() { rustc -vV | sed -n 's/^host: //p'; }
+
+# Removes what `build` has made of these packages.
+clean() {
+    [ "$profile" = quick ] || set -- "$@" --profile "$profile" --target "$(host)"
+    "$cargo" clean --quiet --locked "$@" || exit 1
+}
+
 # The CI job of a course runs this step alone, with no Rust or with Debian's.
 if [ "$step:$profile" = programs:quick ]; then
     rust=$(realpath -m "$target/rust")
@@ -46,7 +54,7 @@ case $step:$profile in
 libraries:release) exit 0 ;;
 libraries:*) mkdir -p labs checks templates docs/errors ;;
 # The copied files can be older than the last step, and cargo would not see them.
-programs:*) rm -rf "$target"/*/.fingerprint/labrun-builtin-* "$target"/*/*/.fingerprint/labrun-builtin-* ;;
+programs:*) clean --package labrun-builtin ;;
 esac
 
 log=$(mktemp)
@@ -62,10 +70,10 @@ mkdir -p "$into"
 
 case $step:$profile in
 # The empty programs must not count as built.
-dependencies:*) rm -rf "$target"/*/.fingerprint/labrun-* "$target"/*/*/.fingerprint/labrun-* ;;
+dependencies:*) clean --workspace ;;
 programs:quick) install -s -m 755 "$target/debug/labrun" "$into" ;;
 programs:*)
-    built=$target/$(rustc -vV | sed -n 's/^host: //p')/$(echo "$profile" | sed 's/^dev$/debug/')
+    built=$target/$(host)/$(echo "$profile" | sed 's/^dev$/debug/')
     install -s -m 755 "$built/labrun" "$built/labrun-agent" "$into"
     ;;
 esac
