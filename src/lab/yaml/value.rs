@@ -11,10 +11,12 @@ pub fn value(text: &str) -> Result<Value, Error> {
     value_with(text, Options::default())
 }
 
-/// Like [`value`], with other options of the parser.
+/// Like [`value`], with other options of the parser. If they allow a repeated key, its last value counts.
 pub fn value_with(text: &str, options: Options) -> Result<Value, Error> {
     // `Value` itself would reject the whole file because of such an integer.
-    serde_saphyr::from_str_with_options::<Node>(text, options).map(|node| node.to_value())
+    let mut root: Node = serde_saphyr::from_str_with_options(text, options)?;
+    root.remove_replaced();
+    Ok(root.to_value())
 }
 
 /// Reads a user's file into a struct. Numbers and booleans may have quotes, as in `port: "22"`.
@@ -32,6 +34,14 @@ mod tests {
     fn an_integer_above_64_bits_keeps_its_digits() {
         let read = value("long: 12345678901234567890123\nshort: 5\nquoted: '5'\n").unwrap();
         assert_eq!(read, json!({"long": "12345678901234567890123", "short": 5, "quoted": "5"}));
+    }
+
+    #[test]
+    fn the_last_value_of_a_repeated_key_counts() {
+        let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
+        let text = "a: &a {port: 1, port: 2}\nb: {port: 3, <<: *a}\nc: {<<: *a, port: 4}\nd: {<<: *a}\n";
+        let expected = json!({"a": {"port": 2}, "b": {"port": 3}, "c": {"port": 4}, "d": {"port": 2}});
+        assert_eq!(value_with(text, options).unwrap(), expected);
     }
 
     #[test]
