@@ -173,7 +173,8 @@ impl<R: Rules> Controller<R> {
 /// The kind of a chore. There is at most one of each kind at a time.
 pub(super) fn name(chore: &Chore) -> &'static str {
     match chore {
-        Chore::SyncNames(_) | Chore::SyncNamesWithoutSql(_) => "synchronous_standby_names",
+        // What the checkpointer has read would mean nothing if the value could change meanwhile.
+        Chore::SyncNames(_) | Chore::SyncNamesWithoutSql(_) | Chore::WatchCheckpointer => "synchronous_standby_names",
         Chore::Slots { .. } => "slots",
         Chore::LogicalSlots { .. } => "logical slots",
         Chore::Checkpoint => "checkpoint",

@@ -6,7 +6,7 @@ use super::actions::name;
 use super::{CallbackEvent, Controller, Effect, Failure, Observation, Rules};
 use crate::clock::Moment;
 use crate::cluster::Lsn;
-use crate::decide::{self, Chore, LeaderTimeline, Server};
+use crate::decide::{self, Checkpointer, Chore, LeaderTimeline, Server};
 
 /// The longest pause after an observation without an answer. Decisions wait for the next one.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
@@ -100,10 +100,14 @@ impl<R: Rules> Controller<R> {
         match (&chore, result) {
             (Chore::SyncNames(names), Ok(Some(since))) => {
                 self.callback(CallbackEvent::Reload, decide::role(&self.view));
-                tracing::info!("synchronous_standby_names = '{names}' applies from WAL position {since}");
+                tracing::info!("synchronous_standby_names = '{names}' is set at WAL position {since}");
                 self.view.learn_chore_done(&chore, Some(since));
             }
             (Chore::SyncNames(_), Ok(None)) => self.view.learn_chore_done(&chore, None),
+            (Chore::WatchCheckpointer, Ok(since)) => {
+                self.report_checkpointer(since);
+                self.view.learn_chore_done(&chore, since);
+            }
             (Chore::Follow(upstream), Ok(_)) => {
                 self.callback_after_new_upstream();
                 if let Some(upstream) = upstream {
@@ -115,6 +119,18 @@ impl<R: Rules> Controller<R> {
                 tracing::warn!("{}: {}", name(&chore), error.reason);
             }
             _ => {}
+        }
+    }
+
+    fn report_checkpointer(&self, since: Option<Lsn>) {
+        let was_busy = self.view.facts.checkpointer == Checkpointer::Busy;
+        match since {
+            Some(since) if was_busy => tracing::info!("commits wait for standbys from WAL position {since}"),
+            None if !was_busy => tracing::info!(
+                "waiting for the checkpointer, which is too busy to read synchronous_standby_names: until then, commits \
+                 may not wait for a standby"
+            ),
+            Some(_) | None => {}
         }
     }
 

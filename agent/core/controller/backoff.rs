@@ -61,6 +61,8 @@ impl Chores {
             Some(_) => doubled(repeats),
             // This one is meant to be repeated, and only in the first seconds of a new leader.
             None if matches!(chore, Chore::RetryStreaming { .. }) => Duration::ZERO,
+            // This one takes its time when it finds the checkpointer busy.
+            None if matches!(chore, Chore::WatchCheckpointer) => FIRST,
             None => repeats.checked_sub(FREE_REPEATS).map_or(Duration::ZERO, doubled),
         };
         let reason = failure.map(|failure| failure.reason.clone());

@@ -38,11 +38,11 @@ pub use verdicts::sync::senders::name_warnings;
 pub use verdicts::upstream::{remote, upstream_slot};
 pub use view::requests::UserRequests;
 pub use view::{
-    ArchiveFacts, ArchiveNeed, Awaited, Control, ControlState, Crashes, DataDir, DataVerdict, Dcs, ExpectedLoss, Facts,
-    FailedPromotions, FailedWrites, FoundData, Identity, JobFailure, JobKind, JobView, KnownConfig, LeaderTimeline,
-    Loss, Me, OldData, ParameterChange, Peer, Peers, Pg, Phase, Preparation, Process, Responder, Role, Server,
-    Shutdown, ShutdownReport, Slot, StopMode, SyncSetting, Upstream, View, WalEnd, WalReading, WalReceiver, WalSender,
-    WalSource, Watchdog, describe, requests,
+    ArchiveFacts, ArchiveNeed, Awaited, Checkpointer, Control, ControlState, Crashes, DataDir, DataVerdict, Dcs,
+    ExpectedLoss, Facts, FailedPromotions, FailedWrites, FoundData, Identity, JobFailure, JobKind, JobView,
+    KnownConfig, LeaderTimeline, Loss, Me, OldData, ParameterChange, Peer, Peers, Pg, Phase, Preparation, Process,
+    Responder, Role, Server, Shutdown, ShutdownReport, Slot, StopMode, SyncSetting, Upstream, View, WalEnd, WalReading,
+    WalReceiver, WalSender, WalSource, Watchdog, describe, requests,
 };
 
 /// Failsafe mode: a leader goes on without the store while all members agree.

@@ -47,6 +47,7 @@ pub fn primary() -> View {
         ..Server::default()
     });
     view.facts.sync_setting = Some(SyncSetting { names: "pg2".into(), since: Lsn(0) });
+    view.facts.checkpointer = Checkpointer::HasNames(Lsn(0));
     keep_own_keys_current(&mut view);
     view
 }

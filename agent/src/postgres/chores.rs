@@ -12,15 +12,12 @@ use crate::decide::Upstream;
 use super::conf::{self, Wanted};
 use super::conf_files::ConfFiles;
 use super::sql::Connection;
-use super::{Error, control, kept, login, own_files, postmaster};
+use super::{Error, checkpointer, control, kept, login, own_files, postmaster};
 
 /// The interval and time limit for checking whether a changed setting has taken effect.
 const LOOK: Duration = Duration::from_millis(10);
 const TAKES_EFFECT: Duration = Duration::from_secs(5);
 const RELOAD: Duration = Duration::from_secs(1);
-/// How long the checkpointer must have been idle, and the maximum time to wait for that.
-const CHECKPOINTER_IDLE: Duration = Duration::from_millis(200);
-const CHECKPOINTER_BUSY: Duration = Duration::from_secs(2);
 
 /// Each change of the files keeps the rest of them. Two changes at the same time could undo each other, and commits would
 /// no longer wait for a standby in the sync key.
@@ -33,13 +30,9 @@ async fn lock_files(config: &Config) -> MutexGuard<'static, ()> {
     files
 }
 
-/// Sets `synchronous_standby_names`. Returns a WAL position from which on every commit follows the new setting, or
-/// `None` on a standby, which has no commits, and if another file overrides the setting.
-///
-/// Commits wait for standbys as soon as the checkpointer has updated the shared memory, which it does when it reloads
-/// the configuration: immediately, if it is idle. That a session sees the new value only proves that the signal was
-/// sent. Therefore the position is taken after the checkpointer has been idle for a while, or after 2 s as in Patroni.
-/// All commits that were acknowledged earlier have been flushed by then.
+/// Sets `synchronous_standby_names`. Returns a WAL position from which on every commit that waits does so by the new
+/// setting, or `None` on a standby, which has no commits, and if another file overrides the setting. Whether commits wait
+/// at all is the question of [`watch_checkpointer`].
 pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, pid: i32) -> Result<Option<Lsn>, Error> {
     let connection = kept::connection(config, settings).await?;
     let changed = write_sync_names(config, settings, names).await?;
@@ -68,13 +61,44 @@ pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, p
     if connection.text("SELECT pg_is_in_recovery()").await?.as_deref() == Some("t") {
         return Ok(None);
     }
-    checkpointer_has_read(&connection).await?;
-    let position = connection.text("SELECT pg_current_wal_flush_lsn()").await?.unwrap_or_default();
+    // That this session has the value does not show that the postmaster has signalled the WAL senders yet. They release
+    // the commits, and reload before they read the next reply.
+    for row in connection.rows("SELECT pid FROM pg_stat_get_wal_senders()").await? {
+        if let Some(sender) = row.get(0).and_then(|pid| pid.parse().ok()) {
+            postmaster::signal(sender, Signal::SIGHUP);
+        }
+    }
+    end_of_acknowledged_commits(&connection).await.map(Some)
+}
+
+/// Returns a WAL position from which on commits wait for standbys, or `None` while the checkpointer is busy.
+pub async fn watch_checkpointer(config: &Config, settings: &Settings) -> Result<Option<Lsn>, Error> {
+    let connection = kept::connection(config, settings).await?;
+    if !checkpointer::reload(&connection).await? {
+        return Ok(None);
+    }
+
+    // The files can have changed since the sessions read them, and a process ignores files with a syntax error.
+    let in_files = "SELECT FROM pg_show_all_file_settings() \
+        WHERE lower(name) = 'synchronous_standby_names' AND applied AND setting <> ''";
+    if connection.rows(in_files).await?.is_empty() {
+        let why = "the configuration files have an error, or do not set it (see the view pg_file_settings)";
+        return Err(Error::Other(why.into()));
+    }
+    end_of_acknowledged_commits(&connection).await.map(Some)
+}
+
+/// No commit that was acknowledged so far ends after this position.
+async fn end_of_acknowledged_commits(connection: &Connection) -> Result<Lsn, Error> {
+    let flushed =
+        "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END";
+    let position = connection.text(flushed).await?.unwrap_or_default();
+
     // Waiting commits are released only by a reply of the new synchronous standby, and without new WAL it replies every
     // 10 s. The end of a transaction with an ID is such WAL.
     let waiting = "SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep'";
     connection.rows(&format!("SELECT txid_current() WHERE EXISTS ({waiting})")).await?;
-    position.parse().map(Some).map_err(|_| Error::Other(format!("`{position}` is not a WAL position")))
+    position.parse().map_err(|_| Error::Other(format!("`{position}` is not a WAL position")))
 }
 
 /// For a server that the agent cannot query.
@@ -105,21 +129,6 @@ async fn current_names(connection: &Connection) -> Result<(String, String), Erro
     let rows = connection.rows("SELECT current_setting('synchronous_standby_names'), pg_conf_load_time()").await?;
     let field = |i: usize| rows.first().and_then(|row| row.get(i)).unwrap_or_default().to_owned();
     Ok((field(0), field(1)))
-}
-
-async fn checkpointer_has_read(connection: &Connection) -> Result<(), Error> {
-    let begun = Instant::now();
-    let mut idle_since: Option<Instant> = None;
-    while begun.elapsed() < CHECKPOINTER_BUSY {
-        let waits = "SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'";
-        let idle = connection.text(waits).await?.as_deref() == Some("CheckpointerMain");
-        idle_since = if idle { idle_since.or_else(|| Some(Instant::now())) } else { None };
-        if idle_since.is_some_and(|since| since.elapsed() >= CHECKPOINTER_IDLE) {
-            return Ok(());
-        }
-        tokio::time::sleep(LOOK).await;
-    }
-    Ok(())
 }
 
 /// Keeps the recovery settings that are currently in the file.

@@ -20,6 +20,7 @@ pub mod archive_plan;
 pub mod archive_wait;
 mod auto_conf;
 mod branch;
+mod checkpointer;
 pub mod chores;
 pub mod clone;
 pub mod conf;

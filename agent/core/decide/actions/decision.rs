@@ -238,8 +238,10 @@ pub enum StartAs {
 /// A short operation in a running PostgreSQL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Chore {
-    /// Sets `synchronous_standby_names`, and reports the WAL position from which on it applies.
+    /// Sets `synchronous_standby_names`, and reports the WAL position from which on the WAL senders apply it.
     SyncNames(String),
+    /// Reports the WAL position from which on commits wait for standbys at all, or none while the checkpointer is busy.
+    WatchCheckpointer,
     /// Sets `synchronous_standby_names` through the file and a signal. Nothing shows when it applies.
     SyncNamesWithoutSql(String),
     /// Creates, drops and advances physical slots; also drops logical ones.

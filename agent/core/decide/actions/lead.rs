@@ -110,6 +110,9 @@ pub fn promote(view: &View, cluster: &Cluster, server: &Server) -> Decision {
     if server.sync_names != names && !in_force::is_overridden(view, &names) {
         return decision.then(Chore::SyncNames(names));
     }
+    if in_force::would_break_strict_mode(view, server) {
+        return decision.then(Chore::WatchCheckpointer);
+    }
     decision.then(Job::Promote)
 }
 

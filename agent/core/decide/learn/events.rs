@@ -7,8 +7,8 @@ use crate::decide::learn::{archive, senders};
 use crate::decide::verdicts::{members, rewind, self_report};
 use crate::decide::view::takeover::Versions;
 use crate::decide::view::{
-    ControlState, FailedPromotions, JobFailure, JobKind, JobView, Preparation, Process, Role, Server, StopMode,
-    SyncOverride, SyncSetting, View,
+    Checkpointer, ControlState, FailedPromotions, JobFailure, JobKind, JobView, Preparation, Process, Role, Server,
+    StopMode, SyncOverride, SyncSetting, View,
 };
 
 impl View {
@@ -157,6 +157,9 @@ impl View {
             self.facts.failed_promotions = FailedPromotions::default();
         }
         self.facts.sync_override.take_if(|known| known.in_force != server.sync_names);
+        if server.sync_names.is_empty() {
+            self.facts.checkpointer = Checkpointer::Unknown;
+        }
         pg.observed = asked;
         senders::learn_senders(self, &server, asked);
         self.pg.server = Some(server);
@@ -189,6 +192,7 @@ impl View {
         (self.pg.process, self.pg.server) = (Process::Down, None);
         (self.pg.silent_since, self.pg.wal_stuck_since) = (None, None);
         (self.facts.sync_setting, self.facts.sync_override, self.facts.may_be_promoting) = (None, None, false);
+        self.facts.checkpointer = Checkpointer::Unknown;
     }
 
     /// A job begins and replaces the current one, if there is one.
@@ -316,8 +320,12 @@ impl View {
 
     /// A chore begins. Until it is done, it is unknown which standbys commits wait for.
     pub fn learn_chore_begins(&mut self, chore: &Chore) {
-        if let Chore::SyncNames(_) | Chore::SyncNamesWithoutSql(_) = chore {
+        if let Chore::SyncNames(names) | Chore::SyncNamesWithoutSql(names) = chore {
             (self.facts.sync_setting, self.facts.sync_override) = (None, None);
+            // The next value may follow before an observation has shown this one.
+            if names.is_empty() {
+                self.facts.checkpointer = Checkpointer::Unknown;
+            }
         }
     }
 
@@ -332,6 +340,8 @@ impl View {
                 let other = in_force.filter(|in_force| in_force != written);
                 self.facts.sync_override = other.map(|in_force| SyncOverride { written: written.clone(), in_force });
             }
+            (Chore::WatchCheckpointer, Some(since)) => self.facts.checkpointer = Checkpointer::HasNames(since),
+            (Chore::WatchCheckpointer, None) => self.facts.checkpointer = Checkpointer::Busy,
             (Chore::Follow(upstream), _) => self.facts.standby_of = Some(upstream.clone()),
             _ => {}
         }

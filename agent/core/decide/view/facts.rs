@@ -14,7 +14,7 @@ use crate::decide::view::job::{JobKind, StopMode};
 use crate::decide::view::known_config::KnownConfig;
 use crate::decide::view::loss::Loss;
 use crate::decide::view::pg::Upstream;
-use crate::decide::view::sync::{Clash, SyncOverride, SyncSetting};
+use crate::decide::view::sync::{Checkpointer, Clash, SyncOverride, SyncSetting};
 use crate::decide::view::takeover::request::{Promise, Versions};
 use crate::decide::view::takeover::succession::Succession;
 
@@ -67,6 +67,7 @@ pub struct Facts {
     pub rewound_to: Option<u32>,
     /// The last change of synchronous_standby_names; `None` while it is being changed.
     pub sync_setting: Option<SyncSetting>,
+    pub checkpointer: Checkpointer,
     /// The last change had no effect.
     pub sync_override: Option<SyncOverride>,
     /// The names, in lower case, in which others than a member may confirm commits.

@@ -39,7 +39,7 @@ pub use pg::{
     DataDir, ParameterChange, Pg, Phase, Process, Role, Server, Slot, Upstream, WalReceiver, WalSender, upstream,
 };
 pub use shutdown::{Awaited, Shutdown, ShutdownReport, USUAL_SHUTDOWN};
-pub use sync::{Clash, SyncOverride, SyncSetting};
+pub use sync::{Checkpointer, Clash, SyncOverride, SyncSetting};
 
 /// Everything that a decision depends on.
 #[derive(Debug, Clone)]

@@ -19,7 +19,20 @@ pub struct Clash {
     pub(in crate::decide) since: Lsn,
 }
 
-/// The setting, and the WAL position from which on all commits follow it.
+/// Commits wait for standbys only after the checkpointer has read a `synchronous_standby_names` that is not empty. It then
+/// makes no difference whether it has read later values, as long as none of them is empty.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Checkpointer {
+    /// It may still have an empty value.
+    #[default]
+    Unknown,
+    /// The same, and it was too busy to reload when it was last watched.
+    Busy,
+    /// It has such a value, so commits after this WAL position wait.
+    HasNames(Lsn),
+}
+
+/// The setting, and the WAL position from which on the WAL senders apply it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyncSetting {
     pub names: String,

@@ -82,6 +82,8 @@ pub enum Event {
     /// A changed synchronous_standby_names reaches the sessions (`NamesShown`) and the WAL senders (`NamesObeyed`).
     NamesShown,
     NamesObeyed,
+    /// The checkpointer reloads, unless it is busy.
+    CheckpointerWakes,
 
     // Events of a guard.
     GuardAlarm(u64),

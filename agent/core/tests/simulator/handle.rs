@@ -183,6 +183,12 @@ impl World {
             (Some(server), Chore::SyncNames(names)) if server.is_primary() && server.names_obeyed == *names => {
                 Ok(Some(self.wal.end(self.nodes[node].data.tip)))
             }
+            (Some(_), Chore::WatchCheckpointer) if self.nodes[node].data.names_in_force().is_empty() => {
+                Err(Failure { reason: "the files do not set it".into(), ..Failure::default() })
+            }
+            (Some(server), Chore::WatchCheckpointer) if self.has_checkpointer_reloaded(server) => {
+                Ok(Some(self.wal.end(self.nodes[node].data.tip)))
+            }
             (Some(_), _) => Ok(None),
         };
         self.inform(node, controller::Event::ChoreDone { chore, result });

@@ -25,6 +25,10 @@ pub enum Intervention {
     /// pg_rewind fails before it changes anything.
     BreakRewind,
     PauseReplay,
+    /// The checkpointer flushes files for this many milliseconds.
+    SlowCheckpoint {
+        duration: u64,
+    },
 }
 
 impl World {
@@ -67,6 +71,9 @@ impl World {
             }
             Intervention::BreakRewind => at.is_rewind_broken = true,
             Intervention::PauseReplay => self.with_server(node, |server| server.is_replay_paused = true),
+            Intervention::SlowCheckpoint { duration } => {
+                self.occupy_checkpointer(node, duration);
+            }
         }
     }
 

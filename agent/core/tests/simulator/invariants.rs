@@ -92,7 +92,7 @@ impl World {
         let server = self.server(leader).filter(|server| server.phase == Phase::Primary)?;
         let (count, of) = server.required_standbys();
         let all = of.len() + sync.standbys.iter().filter(|name| !of.contains(name)).count();
-        let names = &server.names_obeyed;
+        let names = if server.checkpointer.makes_commits_wait { server.names_obeyed.as_str() } else { "" };
         (sync.standbys.len().min(all - count) > sync.quorum as usize)
             .then(|| format!("the sync key is {}, but synchronous_standby_names is '{names}'", sync.to_json()))
     }

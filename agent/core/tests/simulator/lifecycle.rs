@@ -36,8 +36,9 @@ impl World {
             Event::NamesObeyed => {
                 let names = self.nodes[node].data.names_in_force();
                 self.with_server(node, |server| server.names_obeyed = names);
-                self.acknowledge(node);
+                self.wake_checkpointer(node);
             }
+            Event::CheckpointerWakes => self.wake_checkpointer(node),
             other => unreachable!("{other:?} does not happen to PostgreSQL"),
         }
     }
@@ -268,22 +269,20 @@ impl World {
         self.end_server(node);
     }
 
-    /// Writes the configuration file and sends SIGHUP. Sessions and WAL senders apply the change after different
-    /// delays. Returns how long sessions take, and how long the agent then waits for the checkpointer (agent:
-    /// `chores::set_sync_names`).
-    pub fn set_names(&mut self, node: usize, names: &str) -> (u64, u64) {
+    /// Writes the configuration file and sends SIGHUP. Returns how long the agent waits (agent: `chores::set_sync_names`).
+    pub fn set_names(&mut self, node: usize, names: &str) -> u64 {
         self.nodes[node].data.sync_names = names.to_owned();
-        (self.reload(node), 200)
+        self.reload(node)
     }
 
-    /// SIGHUP. Returns how long sessions take to read the files.
+    /// SIGHUP. Sessions and WAL senders read the files after different delays. Returns the longer one.
     pub fn reload(&mut self, node: usize) -> u64 {
         let (shown, obeyed) = (self.random.delay(1, 30), self.random.delay(1, 20));
         if let Some(target) = self.server_target(node) {
             self.after(shown, target, Event::NamesShown);
             self.after(obeyed, target, Event::NamesObeyed);
         }
-        shown
+        shown.max(obeyed)
     }
 
     /// Removes a data directory.

@@ -4,6 +4,7 @@
 //! happens with one seed.
 
 mod agent;
+mod checkpointer;
 mod clock;
 mod data;
 mod event;

@@ -180,15 +180,14 @@ impl World {
         }
         let mut delay = self.random.delay(5, 30);
         match &chore {
-            Chore::SyncNames(names) | Chore::SyncNamesWithoutSql(names) => {
-                let (shown, idle) = self.set_names(node, names);
-                delay = shown + idle;
-            }
+            Chore::SyncNames(names) | Chore::SyncNamesWithoutSql(names) => delay = self.set_names(node, names),
+            Chore::WatchCheckpointer => delay += self.watch_checkpointer(node),
             Chore::Slots { create, drop, advance } => self.slots(node, create, drop, advance),
             // The simulator has no logical slots.
             Chore::LogicalSlots { .. } => {}
             Chore::Checkpoint => {
-                delay = self.random.delay(20, 500);
+                let duration = self.random.delay(20, 500);
+                delay = self.occupy_checkpointer(node, duration);
                 self.after(delay, Target::Server(node, epoch), Event::Checkpointed);
             }
             // The model's standbys retry streaming without a delay.

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use labrun_agent_core::cluster::Lsn;
 
+use crate::checkpointer::Checkpointer;
 use crate::wal::WalPoint;
 
 /// The phase of a running PostgreSQL.
@@ -39,6 +40,7 @@ pub struct Server {
     /// `synchronous_standby_names` as sessions show it, and as the WAL senders apply it.
     pub names_shown: String,
     pub names_obeyed: String,
+    pub checkpointer: Checkpointer,
     /// Commits that are not acknowledged yet.
     pub commits: VecDeque<WalPoint>,
     /// It was promoted in pause mode, so no guard watches this promotion.
@@ -91,6 +93,7 @@ impl Server {
             senders: Vec::new(),
             names_shown: data.names_in_force(),
             names_obeyed: data.names_in_force(),
+            checkpointer: Checkpointer::new(&data.names_in_force()),
             commits: VecDeque::new(),
             promoted_in_pause: false,
             has_restarted_itself: false,
@@ -116,8 +119,12 @@ impl Server {
     /// synchronous standbys, on the required number of standbys that stream.
     pub fn acknowledged(&self, names: &[String], flushed: Lsn) -> Lsn {
         let setting = SyncNames::parse(&self.names_obeyed);
-        if setting.count == 0 {
+        if !self.checkpointer.makes_commits_wait {
             return flushed;
+        }
+        // No WAL sender releases the commits.
+        if setting.count == 0 {
+            return Lsn(0);
         }
         let streaming = self.senders.iter().filter(|sender| sender.streaming);
         let mut ranked: Vec<_> = streaming.filter_map(|s| Some((setting.rank(&names[s.to])?, s.flushed))).collect();
@@ -149,7 +156,7 @@ impl Server {
     pub fn required_standbys(&self) -> (usize, Vec<String>) {
         let setting = SyncNames::parse(&self.names_obeyed);
         let wildcard = setting.listed.iter().any(|name| name == "*");
-        let listed = if wildcard { Vec::new() } else { setting.listed };
+        let listed = if wildcard || !self.checkpointer.makes_commits_wait { Vec::new() } else { setting.listed };
         (setting.count.min(listed.len()), listed)
     }
 }
@@ -191,6 +198,7 @@ mod tests {
     fn primary(names: &str, flushed: [u64; 2]) -> Server {
         let mut server = Server::new(1, true, &Data::empty(&Wal::new()));
         server.names_obeyed = names.into();
+        server.checkpointer = Checkpointer::new(names);
         for (i, flushed) in flushed.into_iter().enumerate() {
             let flushed = Lsn(flushed);
             server.senders.push(Sender { to: i + 1, epoch: 1, streaming: true, flushed, last_heard: 0, busy_until: 0 });

@@ -19,6 +19,7 @@ use crate::decide::actions::decision::{Action, Chore, Decision, Write};
 use crate::decide::actions::publish;
 use crate::decide::actions::sync::step::Step;
 use crate::decide::verdicts::self_report;
+use crate::decide::verdicts::sync::in_force::Effect;
 use crate::decide::verdicts::sync::{in_force, senders};
 use crate::decide::view::{Process, Server, View};
 
@@ -45,9 +46,13 @@ pub fn next_step(view: &View, cluster: &Cluster, server: &Server) -> Step {
         SyncMode::On { .. } => priority::next_step(view, cluster, server),
         SyncMode::Quorum { .. } => quorum::next_step(view, cluster, server),
     };
+    let awaits_checkpointer = in_force::effect(view, server) == Effect::AwaitsCheckpointer;
     match &step.action {
         Some(Action::Chore(Chore::SyncNames(names))) if in_force::is_overridden(view, names) => {
             Step { action: None, pending: false }
+        }
+        Some(Action::Chore(Chore::SyncNames(names))) if awaits_checkpointer && *names == server.sync_names => {
+            Step::act(Chore::WatchCheckpointer)
         }
         None if senders::needs_new_wal(view, server) => Step::act(Chore::WriteWal),
         _ => step,
@@ -144,6 +149,7 @@ mod safety;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::Lsn;
     use crate::decide::testing::*;
     use crate::decide::verdicts::sync::in_force::names_without_standbys;
     use crate::decide::*;
@@ -156,6 +162,61 @@ mod tests {
             set_sync(&mut view, Sync::new("pg2", ["pg1".into()]));
             assert_eq!(first(&view), Write::Sync { sync: Sync::new("pg1", []), version: Some(0) }.into());
         }
+    }
+
+    /// Commits have waited for nobody, and the setting has just been given the standby.
+    fn with_a_new_setting(mode: SyncMode, names: &str) -> View {
+        let mut view = primary();
+        view.settings.sync_mode = mode;
+        set_sync(&mut view, Sync::new("pg1", []));
+        view.learn_chore_begins(&Chore::SyncNames(String::new()));
+        view.learn_chore_done(&Chore::SyncNames(names.into()), Some(Lsn(POSITION)));
+        view.pg.server.as_mut().unwrap().sync_names = names.into();
+        view
+    }
+
+    #[test]
+    fn a_standby_enters_the_key_only_with_the_wal_from_before_the_checkpointer_has_reloaded() {
+        let modes = [(SyncMode::On { strict: false }, "pg2"), (SyncMode::Quorum { strict: false }, "ANY 1 (pg2)")];
+        for (mode, names) in modes {
+            let mut view = with_a_new_setting(mode, names);
+            assert_eq!(wanted(&view), [Chore::WatchCheckpointer.into()]);
+            view.learn_chore_done(&Chore::WatchCheckpointer, None);
+            assert_eq!(wanted(&view), [Chore::WatchCheckpointer.into()]);
+
+            view.learn_chore_done(&Chore::WatchCheckpointer, Some(Lsn(POSITION + 1)));
+            assert_eq!(wanted(&view), []);
+            view.pg.server.as_mut().unwrap().wal_senders[0].flushed = Lsn(POSITION + 1);
+            assert_eq!(first(&view), Write::Sync { sync: Sync::new("pg1", ["pg2".into()]), version: Some(0) }.into());
+        }
+    }
+
+    #[test]
+    fn a_standby_that_is_lost_while_the_checkpointer_is_busy_leaves_the_setting() {
+        let mut view = with_a_new_setting(SyncMode::On { strict: false }, "pg2");
+        view.pg.server.as_mut().unwrap().wal_senders.clear();
+        assert_eq!(first(&view), Chore::SyncNames(String::new()).into());
+    }
+
+    #[test]
+    fn one_standby_replaces_another_without_the_checkpointer() {
+        let mut view = primary();
+        set_sync(&mut view, Sync::new("pg1", []));
+        view.learn_chore_begins(&Chore::SyncNames("pg2".into()));
+        view.learn_chore_done(&Chore::SyncNames("pg2".into()), Some(Lsn(POSITION)));
+        assert_eq!(first(&view), Write::Sync { sync: Sync::new("pg1", ["pg2".into()]), version: Some(0) }.into());
+    }
+
+    #[test]
+    fn in_strict_mode_a_promotion_waits_for_the_checkpointer() {
+        let mut view = replica();
+        lead_by(&mut view, "pg1");
+        set_sync(&mut view, Sync::new("pg1", []));
+        view.settings.sync_mode = SyncMode::On { strict: true };
+        view.pg.server.as_mut().unwrap().sync_names = names_without_standbys(&view);
+        assert_eq!(wanted(&view), [Chore::WatchCheckpointer.into()]);
+        view.learn_chore_done(&Chore::WatchCheckpointer, Some(Lsn(POSITION)));
+        assert_eq!(wanted(&view), [Job::Promote.into()]);
     }
 
     #[test]

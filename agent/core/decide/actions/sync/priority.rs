@@ -26,7 +26,7 @@ pub fn next_step(view: &View, cluster: &Cluster, server: &Server) -> Step {
         picked => setting::all_of(picked),
     };
     let all_listed = picked.iter().all(|name| contains(&listed, name));
-    let set = in_force::known(view, server).filter(|_| server.sync_names == names);
+    let set = in_force::effect(view, server).since().filter(|_| server.sync_names == names);
     if server.sync_names != names || (set.is_none() && !all_listed) {
         return Step::act(Chore::SyncNames(names));
     }

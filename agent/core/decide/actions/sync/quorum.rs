@@ -69,7 +69,7 @@ pub fn next_step(view: &View, cluster: &Cluster, server: &Server) -> Step {
     }
     let of: Names = active.into_iter().collect();
     let goal = Promise { count: count.min(of.len()), of };
-    let in_force = in_force::known(view, server).map(|since| {
+    let in_force = in_force::effect(view, server).since().map(|since| {
         let has_all = able.iter().filter(|able| able.position >= since);
         let confirmed = has_all.map(|able| able.member.name.clone()).collect();
         InForce { promise: setting::promise(&server.sync_names), confirmed }

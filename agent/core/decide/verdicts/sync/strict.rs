@@ -22,10 +22,13 @@ pub fn names(view: &View) -> String {
     setting::any_of(&Promise { count: 1, of: usable.chain([NOBODY]).collect() })
 }
 
+pub fn is_on(view: &View) -> bool {
+    matches!(view.settings.sync_mode, SyncMode::On { strict: true } | SyncMode::Quorum { strict: true })
+}
+
 /// An addition to the leader's status that explains why clients hang.
 pub fn status_note(view: &View, cluster: &Cluster) -> &'static str {
-    let strict = matches!(view.settings.sync_mode, SyncMode::On { strict: true } | SyncMode::Quorum { strict: true });
-    match strict && cluster.sync().standbys.is_empty() {
+    match is_on(view) && cluster.sync().standbys.is_empty() {
         true => "; there is no synchronous standby, and commits wait for one (synchronous_mode_strict)",
         false => "",
     }

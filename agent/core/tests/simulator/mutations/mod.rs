@@ -271,6 +271,10 @@ pub enum Mutation {
     TrustsItsSyncNames,
     /// Does not promote PostgreSQL until its own value of that setting is in force.
     InsistsOnItsSyncNames,
+    /// Takes it that commits wait for standbys once it has watched a busy checkpointer for 2 s.
+    TrustsABusyCheckpointer,
+    /// In strict mode, promotes PostgreSQL before its checkpointer has reloaded.
+    PromotesBeforeCommitsWait,
     /// In strict mode without a standby, sets `*`.
     LetsAnyoneConfirm,
     /// Does not complete a shutdown that others have requested.

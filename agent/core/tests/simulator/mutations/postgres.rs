@@ -1,6 +1,7 @@
 //! Mutations of the rules for a PostgreSQL that others change or stop, and for data that is damaged or has diverged.
 
-use labrun_agent_core::decide::{Action, Chore, DataDir, Job, JobKind, StopMode, View, Write};
+use labrun_agent_core::cluster::Lsn;
+use labrun_agent_core::decide::{Action, Checkpointer, Chore, DataDir, Job, JobKind, Role, StopMode, View, Write};
 
 use super::{Mutation, server};
 
@@ -10,6 +11,9 @@ impl Mutation {
         let stored = cluster.and_then(|cluster| cluster.initialize.as_ref()?.system_identifier());
         match (self, &mut seen.pg.data) {
             (Mutation::InsistsOnItsSyncNames, _) => seen.facts.sync_override = None,
+            (Mutation::PromotesBeforeCommitsWait, _) if seen.pg.role == Role::Replica => {
+                seen.facts.checkpointer = Checkpointer::HasNames(Lsn(0));
+            }
             (Mutation::WaitsForASlowRecovery, _) => seen.pg.recovering_since = None,
             (Mutation::PromotesDuringAShutdown, _) if seen.job.is_some_and(|job| job.kind == JobKind::Promote) => {
                 seen.pg.shutdown = None;

@@ -3,8 +3,8 @@
 use super::Mutation;
 use crate::focus::Focus;
 use crate::scenarios::{
-    absences, data, elections, identities, old_data, others, requests, restarts, restores, standby, stragglers,
-    takeovers,
+    absences, checkpoints, data, elections, identities, old_data, others, requests, restarts, restores, standby,
+    stragglers, takeovers,
 };
 
 impl Mutation {
@@ -128,6 +128,8 @@ impl Mutation {
             Mutation::StopsForAnOutdatedCandidate => Focus::Scenario(&requests::OUTDATED_CANDIDATE),
             Mutation::TrustsItsSyncNames => Focus::Scenario(&others::ALTERED_PRIMARY),
             Mutation::InsistsOnItsSyncNames => Focus::Scenario(&others::ALTERED_CANDIDATE),
+            Mutation::TrustsABusyCheckpointer => Focus::Scenario(&checkpoints::RETURN_IN_A_CHECKPOINT),
+            Mutation::PromotesBeforeCommitsWait => Focus::Scenario(&checkpoints::STRICT_PROMOTION),
             Mutation::LetsAnyoneConfirm => Focus::Scenario(&others::BACKUP_TOOL),
             Mutation::WaitsForASmartShutdown => Focus::Scenario(&others::SMART_SHUTDOWN),
             Mutation::WaitsForASlowRecovery | Mutation::RepeatsAnAbortedStart => {
@@ -291,6 +293,8 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (StopsForAnOutdatedCandidate, "a candidate that may not lead", 1),
         (TrustsItsSyncNames, "that commits do not wait for", 0),
         (InsistsOnItsSyncNames, "switchover does not take over", 0),
+        (TrustsABusyCheckpointer, "the sync key", 0),
+        (PromotesBeforeCommitsWait, "commits do not wait", 0),
         (LetsAnyoneConfirm, "that no standby has", 1),
         (WaitsForASmartShutdown, "leaves no primary", 0),
         (PromotesDuringAShutdown, "its shutdown does not end", 630),

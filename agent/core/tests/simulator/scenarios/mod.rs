@@ -3,6 +3,7 @@
 //! or must not happen in its situation.
 
 pub mod absences;
+pub mod checkpoints;
 pub mod data;
 pub mod elections;
 pub mod identities;
@@ -55,6 +56,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         standby::ALL,
         takeovers::ALL,
         old_data::ALL,
+        checkpoints::ALL,
     ]
     .into_iter()
     .flatten()
