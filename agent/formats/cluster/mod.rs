@@ -17,7 +17,7 @@ pub use failover::Failover;
 pub use history::{History, HistoryLine};
 pub use lsn::Lsn;
 pub use member::{Member, MemberData, MemberRole, PgState, slot_name};
-pub use status::{Padding, Status};
+pub use status::{IdleWal, Status};
 pub use sync::Sync;
 
 /// The version of Patroni whose protocol the agent implements. Other members and `patronictl` read it.

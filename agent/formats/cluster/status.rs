@@ -17,18 +17,22 @@ pub struct Status {
     /// Slots of absent members that are retained for some time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retain_slots: Option<Vec<String>>,
-    /// The padding before `optime` that a standby may not have received. Patroni neither writes nor reads this.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub padding: Vec<Padding>,
+    /// Only while a standby may not have received it. Patroni neither writes nor reads this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub idle_wal: Option<IdleWal>,
     /// The leader has shut down, and `optime` is where its last record begins. Patroni does not know this either.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub shut_down: bool,
 }
 
-/// The unused rest of a WAL file after a switch to the next one. It counts in positions, but contains nothing.
+/// WAL with few records that ends with padding: the unused rest of a file after a switch to the next one. Padding counts in
+/// positions, but contains nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Padding {
+pub struct IdleWal {
     pub start: Lsn,
+    /// The end of its last commit, or `start` if it has none.
+    pub last_commit: Lsn,
+    /// The beginning of the leader's current file.
     pub end: Lsn,
 }
 
@@ -43,16 +47,6 @@ impl Status {
 
     pub fn to_json(&self) -> String {
         json::compact(self)
-    }
-
-    /// The bytes of WAL between `position` and `optime`, without the padding.
-    pub fn lag_of(&self, position: Lsn) -> u64 {
-        let mut lag = self.optime.since(position);
-        for padding in &self.padding {
-            let unused = padding.end.min(self.optime).since(padding.start.max(position));
-            lag = lag.saturating_sub(unused);
-        }
-        lag
     }
 }
 
@@ -70,12 +64,8 @@ mod tests {
     }
 
     #[test]
-    fn padding_is_no_lag() {
-        let line = r#"{"optime":2040,"padding":[{"start":100,"end":1000},{"start":1200,"end":2000}]}"#;
-        let status = Status::parse(line.as_bytes());
-        assert_eq!(status.to_json(), line);
-        for (position, lag) in [(0, 340), (100, 240), (500, 240), (1100, 140), (2000, 40), (2040, 0), (3000, 0)] {
-            assert_eq!(status.lag_of(Lsn(position)), lag, "{position}");
-        }
+    fn the_list_of_padding_of_version_0_5_does_not_hide_the_position() {
+        let status = Status::parse(br#"{"optime":2040,"padding":[{"start":100,"end":1000}],"shut_down":true}"#);
+        assert_eq!(status, Status { optime: Lsn(2040), shut_down: true, ..Status::default() });
     }
 }

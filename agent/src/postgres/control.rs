@@ -4,7 +4,7 @@ use crate::cluster::Lsn;
 use crate::config::Config;
 use crate::decide::{Control, ControlState};
 
-use super::wal_files::padding::{self, CurrentFile};
+use super::wal_files::idle::{self, CurrentFile};
 use super::{Error, program};
 
 /// The output of pg_controldata.
@@ -46,9 +46,10 @@ pub async fn read(config: &Config) -> Result<Read, Error> {
     let control = &mut read.control;
     if control.state == ControlState::ShutDown
         && let Some(size) = read.segment_size
-        && let Some(current) = CurrentFile::at(control.timeline, control.checkpoint, size)
+        && let Some(current) = CurrentFile::at(control.checkpoint, size)
     {
-        control.padding = padding::before(&config.data_dir, current).await;
+        // Without it, padding counts as lag, as with Patroni.
+        control.idle_wal = idle::before(&config.data_dir, current).await.unwrap_or_default();
     }
     Ok(read)
 }
@@ -84,7 +85,7 @@ fn parse(text: &str) -> Option<Read> {
             min_recovery_timeline: number("Min recovery ending loc's timeline").unwrap_or(0) as u32,
             backup_label: false,
             last_commit: None,
-            padding: Vec::new(),
+            idle_wal: None,
         },
         is_shutting_down: field("Database cluster state") == Some("shutting down"),
         can_rewind: checksums || field("wal_log_hints setting") == Some("on"),

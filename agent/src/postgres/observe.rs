@@ -10,7 +10,7 @@ use crate::config::{Config, Settings};
 use crate::controller::Observation;
 use crate::decide::{Server, Slot, WalReceiver, WalSender};
 
-use super::wal_files::padding::{self, CurrentFile};
+use super::wal_files::idle::{self, CurrentFile};
 use super::{Error, activity, conninfo, datadir, kept, missed_switch, postmaster, version};
 
 /// The parts of the result that do not belong to [`Server`].
@@ -105,9 +105,10 @@ async fn query(config: &Config, settings: &Settings, limit: Duration) -> Result<
     }
     let file_size = row.get(22).and_then(|text| text.parse().ok()).unwrap_or(0);
     if !server.in_recovery
-        && let Some(current) = CurrentFile::at(server.timeline, server.written, file_size)
+        && let Some(current) = CurrentFile::at(server.written, file_size)
     {
-        server.padding = padding::before_cached(&config.data_dir, current, &server.start_time).await;
+        // Without it, padding counts as lag, as with Patroni. The next observation tries again.
+        server.idle_wal = idle::before_cached(&config.data_dir, current, &server.start_time).await.unwrap_or_default();
     }
     let checkpoint_timeline = row.get(13).and_then(|text| text.parse().ok()).unwrap_or(0);
     if let Some(timeline) = missed_switch::find(config, settings, server, checkpoint_timeline).await {
@@ -150,7 +151,7 @@ fn read(row: &SimpleQueryRow, config: &Config) -> Observed {
         wal_senders: list::<SenderRow>(row.get(16)).into_iter().map(Into::into).collect(),
         slots: list::<SlotRow>(row.get(17)).into_iter().map(Into::into).collect(),
         history: None,
-        padding: Vec::new(),
+        idle_wal: None,
     };
     Observed { server, can_rewind: text(14) == "true" }
 }

@@ -1,7 +1,7 @@
 //! What this node publishes about itself and, as the leader, about the cluster.
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Initialize, Lsn, MemberData, Padding, Status};
+use crate::cluster::{Cluster, IdleWal, Initialize, Lsn, MemberData, Status};
 use crate::decide::actions::decision::{Action, Decision, Write};
 use crate::decide::verdicts::{identity, self_report, slots};
 use crate::decide::view::{ControlState, JobKind, Server, View};
@@ -71,7 +71,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
         optime: server.position(),
         slots: Some(slots::published(view, cluster, server)).filter(|slots| use_slots && !slots.is_empty()),
         retain_slots: Some(slots::retained(view, cluster, now)).filter(|names| use_slots && !names.is_empty()),
-        padding: padding_that_standbys_lack(view, cluster, server),
+        idle_wal: idle_wal_that_standbys_lack(view, cluster, server),
         shut_down: false,
     };
     let version = cluster.status.as_ref().map(|status| status.version);
@@ -87,7 +87,7 @@ fn status(view: &View, cluster: &Cluster, now: Moment) -> Option<Write> {
 }
 
 /// While all standbys are known to be beyond the padding, the key is exactly like Patroni's.
-fn padding_that_standbys_lack(view: &View, cluster: &Cluster, server: &Server) -> Vec<Padding> {
+fn idle_wal_that_standbys_lack(view: &View, cluster: &Cluster, server: &Server) -> Option<IdleWal> {
     let mut positions: Vec<Lsn> = server.wal_senders.iter().map(|sender| sender.flushed).collect();
     for slot in server.slots.iter().filter(|slot| !slot.logical && !slot.active) {
         positions.push(slot.position);
@@ -99,7 +99,7 @@ fn padding_that_standbys_lack(view: &View, cluster: &Cluster, server: &Server) -
     }
 
     let slowest = positions.into_iter().filter(|position| *position > Lsn(0)).min().unwrap_or_default();
-    server.padding.iter().copied().filter(|padding| padding.end > slowest).collect()
+    server.idle_wal.filter(|idle| idle.end > slowest)
 }
 
 /// The final status of a leader that has stopped cleanly, which includes its shutdown checkpoint.
@@ -108,7 +108,7 @@ pub fn final_status(view: &View, cluster: &Cluster) -> Option<Write> {
     let old = cluster.status.as_ref();
     let status = Status {
         optime: control.checkpoint,
-        padding: control.padding.clone(),
+        idle_wal: control.idle_wal,
         shut_down: true,
         ..old.map(|old| old.value.clone()).unwrap_or_default()
     };
@@ -121,7 +121,7 @@ pub fn final_status(view: &View, cluster: &Cluster) -> Option<Write> {
 /// could prevent it and possibly all nodes from becoming the leader again. This precedes the sync key that excludes the others.
 pub fn status_before_promotion(cluster: &Cluster, position: Lsn) -> Option<Write> {
     let old = cluster.status.as_ref().filter(|status| status.value.optime > position)?;
-    let status = Status { optime: position, shut_down: false, ..old.value.clone() };
+    let status = Status { optime: position, idle_wal: None, shut_down: false, ..old.value.clone() };
     Some(Write::Status { status, version: Some(old.version) })
 }
 
@@ -148,15 +148,15 @@ mod tests {
     fn padding_is_published_until_every_standby_is_beyond_it() {
         let mut view = primary();
         let server = view.pg.server.as_mut().unwrap();
-        let padding = vec![Padding { start: Lsn(POSITION + 100), end: Lsn(POSITION + 9000) }];
-        server.padding = padding.clone();
+        let padding = Some(IdleWal { start: Lsn(POSITION), last_commit: Lsn(POSITION), end: Lsn(POSITION + 9000) });
+        server.idle_wal = padding;
         let published = |view: &View| {
-            padding_that_standbys_lack(view, view.dcs.cluster.as_ref().unwrap(), view.pg.server.as_ref().unwrap())
+            idle_wal_that_standbys_lack(view, view.dcs.cluster.as_ref().unwrap(), view.pg.server.as_ref().unwrap())
         };
         assert_eq!(published(&view), padding);
 
         view.pg.server.as_mut().unwrap().wal_senders[0].flushed = Lsn(POSITION + 9000);
-        assert_eq!(published(&view), []);
+        assert_eq!(published(&view), None);
 
         let of_absent_member = Slot { name: "pg3".into(), position: Lsn(POSITION), ..Slot::default() };
         view.pg.server.as_mut().unwrap().slots.push(of_absent_member);

@@ -68,8 +68,7 @@ pub fn is_waiting(view: &View) -> bool {
 
     // A standby that is too far behind does not compete until it has restored enough.
     let may_catch_up = cluster.leader.is_none() && server.archive_recovery && view.may_lead();
-    let lag = cluster.status.as_ref().map_or(0, |status| status.value.lag_of(server.position()));
-    may_catch_up && lag > view.settings.maximum_lag_on_failover
+    may_catch_up && commits::lag(view, cluster, server) > view.settings.maximum_lag_on_failover
 }
 
 /// Whether a call of the archive that hangs may be ended, so that a standby that is starting can take part in the race.

@@ -65,10 +65,8 @@ fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
     if timeline::is_overtaken(cluster, server) {
         gaps.push(Gap::Timeline { own: server.timeline, newest: timeline::newest_timeline(cluster) });
     }
-    if let Some(status) = &cluster.status
-        && server.position() < status.value.optime
-    {
-        gaps.push(Gap::Lag(status.value.lag_of(server.position())));
+    if server.position() < cluster.optime() {
+        gaps.push(Gap::Lag(lag(view, cluster, server)));
     }
 
     let wal_source = view.facts.archive.wal_source;
@@ -81,6 +79,27 @@ fn gaps(view: &View, cluster: &Cluster, server: &Server) -> Vec<Gap> {
         gaps.push(Gap::Restored);
     }
     gaps
+}
+
+/// The bytes of WAL that it lacks before the position that the last leader has published.
+///
+/// Padding is free only for a node that lacks no commit before it. A standby whose replication has broken on a quiet database
+/// lacks few bytes of records, but may lack hours of commits. The next WAL switch must shut it out, as with Patroni.
+pub fn lag(view: &View, cluster: &Cluster, server: &Server) -> u64 {
+    let position = server.position();
+    let with_padding = cluster.optime().since(position);
+    let Some(idle) = cluster.status.as_ref().and_then(|status| status.value.idle_wal) else { return with_padding };
+    // On a former timeline, its position says nothing about the last leader's commits.
+    if timeline::is_overtaken(cluster, server) {
+        return with_padding;
+    }
+
+    // The commits that a synchronous standby lacks have not been acknowledged.
+    let needed = if is_synchronous(view, cluster) { idle.start } else { idle.last_commit };
+    if position < needed {
+        return with_padding;
+    }
+    cluster.optime().since(position.max(idle.end))
 }
 
 fn proof(view: &View, cluster: &Cluster, server: &Server) -> Option<Proof> {
@@ -147,7 +166,7 @@ pub fn may_lead_by_sync_key(view: &View, cluster: &Cluster) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{Failover, History, Sync, Versioned};
+    use crate::cluster::{Failover, History, IdleWal, Lsn, Sync, Versioned};
     use crate::decide::actions::race::tests::orphan;
     use crate::decide::testing::*;
 
@@ -180,6 +199,34 @@ mod tests {
             doubt(&mut view);
             assert!(!has_all_commits(&view), "{index}");
         }
+    }
+
+    /// The leader has written 500 bytes after its switch to the file at `FILE`.
+    fn lag_after_a_switch(view: &mut View, start: u64, last_commit: u64) -> u64 {
+        const FILE: u64 = POSITION + 9000;
+        set_optime(view, FILE + 500);
+        let idle = IdleWal { start: Lsn(start), last_commit: Lsn(last_commit), end: Lsn(FILE) };
+        view.dcs.cluster.as_mut().unwrap().status.as_mut().unwrap().value.idle_wal = Some(idle);
+        lag(view, view.dcs.cluster.as_ref().unwrap(), view.pg.server.as_ref().unwrap())
+    }
+
+    #[test]
+    fn padding_is_free_only_with_every_commit_before_it() {
+        let mut view = orphan();
+        view.settings.sync_mode = SyncMode::Off;
+        assert_eq!(lag_after_a_switch(&mut view, POSITION - 100, POSITION), 500);
+        assert_eq!(lag_after_a_switch(&mut view, POSITION - 100, POSITION + 1), 9500);
+
+        let history = Versioned { value: History::parse(br#"[[1,100,"x"]]"#), version: 0 };
+        view.dcs.cluster.as_mut().unwrap().history = Some(history);
+        assert_eq!(lag_after_a_switch(&mut view, POSITION - 100, POSITION), 9500);
+    }
+
+    #[test]
+    fn a_synchronous_standby_may_lack_commits_before_the_padding_but_not_many_records() {
+        let mut view = orphan();
+        assert_eq!(lag_after_a_switch(&mut view, POSITION, POSITION + 100), 500);
+        assert_eq!(lag_after_a_switch(&mut view, POSITION + 1, POSITION + 100), 9500);
     }
 
     #[test]

@@ -164,7 +164,7 @@ mod tests {
             min_recovery: position,
             min_recovery_timeline: timeline,
             last_commit: None,
-            padding: Vec::new(),
+            idle_wal: None,
             backup_label: false,
         }
     }

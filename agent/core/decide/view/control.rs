@@ -1,6 +1,6 @@
 //! PostgreSQL's control file.
 
-use crate::cluster::{Lsn, Padding};
+use crate::cluster::{IdleWal, Lsn};
 
 /// The contents of the control file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -16,8 +16,8 @@ pub struct Control {
     pub backup_label: bool,
     /// The end of the last commit record. It is read only if a switchover's shutdown was not clean.
     pub last_commit: Option<Lsn>,
-    /// A primary that was stopped cleanly: the padding in its last WAL files.
-    pub padding: Vec<Padding>,
+    /// A primary that was stopped cleanly: the WAL before its last file, if that ends with padding.
+    pub idle_wal: Option<IdleWal>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

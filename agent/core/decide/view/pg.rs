@@ -3,7 +3,7 @@
 use indexmap::IndexMap;
 
 use crate::clock::Moment;
-use crate::cluster::{History, Lsn, Member, Padding};
+use crate::cluster::{History, IdleWal, Lsn, Member};
 use crate::decide::view::control::Control;
 use crate::decide::view::shutdown::Shutdown;
 
@@ -143,8 +143,8 @@ pub struct Server {
     pub written: Lsn,
     /// Primary: a process is waiting for WAL to be flushed.
     pub wal_awaited: bool,
-    /// Primary: the padding in its last WAL files.
-    pub padding: Vec<Padding>,
+    /// Primary: the WAL before its current file, if that ends with padding.
+    pub idle_wal: Option<IdleWal>,
     /// Standby: the flushed and replayed WAL positions.
     pub received: Lsn,
     pub replayed: Lsn,

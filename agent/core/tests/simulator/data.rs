@@ -131,7 +131,7 @@ impl Data {
             min_recovery_timeline: wal.timeline(point),
             backup_label: self.backup_label,
             last_commit: None,
-            padding: Vec::new(),
+            idle_wal: None,
         })
     }
 

@@ -6,7 +6,7 @@
 use std::io;
 use std::path::Path;
 
-use super::reader::{CHECKPOINTS, COMMITS, Reader, TRANSACTION, XLOG};
+use super::reader::{CHECKPOINTS, Reader, XLOG};
 use crate::cluster::Lsn;
 use crate::postgres::{Error, off_the_loop};
 
@@ -24,7 +24,7 @@ fn scan(wal: &Path, checkpoint: Lsn) -> io::Result<Lsn> {
     let mut last = record.end;
     // A recycled file has old records, which name other predecessors.
     while let Some(next) = reader.record()?.filter(|next| next.previous == record.start) {
-        if next.manager == TRANSACTION && COMMITS.contains(&(next.kind & 0x70)) {
+        if next.is_commit() {
             last = next.end;
         }
         record = next;

@@ -15,7 +15,7 @@ pub const CHECKPOINTS: [u8; 2] = [0x00, 0x10];
 pub const SWITCH: u8 = 0x40;
 pub const TRANSACTION: u8 = 1;
 /// COMMIT, PREPARE, COMMIT PREPARED and ROLLBACK PREPARED.
-pub const COMMITS: [u8; 4] = [0x00, 0x10, 0x30, 0x40];
+const COMMITS: [u8; 4] = [0x00, 0x10, 0x30, 0x40];
 
 pub fn timeline_of(path: &Path) -> u32 {
     path.file_name().and_then(|name| u32::from_str_radix(name.to_str()?.get(..8)?, 16).ok()).unwrap_or_default()
@@ -36,6 +36,13 @@ pub struct Record {
     pub previous: u64,
     pub manager: u8,
     pub kind: u8,
+}
+
+impl Record {
+    pub fn is_commit(&self) -> bool {
+        // The highest bit only announces more information.
+        self.manager == TRANSACTION && COMMITS.contains(&(self.kind & 0x70))
+    }
 }
 
 pub struct Reader {
