@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use crate::clock::{self, Moment};
-use crate::cluster::{Lsn, MemberData};
+use crate::cluster::{Lsn, MemberData, PgState};
 use crate::config::PeerAccess;
 use crate::decide::takeover::Silence;
 use crate::decide::{Peer, Peers};
@@ -141,6 +141,7 @@ fn parse(body: &[u8], arrived: Moment) -> Peer {
         is_primary: position("location").is_some() || matches!(role, "primary" | "master"),
         position: position("location").or(received),
         timeline: status.get("timeline").and_then(Value::as_u64).map(|timeline| timeline as u32),
+        has_failed_to_start: status["state"] == PgState::StartFailed.as_str(),
         may_lead: data.may_lead() && !watchdog_failed,
         priority: data.failover_priority(),
         lacks_the_store: status["dcs_unreachable"] == true,

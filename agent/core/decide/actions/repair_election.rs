@@ -124,6 +124,7 @@ fn own_answer(view: &View, server: &Server) -> Peer {
         is_primary: false,
         position: server.known_position(),
         timeline: Some(server.timeline),
+        has_failed_to_start: false,
         may_lead: view.may_lead() && !view.watchdog.unusable,
         priority: MemberData { tags: view.me.tags.clone(), ..MemberData::default() }.failover_priority(),
         lacks_the_store: false,

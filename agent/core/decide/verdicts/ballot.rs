@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::clock::Moment;
 use crate::cluster::{Cluster, Lsn, Member, MemberData, MemberRole, Sync};
-use crate::decide::verdicts::{failover, failsafe, members, old_data};
+use crate::decide::verdicts::{commits, failover, failsafe, members, old_data};
 use crate::decide::view::{Peer, Server, View, WalSource};
 
 /// How long a member that is ahead according to its key, but answers without a position, has to take the lease.
@@ -111,16 +111,29 @@ fn still_starting(
     answers: &[(&str, &Peer)],
     now: Moment,
 ) -> Option<String> {
-    let is_restarted_standby = view.facts.archive.wal_source == WalSource::Unknown;
+    // One that was streaming until the leader failed is in an ordinary failover.
+    if view.facts.archive.wal_source == WalSource::Leader {
+        return None;
+    }
     let has_waited = now.since(view.facts.leaderless_since?) >= view.settings.ttl + HEAD_START;
-    if !is_restarted_standby || has_waited || server.position() >= cluster.optime() {
+    if has_waited || !may_lack_commits(view, cluster, server) {
         return None;
     }
 
     let has_data = |member: &Member| member.data.role != MemberRole::Uninitialized.as_str();
-    let mut undecided = answers.iter().filter(|(_, peer)| peer.may_lead && peer.position.is_none());
-    let (name, _) = undecided.find(|(name, _)| cluster.members.get(*name).is_some_and(has_data))?;
-    Some(format!("this node lacks WAL of the last leader, and {name} has not reported its WAL position yet"))
+    let is_starting = |peer: &Peer| peer.may_lead && peer.position.is_none() && !peer.has_failed_to_start;
+    let mut starting = answers.iter().filter(|(_, peer)| is_starting(peer));
+    let (name, _) = starting.find(|(name, _)| cluster.members.get(*name).is_some_and(has_data))?;
+    Some(format!("this node may lack WAL of the last leader, and {name} has not reported its WAL position yet"))
+}
+
+fn may_lack_commits(view: &View, cluster: &Cluster, server: &Server) -> bool {
+    // The commits of a standby cluster are on the remote primary, and no member has a proof.
+    if view.settings.standby_cluster.is_some() {
+        return server.position() < cluster.optime();
+    }
+    // After a power cut, the published position lacks the commits of up to `loop_wait`. Reaching it proves nothing.
+    commits::judge(view, cluster, server).proof.is_none()
 }
 
 /// Quorum mode: a member votes for this node if it has no WAL that this node lacks. With enough votes, at least one of
@@ -210,23 +223,41 @@ mod tests {
     use crate::decide::actions::race::tests::{acquire, answer, orphan, peer};
     use crate::decide::testing::*;
 
+    /// A node that is `lag` behind the published position, beside a member that answers without a position.
+    fn beside_a_starting_member(source: WalSource, lag: u64) -> View {
+        let mut view = orphan();
+        set_sync(&mut view, Sync::default());
+        set_optime(&mut view, POSITION + lag);
+        view.facts.archive.wal_source = source;
+        view.facts.leaderless_since = Some(Moment(NOW.0 - HEAD_START.as_millis() as u64));
+        answer(&mut view, "pg2", Some(Peer { position: None, ..peer(0) }));
+        view
+    }
+
     #[test]
-    fn a_restarted_standby_that_lacks_published_wal_waits_for_a_member_that_is_starting() {
-        for (source, lag, has_waited, leads) in [
-            (WalSource::Unknown, 1, false, false),
-            (WalSource::Unknown, 1, true, true),
-            (WalSource::Unknown, 0, false, true),
-            (WalSource::Leader, 1, false, true),
+    fn a_restarted_node_that_may_lack_commits_waits_for_a_member_that_is_starting() {
+        for (source, lag, leads) in [
+            (WalSource::Unknown, 1, false),
+            (WalSource::Unknown, 0, false),
+            (WalSource::Archive, 1, false),
+            (WalSource::ThisNode, 1, false),
+            (WalSource::ThisNode, 0, true),
+            (WalSource::Leader, 1, true),
         ] {
-            let mut view = orphan();
-            set_sync(&mut view, Sync::default());
-            set_optime(&mut view, POSITION + lag);
-            view.facts.archive.wal_source = source;
-            let waited = if has_waited { view.settings.ttl + HEAD_START } else { HEAD_START };
-            view.facts.leaderless_since = Some(Moment(NOW.0 - waited.as_millis() as u64));
-            answer(&mut view, "pg2", Some(Peer { position: None, ..peer(0) }));
-            assert_eq!(wanted(&view).contains(&acquire()), leads, "{source:?} {lag} {has_waited}");
+            let view = beside_a_starting_member(source, lag);
+            assert_eq!(wanted(&view).contains(&acquire()), leads, "{source:?} {lag}");
         }
+    }
+
+    #[test]
+    fn the_wait_for_a_starting_member_ends_with_a_failed_start_or_after_ttl() {
+        let mut view = beside_a_starting_member(WalSource::Unknown, 1);
+        answer(&mut view, "pg2", Some(Peer { position: None, has_failed_to_start: true, ..peer(0) }));
+        assert!(wanted(&view).contains(&acquire()));
+
+        let mut view = beside_a_starting_member(WalSource::Unknown, 1);
+        view.facts.leaderless_since = Some(Moment(NOW.0 - (view.settings.ttl + HEAD_START).as_millis() as u64));
+        assert!(wanted(&view).contains(&acquire()));
     }
 
     #[test]

@@ -29,6 +29,8 @@ pub struct Peer {
     /// Its newest WAL position; `None` if its PostgreSQL does not answer.
     pub position: Option<Lsn>,
     pub timeline: Option<u32>,
+    /// The last start of its PostgreSQL has failed, and no other is under way.
+    pub has_failed_to_start: bool,
     pub may_lead: bool,
     pub priority: i64,
     /// Its agent cannot reach the store, and so cannot acquire the lease. Patroni does not tell.

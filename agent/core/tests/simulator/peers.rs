@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use labrun_agent_core::clock::Moment;
-use labrun_agent_core::cluster::MemberRole;
+use labrun_agent_core::cluster::{MemberRole, PgState};
 use labrun_agent_core::controller;
 use labrun_agent_core::decide::takeover::{self, Silence};
 use labrun_agent_core::decide::{self, Peer, Peers, Process, Server as ServerView};
@@ -123,6 +123,7 @@ impl World {
             is_primary: observed.is_some_and(|server| !server.in_recovery) || data.role == MemberRole::Primary.as_str(),
             position: observed.filter(|_| may_report).map(ServerView::position),
             timeline: server.map(|server| server.timeline),
+            has_failed_to_start: data.state == PgState::StartFailed.as_str(),
             may_lead: data.may_lead(),
             priority: data.failover_priority(),
             lacks_the_store: !agent.view().dcs.reachable,

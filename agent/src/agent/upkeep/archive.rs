@@ -17,19 +17,25 @@ const LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 /// Each check for a call that hangs reads all of /proc.
 const HANG_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The server, if it has an archive and is the primary or streams.
+/// The server, if it is the primary or streams.
 fn joined_server(view: &View) -> Option<&Server> {
     if view.pg.process != Process::Up {
         return None;
     }
     let server = view.pg.server.as_ref()?;
-    let has_archive = server.archive_recovery || view.settings.recovery.contains_key("restore_command");
     let follows_a_leader = server.is_streaming() && view.facts.archive.wal_source == WalSource::Leader;
     let has_joined = if server.in_recovery { follows_a_leader } else { view.leads() };
-    (has_archive && has_joined).then_some(server)
+    has_joined.then_some(server)
 }
 
-/// Once for each start and each promotion, and after a promotion that has given up.
+fn streams_with_an_archive(view: &View) -> bool {
+    let Some(server) = joined_server(view) else { return false };
+    let has_archive = server.archive_recovery || view.settings.recovery.contains_key("restore_command");
+    has_archive && server.is_streaming()
+}
+
+/// Once for each start and each promotion, and after a promotion that has given up. Also without an archive: otherwise the
+/// label of its base backup would mark a standby as an unfinished restore at every later start.
 pub(super) async fn note_joins(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<View>>) {
     let role = |server: &Server| (server.start_time.clone(), server.in_recovery);
     let mut reported = None;
@@ -56,7 +62,7 @@ pub(super) async fn note_joins(configs: Receiver<Arc<Config>>, mut views: Receiv
 
 /// The pauses double.
 pub(super) async fn look_for_shared_archive(configs: Receiver<Arc<Config>>, mut views: Receiver<Arc<View>>) {
-    let is_due = |view: &Arc<View>| view.job.is_none() && joined_server(view).is_some_and(Server::is_streaming);
+    let is_due = |view: &Arc<View>| view.job.is_none() && streams_with_an_archive(view);
     let mut interval = Duration::ZERO;
     while let Ok(view) = views.wait_for(is_due).await.map(|view| view.clone()) {
         let Some(server) = joined_server(&view) else { continue };

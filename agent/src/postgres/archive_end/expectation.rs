@@ -16,7 +16,7 @@ use crate::postgres::{Error, conf, control, kept};
 /// How many files a standby asks for each time.
 const SAMPLES_WHILE_STREAMING: usize = 3;
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 struct Record {
     /// Where the backup began from which this data was made, once the data has streamed or led.
     joined_backup: Option<String>,
@@ -40,8 +40,12 @@ impl Record {
     async fn change(data_dir: &Path, change: impl FnOnce(&mut Record) + Send + 'static) -> Result<(), Error> {
         let data_dir = data_dir.to_owned();
         conf::in_turn(move || {
-            let mut record = Record::read(&data_dir);
+            let before = Record::read(&data_dir);
+            let mut record = before.clone();
             change(&mut record);
+            if record == before {
+                return Ok(());
+            }
             let text = serde_json::to_string(&record).map_err(|error| Error::Other(error.to_string()))?;
             conf::replace(&Record::path(&data_dir), &text).map(drop)
         })
