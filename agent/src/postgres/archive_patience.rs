@@ -51,12 +51,21 @@ impl<'a> ArchivePatience<'a> {
     }
 
     pub async fn limit<T>(&self, question: impl Future<Output = Result<T, ArchiveFailure>>) -> Result<T, Obstacle> {
+        let Some(answer) = self.unless_hung(self.limit, question).await else {
+            let seconds = self.limit.as_secs();
+            return Err(Error::Other(format!("no progress for {seconds} s: `restore_command` does not end")).into());
+        };
+        Ok(answer?)
+    }
+
+    /// `None` if the question has made no progress for `limit`.
+    pub async fn unless_hung<T>(&self, limit: Duration, question: impl Future<Output = T>) -> Option<T> {
         let mut question = Box::pin(question);
         let mut restored_bytes = 0;
         let mut progressed = Instant::now();
-        while progressed.elapsed() < self.limit {
+        while progressed.elapsed() < limit {
             if let Ok(answer) = tokio::time::timeout(replay::GRACE, &mut question).await {
-                return Ok(answer?);
+                return Some(answer);
             }
 
             self.operator.show_waiting(true);
@@ -69,6 +78,6 @@ impl<'a> ArchivePatience<'a> {
                 progressed = Instant::now();
             }
         }
-        Err(Error::Other(format!("no progress for {} s: `restore_command` does not end", self.limit.as_secs())).into())
+        None
     }
 }

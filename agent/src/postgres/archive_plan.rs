@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use super::archive_wait::FatalCheck;
 use super::operator::Operator;
-use super::{Error, archive_wait, restore};
+use super::{Error, archive_wait, restore, restore_call};
 use crate::config::{Config, Settings};
 use crate::decide::{self, ArchiveNeed, ExpectedLoss, View};
 
@@ -19,7 +20,7 @@ pub enum Archive {
     ForTimeline(u32),
     /// It has all commits, and knows a free timeline.
     Unneeded,
-    /// An operator has ended its wait, so it interrupts every call.
+    /// The archive hangs, or an operator has ended the wait, so it interrupts every call.
     Abandoned,
 }
 
@@ -47,7 +48,14 @@ pub(super) async fn wait_before_promotion(
         Archive::Needed(loss) => {
             operator.may_end(archive_wait::until_all_is_restored(config, settings, pid, loss, operator)).await?
         }
-        Archive::Wanted => operator.may_end(archive_wait::until_no_fatal_error(config, settings, operator)).await?,
+        Archive::Wanted => {
+            let answer = operator.may_end(archive_wait::until_no_fatal_error(config, settings, operator)).await?;
+            if answer == Some(FatalCheck::Hangs) {
+                operator.show_waiting(false);
+                return Ok((Archive::Abandoned, None));
+            }
+            answer.map(|_| restore_call::ordinary_codes())
+        }
         Archive::Tried | Archive::ForTimeline(_) | Archive::Unneeded | Archive::Abandoned => {
             operator.show_waiting(false);
             return Ok((archive, None));

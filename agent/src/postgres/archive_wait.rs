@@ -7,7 +7,7 @@ use super::archive_end::{catch_up, expectation, probe};
 use super::archive_patience::{ArchivePatience, Obstacle};
 use super::missing_file::{self, ArchiveFailure};
 use super::operator::Operator;
-use super::{Error, free_timeline, kept, pending, restore, restore_call};
+use super::{Error, free_timeline, hung_call, kept, pending, restore, restore_call};
 use crate::config::{Config, Settings};
 use crate::decide::ExpectedLoss;
 
@@ -75,18 +75,46 @@ pub(super) async fn until_all_is_restored(
     wait_while_failing(settings, operator, &loss.to_string(), ask).await
 }
 
-/// Waits only for the end of an error that would end PostgreSQL. Returns all exit codes that do not.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum FatalCheck {
+    /// The archive has no error that would end PostgreSQL.
+    Passed,
+    /// It has been silent for as long as a promotion waits for it.
+    Hangs,
+}
+
+/// Waits only for the end of an error that would end PostgreSQL.
 pub(super) async fn until_no_fatal_error(
     config: &Config,
     settings: &Settings,
     operator: &Operator,
-) -> Result<BTreeSet<i32>, Error> {
+) -> Result<FatalCheck, Error> {
     // Each call delays the promotion, and PostgreSQL has been calling the archive since it lost its leader.
     if !restore::has_met_fatal_code(&config.data_dir) {
-        return Ok(restore_call::ordinary_codes());
+        return Ok(FatalCheck::Passed);
     }
 
+    // That error may have passed months ago. Only one that the archive has now is a reason to wait.
     let patience = ArchivePatience::new(config, settings, operator);
+    let line = restore_command(config, settings).await;
+    let limit = hung_call::limit(settings);
+    let Some(answer) = patience.unless_hung(limit, probe::check(config, &line)).await else {
+        hung_call::warn("the promotion", limit);
+        return Ok(FatalCheck::Hangs);
+    };
+    if answer.is_err_and(|failure| failure.is_fatal) {
+        wait_while_fatal(config, settings, operator, &patience).await?;
+    }
+    restore::forget_fatal_code(&config.data_dir);
+    Ok(FatalCheck::Passed)
+}
+
+async fn wait_while_fatal(
+    config: &Config,
+    settings: &Settings,
+    operator: &Operator,
+    patience: &ArchivePatience<'_>,
+) -> Result<(), Error> {
     let ask = || async {
         let line = restore_command(config, settings).await;
         match patience.limit(probe::check(config, &line)).await {
@@ -94,9 +122,7 @@ pub(super) async fn until_no_fatal_error(
             answer => answer,
         }
     };
-    wait_while_failing(settings, operator, "a signal or an exit code above 125 asks for that", ask).await?;
-    restore::forget_fatal_code(&config.data_dir);
-    Ok(restore_call::ordinary_codes())
+    wait_while_failing(settings, operator, "a signal or an exit code above 125 asks for that", ask).await
 }
 
 /// Asks the archive until it answers. That ends after `ttl`, so that the lease is released: another node may reach the archive.

@@ -8,9 +8,21 @@ use std::time::{Duration, Instant};
 use super::{replay, restore};
 use crate::config::Settings;
 
+/// How long a call may show no progress. This is shorter than `ttl`, after which a promotion may count as stalled.
+pub(super) fn limit(settings: &Settings) -> Duration {
+    settings.ttl * 3 / 4
+}
+
+/// `waiter` names what has waited for the call.
+pub(super) fn warn(waiter: &str, limit: Duration) {
+    tracing::warn!(
+        "{waiter} goes on without the WAL that only the archive may have: `restore_command` has made no progress for {} s",
+        limit.as_secs()
+    );
+}
+
 pub struct HangWatch {
     wal: PathBuf,
-    /// How long a call may show no progress.
     limit: Duration,
     /// The shell of the current call, and the bytes that it has restored.
     progress: Option<(i32, u64)>,
@@ -19,10 +31,9 @@ pub struct HangWatch {
 }
 
 impl HangWatch {
-    /// The limit is shorter than `ttl`, after which a promotion may count as stalled.
     pub fn new(data_dir: &Path, settings: &Settings) -> HangWatch {
         let wal = data_dir.join("pg_wal");
-        HangWatch { wal, limit: settings.ttl * 3 / 4, progress: None, progressed: Instant::now(), has_hung: false }
+        HangWatch { wal, limit: limit(settings), progress: None, progressed: Instant::now(), has_hung: false }
     }
 
     /// Makes the call below the process `ancestor` fail if it hangs. `waiter` names what waits for it, for the log.
@@ -39,11 +50,7 @@ impl HangWatch {
             return;
         }
         if !self.has_hung {
-            tracing::warn!(
-                "{waiter} goes on without the WAL that only the archive may have: `restore_command` has made no progress \
-                 for {} s",
-                limit.as_secs()
-            );
+            warn(waiter, limit);
         }
         self.has_hung = true;
     }
