@@ -1,14 +1,14 @@
-//! Learns from a new snapshot of the keys, and from PostgreSQL's answers, jobs and chores.
+//! Learns from a new snapshot of the keys, and from PostgreSQL's answers and jobs.
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, Lsn, MemberRole, slot_name};
-use crate::decide::actions::decision::{Chore, Job, StartAs, Write};
+use crate::cluster::{Cluster, MemberRole, slot_name};
+use crate::decide::actions::decision::{Job, StartAs, Write};
 use crate::decide::learn::{archive, senders};
 use crate::decide::verdicts::{members, rewind, self_report};
 use crate::decide::view::takeover::Versions;
 use crate::decide::view::{
     Checkpointer, ControlState, FailedPromotions, JobFailure, JobKind, JobView, Preparation, Process, Role, Server,
-    StopMode, SyncOverride, SyncSetting, View,
+    StopMode, View,
 };
 
 impl View {
@@ -317,35 +317,6 @@ impl View {
         let before = self.facts.failure.as_ref().filter(|failure| failure.kind == kind).map_or(0, |f| f.count);
         self.facts.failure = Some(JobFailure { kind, at, count: before + 1, reason });
     }
-
-    /// A chore begins. Until it is done, it is unknown which standbys commits wait for.
-    pub fn learn_chore_begins(&mut self, chore: &Chore) {
-        if let Chore::SyncNames(names) | Chore::SyncNamesWithoutSql(names) = chore {
-            (self.facts.sync_setting, self.facts.sync_override) = (None, None);
-            // The next value may follow before an observation has shown this one.
-            if names.is_empty() {
-                self.facts.checkpointer = Checkpointer::Unknown;
-            }
-        }
-    }
-
-    /// A chore is done, with the WAL position that it reported.
-    pub fn learn_chore_done(&mut self, chore: &Chore, position: Option<Lsn>) {
-        match (chore, position) {
-            (Chore::SyncNames(names), Some(since)) => {
-                self.facts.sync_setting = Some(SyncSetting { names: names.clone(), since });
-            }
-            (Chore::SyncNames(written), None) => {
-                let in_force = self.pg.server.as_ref().map(|server| server.sync_names.clone());
-                let other = in_force.filter(|in_force| in_force != written);
-                self.facts.sync_override = other.map(|in_force| SyncOverride { written: written.clone(), in_force });
-            }
-            (Chore::WatchCheckpointer, Some(since)) => self.facts.checkpointer = Checkpointer::HasNames(since),
-            (Chore::WatchCheckpointer, None) => self.facts.checkpointer = Checkpointer::Busy,
-            (Chore::Follow(upstream), _) => self.facts.standby_of = Some(upstream.clone()),
-            _ => {}
-        }
-    }
 }
 
 /// The properties of a leader that matter for a standby that wants to stream from it.
@@ -450,16 +421,6 @@ mod tests {
             view.learn_cluster(next, NOW);
             assert_eq!(view.facts.leader_timeline.is_some(), is_kept);
         }
-    }
-
-    #[test]
-    fn the_synchronous_setting_is_unknown_while_it_is_changed() {
-        let mut view = primary();
-        let change = Chore::SyncNames("pg2".into());
-        view.learn_chore_done(&change, Some(crate::cluster::Lsn(7)));
-        assert!(view.facts.sync_setting.is_some());
-        view.learn_chore_begins(&change);
-        assert_eq!(view.facts.sync_setting, None);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! How events change the view. These are pure functions, so that the simulator can use them too.
 
 mod archive;
+mod chores;
 mod config;
 mod data;
 mod events;
