@@ -176,12 +176,14 @@ impl View {
         (self.pg.process, self.pg.server) = (Process::Up, None);
         (self.pg.silent_since, self.pg.wal_stuck_since) = (None, None);
         self.facts.may_be_promoting = false;
+        self.pg.crashed_while_starting = false;
     }
 
     /// The postmaster has ended; without having been asked to, unless a job is under way that may stop it.
     pub fn learn_postmaster_ended(&mut self, now: Moment) {
         if self.job.is_none_or(|job| !job.kind.may_stop_postgres()) {
             self.pg.crashed = true;
+            self.pg.crashed_while_starting = self.pg.role == Role::Replica && self.pg.server.is_none();
             self.facts.crashes.note(now);
         }
         self.facts.postgres_ended = now;
@@ -421,6 +423,16 @@ mod tests {
             view.learn_cluster(next, NOW);
             assert_eq!(view.facts.leader_timeline.is_some(), is_kept);
         }
+    }
+
+    #[test]
+    fn a_standby_that_ends_before_its_first_answer_has_failed_to_start() {
+        let mut view = replica();
+        view.learn_postmaster_ended(NOW);
+        assert_eq!(self_report::state(&view), crate::cluster::PgState::Crashed);
+        view.learn_postmaster_started();
+        view.learn_postmaster_ended(NOW);
+        assert_eq!(self_report::state(&view), crate::cluster::PgState::StartFailed);
     }
 
     #[test]

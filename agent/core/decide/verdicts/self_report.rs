@@ -110,6 +110,9 @@ pub fn state_during(view: &View, job: Option<JobKind>) -> PgState {
         (Process::Down, _) if matches!(failed, Some(JobKind::StartPrimary | JobKind::StartStandby)) => {
             PgState::StartFailed
         }
+        (Process::Down, _) if view.pg.crashed_while_starting => PgState::StartFailed,
+        // That is the first step of its start.
+        (Process::Down, _) if failed == Some(JobKind::CrashRecover) => PgState::StartFailed,
         (Process::Down, _) if failed == Some(JobKind::Bootstrap) => match view.me.custom_bootstrap {
             true => PgState::CustomBootstrapFailed,
             false => PgState::InitdbFailed,

@@ -39,6 +39,8 @@ pub struct Pg {
     pub role: Role,
     /// It ended without having been stopped.
     pub crashed: bool,
+    /// It did so as a standby that had not answered yet. Its start counts as done after 2 s, but can still fail.
+    pub crashed_while_starting: bool,
     /// Whether pg_rewind can be used (wal_log_hints or checksums are enabled).
     pub can_rewind: bool,
     /// Parameters that need a restart, with their current and configured values.
