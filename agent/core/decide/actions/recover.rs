@@ -98,7 +98,7 @@ fn with_lease(view: &View, cluster: &Cluster, now: Moment) -> Decision {
     if view.settings.primary_start_timeout.is_zero() && may_fail_over {
         return release("PostgreSQL crashed and primary_start_timeout is 0: releasing the lease");
     }
-    if view.facts.crashes.count >= CRASHES_OF_A_LEADER && may_fail_over {
+    if view.facts.crashes.recent(now) >= CRASHES_OF_A_LEADER && may_fail_over {
         return release("PostgreSQL crashes repeatedly: releasing the lease");
     }
     if view.settings.standby_cluster.is_some() {

@@ -139,7 +139,8 @@ impl View {
                 self.facts.leader_timeline.take_if(|known| known.shared && known.timeline == server.timeline);
             }
             // WAL that arrives later is received, or replayed as it arrives.
-            server.has_read_all |= before.has_read_all;
+            // After the crash of a backend, a new startup process begins again at the last restartpoint.
+            server.has_read_all |= before.has_read_all && server.startup == before.startup;
             if server.position() > before.position() {
                 self.facts.wal_advanced = Some(asked);
             }
@@ -150,6 +151,10 @@ impl View {
         pg.wal_stuck_since = stuck.then(|| pg.wal_stuck_since.unwrap_or(pg.observed));
         pg.role = if server.in_recovery { Role::Replica } else { Role::Primary };
         self.facts.adopted = None;
+        // Somebody else has started it. The old failure would make the next crash a failover.
+        if self.job.is_none() {
+            self.facts.failure.take_if(|failure| matches!(failure.kind, JobKind::StartPrimary | JobKind::StartStandby));
+        }
         self.facts.data.learn_server(pg.server.as_ref(), &server);
         self.facts.was_found_as_primary &= server.in_recovery && !server.is_streaming();
         self.facts.may_be_promoting &= server.in_recovery;
@@ -290,7 +295,13 @@ impl View {
                 (self.pg.role, facts.may_be_promoting, facts.failsafe_promise) = (Role::Primary, true, None)
             }
             Job::CopySlots { .. } => facts.slots_copied = Some(now),
-            Job::Clone { .. } | Job::Bootstrap { .. } => {}
+            // A request that found no data to discard must not discard the new copy.
+            Job::Clone { .. } => {
+                if let Some(request) = &mut self.requests.reinitialize {
+                    request.discarded = true;
+                }
+            }
+            Job::Bootstrap { .. } => {}
         }
     }
 
@@ -433,6 +444,17 @@ mod tests {
         view.learn_postmaster_started();
         view.learn_postmaster_ended(NOW);
         assert_eq!(self_report::state(&view), crate::cluster::PgState::StartFailed);
+    }
+
+    #[test]
+    fn a_standby_has_to_read_all_its_wal_again_after_the_crash_of_a_backend() {
+        for (startup, has_read_all) in [(7, true), (8, false)] {
+            let mut view = replica();
+            let before = Server { startup: Some(7), has_read_all: true, ..view.pg.server.clone().unwrap() };
+            view.learn_server(before.clone(), NOW);
+            view.learn_server(Server { startup: Some(startup), has_read_all: false, ..before }, NOW);
+            assert_eq!(view.pg.server.unwrap().has_read_all, has_read_all);
+        }
     }
 
     #[test]

@@ -154,8 +154,13 @@ impl Crashes {
     const IN_A_ROW: std::time::Duration = std::time::Duration::from_secs(60);
 
     pub fn note(&mut self, now: Moment) {
-        self.count = if now.since(self.last) < Crashes::IN_A_ROW { self.count.saturating_add(1) } else { 1 };
+        self.count = self.recent(now).saturating_add(1);
         self.last = now;
+    }
+
+    /// How many there were, unless the series has ended.
+    pub fn recent(self, now: Moment) -> u32 {
+        if now.since(self.last) < Crashes::IN_A_ROW { self.count } else { 0 }
     }
 }
 

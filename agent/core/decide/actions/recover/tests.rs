@@ -64,8 +64,17 @@ fn repeated_crashes_delay_the_next_start_and_then_cause_a_failover() {
     assert_eq!(wanted(&view).last(), Some(&Write::ReleaseLeader.into()));
     // Crashes with long intervals are not added up.
     view.facts.crashes.last = Moment(NOW.0 - 60_000);
+    assert_eq!(first(&view), start);
     view.facts.crashes.note(NOW);
     assert_eq!(first(&view), start);
+}
+
+#[test]
+fn a_start_that_failed_before_somebody_else_started_postgresql_is_no_reason_for_a_failover() {
+    let mut view = primary();
+    view.learn_job_failed(&Job::Restart(StartAs::Primary), "a wrong setting".into(), false, NOW);
+    view.learn_server(view.pg.server.clone().unwrap(), NOW);
+    assert_eq!(first(&down(view, ControlState::Unclean)), Job::Start(StartAs::Primary).into());
 }
 
 #[test]
