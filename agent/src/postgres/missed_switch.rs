@@ -4,8 +4,9 @@
 //! the old one that it has, even beyond the switch. Then it requests the new timeline, and SQL shows only that one.
 
 use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
 
-use super::{branch, off_the_loop, sql, timeline};
+use super::{Error, branch, off_the_loop, sql, timeline};
 use crate::cluster::History;
 use crate::config::{Config, Settings};
 use crate::decide::{Server, Upstream};
@@ -13,6 +14,8 @@ use crate::decide::{Server, Upstream};
 /// The last result, for the start time and the timeline of a server. It cannot change, and asking needs a process.
 static KNOWN: Mutex<Option<(Subject, Option<u32>)>> = Mutex::new(None);
 type Subject = (String, u32);
+/// The last question without an answer, and when it ended.
+static UNANSWERED: Mutex<Option<(Subject, Instant)>> = Mutex::new(None);
 
 /// The timeline that `server` is stuck on, if it has missed the switch. Its last checkpoint is on the timeline `since`.
 pub(super) async fn find(config: &Config, settings: &Settings, server: &Server, since: u32) -> Option<u32> {
@@ -34,23 +37,39 @@ pub(super) async fn find(config: &Config, settings: &Settings, server: &Server, 
         Ok(ends)
     });
     let suspects = suspects.await.ok().filter(|suspects| !suspects.is_empty())?;
-    let replayed = replayed(config, settings).await;
-    let found = replayed.filter(|replayed| suspects.iter().any(|end| end.timeline == *replayed));
+    let replayed = replayed_with_pauses(config, settings, &subject).await?;
+    let found = suspects.iter().any(|end| end.timeline == replayed).then_some(replayed);
     // Otherwise it is between two switches, and can still miss the next.
-    if found.is_some() || replayed.is_none_or(|replayed| replayed >= newest) {
+    if found.is_some() || replayed >= newest {
         *known() = Some((subject, found));
     }
     found
 }
 
-/// The access rules may allow the replication user only at one of this node's addresses.
-async fn replayed(config: &Config, settings: &Settings) -> Option<u32> {
-    let public = &config.connect_address;
-    for (host, port) in [sql::local_address(config, settings), (public.host.clone(), public.port)] {
-        match timeline::replayed(config, &Upstream { host, port }).await {
-            Ok(timeline) => return Some(timeline),
-            Err(error) => tracing::debug!("cannot ask this standby for its timeline: {error}"),
-        }
+/// A failed login says nothing about the timeline, so the question is repeated after `loop_wait`.
+async fn replayed_with_pauses(config: &Config, settings: &Settings, subject: &Subject) -> Option<u32> {
+    let last = UNANSWERED.lock().unwrap_or_else(PoisonError::into_inner).clone().filter(|(of, _)| of == subject);
+    if last.as_ref().is_some_and(|(_, at)| at.elapsed() < settings.loop_wait) {
+        return None;
     }
+
+    let error = match replayed(config, settings).await {
+        Ok(timeline) => return Some(timeline),
+        Err(error) => error,
+    };
+    if last.is_none() {
+        tracing::warn!("cannot check whether this standby can replay its new timeline, and will try again: {error}");
+    }
+    *UNANSWERED.lock().unwrap_or_else(PoisonError::into_inner) = Some((subject.clone(), Instant::now()));
     None
+}
+
+/// The access rules may allow the replication user only at one of this node's addresses.
+async fn replayed(config: &Config, settings: &Settings) -> Result<u32, Error> {
+    let (host, port) = sql::local_address(config, settings);
+    if let Ok(timeline) = timeline::replayed(config, &Upstream { host, port }).await {
+        return Ok(timeline);
+    }
+    let public = &config.connect_address;
+    timeline::replayed(config, &Upstream { host: public.host.clone(), port: public.port }).await
 }
