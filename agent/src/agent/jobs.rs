@@ -8,7 +8,7 @@ use tokio::sync::mpsc::Sender;
 use super::{Event, vanished};
 use crate::api::poolers::PlannedStop;
 use crate::cluster::Lsn;
-use crate::config::{Config, ReplicaMethod, Settings};
+use crate::config::{Config, NOBODY, ReplicaMethod, Settings};
 use crate::controller;
 use crate::decide::is_source_replaced;
 use crate::decide::{Chore, DataDir, HOW_TO_FORCE, Handover, Job, StartAs, StopMode, Upstream, View};
@@ -142,7 +142,7 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
                 initdb::initdb(config, created).await?;
             }
             if context.pid.is_none() {
-                start(context, &StartAs::Primary).await?;
+                start_new_cluster(context).await?;
             }
             initdb::populate(config, settings).await?;
         }
@@ -160,7 +160,7 @@ async fn new_cluster(context: &Context, created: i64) -> Result<(), Error> {
             initdb::populate(config, settings).await?;
             stop::stop(config, settings, pid, StopMode::Fast { checkpoint: true }, None).await;
             custom::close(config, settings)?;
-            start(context, &StartAs::Primary).await?;
+            start_new_cluster(context).await?;
         }
     }
     datadir::mark_initialising(config, created, true).await
@@ -183,16 +183,30 @@ async fn copy_slots(
     result
 }
 
+/// A primary starts with its former synchronous_standby_names. Commits wait until the agent has checked them.
 async fn start(context: &Context, how: &StartAs) -> Result<(), Error> {
+    let names = match chores::saved_sync_names(&context.config) {
+        Some(names) => names,
+        // The file was replaced, as in a new container. The sync key may name standbys, which must miss no commit.
+        None if context.settings.sync_mode.is_on() => NOBODY.to_owned(),
+        None => chores::sync_names_in_file(&context.config),
+    };
+    start_waiting_for(context, how, &names).await
+}
+
+/// There is no standby yet that the commits of `post_bootstrap` could wait for.
+async fn start_new_cluster(context: &Context) -> Result<(), Error> {
+    start_waiting_for(context, &StartAs::Primary, &chores::sync_names_in_file(&context.config)).await
+}
+
+async fn start_waiting_for(context: &Context, how: &StartAs, names: &str) -> Result<(), Error> {
     let config = &*context.config;
     // The rules never ask for that, but a user can request a restart.
     datadir::check_startable(config).await?;
     if matches!(how, StartAs::Standby(_)) && context.settings.standby_cluster.is_some() {
         archive::shutdown_checkpoint(config, context.settings.ttl).await;
     }
-    // A primary starts with its former synchronous_standby_names. Commits wait until the agent has checked them.
-    let names = chores::sync_names_in_file(config);
-    let wanted = start::wanted(config, how, &names).await;
+    let wanted = start::wanted(config, how, names).await;
     start_with(context, &context.settings, &wanted).await.map(|_| ())
 }
 

@@ -209,12 +209,18 @@ impl Agent {
 
 /// The state of the data directory.
 pub(super) async fn inspection(config: &crate::config::Config, finds_wal_end: bool) -> Inspection {
-    let (data, control) = datadir::inspect(config).await;
+    let (mut data, control) = datadir::inspect(config).await;
     let control = control.map(|read| (read.control, read.can_rewind));
     let sync_names = crate::postgres::chores::saved_sync_names(config);
     let presence = presence::of(&config.data_dir);
     let is_unfinished_restore =
         control.as_ref().is_some_and(|(it, _)| expectation::is_unfinished_restore(&config.data_dir, it.timeline));
+    // Old data is recognised by its WAL. A verdict without it would still hold when its disk has been mounted.
+    let wal = config.data_dir.join("pg_wal");
+    let is_stopped = matches!((&presence, &data), (Presence::Absent, DataDir::Present { .. }));
+    if is_stopped && wal.is_symlink() && !wal.exists() {
+        data = DataDir::Damaged { reason: format!("the folder that {} links to is missing", wal.display()) };
+    }
     let wal_end = match (&presence, &data) {
         (Presence::Absent | Presence::Running(_), DataDir::Present { .. }) if finds_wal_end => {
             wal_end(&config.data_dir).await.inspect_err(|error| tracing::warn!("{error}")).ok()
