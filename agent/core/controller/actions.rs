@@ -148,7 +148,7 @@ impl<R: Rules> Controller<R> {
             return;
         }
         let with_limit = |(name, url): (String, String)| {
-            let limit = decide::answers_within(&self.view, &name);
+            let limit = decide::answer_limits(&self.view, &name);
             (name, url, limit)
         };
         let list = list.into_iter().map(with_limit).collect();

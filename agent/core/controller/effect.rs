@@ -61,7 +61,7 @@ pub enum Effect {
     KillOrphans,
     /// Ask these members (name, api_url) for their WAL positions, some of them with a shorter time limit than usual.
     /// `Event::Peers`.
-    AskPeers(Vec<(String, String, Option<Duration>)>),
+    AskPeers(Vec<(String, String, crate::decide::AnswerLimits)>),
     /// Ask these members (name, api_url) whether they agree to follow this node. `Event::Failsafe`, with `asked`.
     AskFailsafe { members: Vec<(String, String)>, call: Call, asked: Moment },
     /// Send this request to a standby, after the guard has confirmed its last order. `Event::StandbyAnswered`, with

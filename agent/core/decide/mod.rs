@@ -24,7 +24,7 @@ pub use actions::decision::{ANY_VERSION, Action, Chore, Decision, Job, LogicalSl
 pub use actions::handover::HOW_TO_FORCE;
 pub use actions::policy::decide;
 pub use actions::publish::{final_status, member_needs_write};
-pub use verdicts::answers::{answers_within, may_report_position, why_race_was_lost};
+pub use verdicts::answers::{AnswerLimits, answer_limits, may_report_position, position_limit, why_race_was_lost};
 pub use verdicts::archive::{Choice, choice_during_promotion, may_start_without_archive, need_for_promotion};
 pub use verdicts::lease::{Term, holds_lease, margin_of as margin};
 pub use verdicts::members::others_may_bootstrap;

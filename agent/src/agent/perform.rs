@@ -2,7 +2,6 @@
 
 use super::node::Agent;
 use super::{jobs, promise};
-use crate::api::peers;
 use crate::config::SyncMode;
 use crate::controller::{Effect, Event};
 use crate::decide::{self, Job, Permit};
@@ -57,10 +56,7 @@ impl Agent {
                 }
                 postmaster::kill_all(&dir.canonicalize().unwrap_or_else(|_| dir.clone()));
             }
-            Effect::AskPeers(list) => {
-                let with_limit = |(name, url, limit): (_, _, Option<_>)| (limit.unwrap_or(peers::LIMIT), name, url);
-                self.ask_peers(list.into_iter().map(with_limit).collect());
-            }
+            Effect::AskPeers(list) => self.ask_peers(list),
             Effect::Prepare { handover, since } => self.prepare(handover, since),
             Effect::AskFailsafe { members, call, asked } => self.ask_failsafe(members, &call, asked),
             Effect::AskStandby { call, asked } => self.ask_standby(call, asked),

@@ -8,7 +8,7 @@ use crate::api::peers;
 use crate::clock::Moment;
 use crate::controller::{Event, Inspection};
 use crate::dcs::Written;
-use crate::decide::{Action, Chore, ControlState, DataDir, Upstream, Write};
+use crate::decide::{Action, AnswerLimits, Chore, ControlState, DataDir, Upstream, Write};
 use crate::postgres::archive_end::expectation;
 use crate::postgres::presence::{self, Presence};
 use crate::postgres::wal_files::end::wal_end;
@@ -133,7 +133,7 @@ impl Agent {
         });
     }
 
-    pub(super) fn ask_peers(&self, list: Vec<(Duration, String, String)>) {
+    pub(super) fn ask_peers(&self, list: Vec<(String, String, AnswerLimits)>) {
         let access = self.peers.borrow().clone();
         self.report(async move { Event::Peers(peers::ask(&access, list).await) });
     }

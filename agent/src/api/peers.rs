@@ -16,11 +16,10 @@ use crate::clock::{self, Moment};
 use crate::cluster::{Lsn, MemberData, PgState};
 use crate::config::PeerAccess;
 use crate::decide::takeover::Silence;
-use crate::decide::{Peer, Peers};
+use crate::decide::{AnswerLimits, Peer, Peers};
 use crate::tls;
 
-/// The same limit as in Patroni.
-pub const LIMIT: Duration = Duration::from_secs(2);
+pub const LIMIT: Duration = AnswerLimits::USUAL.answer;
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const LARGEST: usize = 1 << 20;
 
@@ -56,15 +55,16 @@ pub struct Reply {
 }
 
 /// Queries all of them, each with its own time limit. Members that do not answer in time count as unreachable.
-pub async fn ask(access: &Access, peers: Vec<(Duration, String, String)>) -> Peers {
+pub async fn ask(access: &Access, peers: Vec<(String, String, AnswerLimits)>) -> Peers {
     let asked = clock::now();
     let mut tasks = JoinSet::new();
-    let mut answers: IndexMap<String, Option<Peer>> = peers.iter().map(|(_, name, _)| (name.clone(), None)).collect();
-    for (limit, name, url) in peers {
+    let mut answers: IndexMap<String, Option<Peer>> = peers.iter().map(|(name, _, _)| (name.clone(), None)).collect();
+    for (name, url, limits) in peers {
         let access = access.clone();
         tasks.spawn(async move {
-            let answer = tokio::time::timeout(limit, exchange(&access, "GET", &url, None)).await;
-            (name, answer.ok().flatten().map(|reply| parse(&reply.body, clock::now())))
+            let question = request_connecting_within(limits.connection, &access, "GET", &url, None);
+            let answer = tokio::time::timeout(limits.answer, question).await;
+            (name, answer.ok().and_then(Result::ok).map(|reply| parse(&reply.body, clock::now())))
         });
     }
     while let Some(joined) = tasks.join_next().await {
@@ -88,15 +88,22 @@ pub async fn call_within(
     url: &str,
     body: Option<String>,
 ) -> Option<Reply> {
-    tokio::time::timeout(limit, exchange(access, method, url, body)).await.ok()?
-}
-
-async fn exchange(access: &Access, method: &str, url: &str, body: Option<String>) -> Option<Reply> {
-    request(access, method, url, body).await.ok()
+    tokio::time::timeout(limit, request(access, method, url, body)).await.ok()?.ok()
 }
 
 /// The same without a time limit for the answer, and with the reason if there is none.
 pub async fn request(access: &Access, method: &str, url: &str, body: Option<String>) -> Result<Reply, String> {
+    request_connecting_within(CONNECT_LIMIT, access, method, url, body).await
+}
+
+/// `limit` is for the TCP connection alone.
+async fn request_connecting_within(
+    limit: Duration,
+    access: &Access,
+    method: &str,
+    url: &str,
+    body: Option<String>,
+) -> Result<Reply, String> {
     let invalid = || format!("`{url}` is not a valid address");
     let (scheme, rest) = url.split_once("://").ok_or_else(invalid)?;
     let (authority, path) = rest.split_once('/').map_or((rest, "/".to_owned()), |(a, p)| (a, format!("/{p}")));
@@ -114,7 +121,9 @@ pub async fn request(access: &Access, method: &str, url: &str, body: Option<Stri
     let request = Request::new(method, authority, &path).login(login).json(body.unwrap_or_default());
     let failed = |error: &dyn std::fmt::Display| format!("{authority}: {error}");
     let connected = async {
-        let stream = TcpStream::connect((host, port)).await.map_err(|error| failed(&error))?;
+        let stream = tokio::time::timeout(limit, TcpStream::connect((host, port))).await;
+        let stream = stream.map_err(|_| failed(&format_args!("no connection within {limit:?}")))?;
+        let stream = stream.map_err(|error| failed(&error))?;
         let connection = Connection::start(stream, host, tls).await;
         connection.inspect_err(|error| tracing::warn!("TLS with {authority}: {error}")).map_err(|error| failed(&error))
     };

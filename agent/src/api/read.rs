@@ -11,8 +11,7 @@ use crate::clock::{self, Moment};
 use crate::cluster::json;
 use crate::decide::{self, Process};
 
-/// How long a request for WAL positions waits for a new query of PostgreSQL, and how old its result may be for users
-/// and proxies.
+/// How long users and proxies wait for a new query of PostgreSQL, and how old its result may be for them.
 const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 const MAX_AGE: Duration = Duration::from_millis(100);
 
@@ -62,6 +61,8 @@ fn without_positions(mut answer: Answer) -> Answer {
 async fn wait_for_query(shared: &Shared, asked: Moment, age: Duration) -> bool {
     let counts = |observed: Moment| observed > asked || asked.since(observed) < age;
     let mut views = shared.view.clone();
+    // Only members have no use for an older result. A health check must not get slower in a race.
+    let limit = if age.is_zero() { decide::position_limit(&views.borrow()) } else { QUERY_TIMEOUT };
     let read = async {
         loop {
             let seen = {
@@ -82,7 +83,7 @@ async fn wait_for_query(shared: &Shared, asked: Moment, age: Duration) -> bool {
             }
         }
     };
-    tokio::time::timeout(QUERY_TIMEOUT, read).await.unwrap_or(false)
+    tokio::time::timeout(limit, read).await.unwrap_or(false)
 }
 
 #[cfg(test)]

@@ -84,7 +84,7 @@ fn read(switchover: bool, body: &Map<String, Value>, paused: bool) -> Result<Han
 async fn possible(handover: &Handover, view: &View, cluster: &Cluster, shared: &Shared) -> Result<(), Answer> {
     let (members, insist) = candidates(handover, view, cluster).map_err(|why| Answer::text(412, &why))?;
     let access = shared.peers.borrow().clone();
-    let list = members.into_iter().map(|(name, url)| (peers::LIMIT, name, url)).collect();
+    let list = members.into_iter().map(|(name, url)| (name, url, crate::decide::AnswerLimits::USUAL)).collect();
     let answers = peers::ask(&access, list).await.answers;
 
     // A standby with old data withholds its position, but an operator can choose it if nobody leads.

@@ -12,12 +12,42 @@ use crate::decide::view::{Peers, View};
 /// of this time.
 const ANSWERS_VALID: Duration = Duration::from_secs(3);
 
-/// The time limit for the answer of this member, if it differs from others. A leader whose keys have disappeared is
-/// most likely down and may not even refuse connections. In failsafe mode, however, it may still be the leader.
-pub fn answers_within(view: &View, name: &str) -> Option<Duration> {
-    let gone = !view.dcs.cluster.as_ref()?.members.contains_key(name) && !view.settings.failsafe_mode;
-    let is_gone_leader = gone && view.facts.last_leader.as_deref() == Some(name);
-    is_gone_leader.then_some(Duration::from_millis(300)).or_else(|| takeover::election::answers_within(view))
+/// How long a question to a member may take. Both times count from its beginning.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AnswerLimits {
+    /// Until its machine has accepted the connection.
+    pub connection: Duration,
+    pub answer: Duration,
+}
+
+impl AnswerLimits {
+    /// The same limit as in Patroni.
+    pub const USUAL: AnswerLimits = AnswerLimits { connection: Duration::from_secs(2), answer: Duration::from_secs(2) };
+}
+
+pub fn answer_limits(view: &View, name: &str) -> AnswerLimits {
+    // A leader whose keys have disappeared is most likely down, and may not even refuse connections. One that accepts the
+    // connection gets the usual time: Patroni has no guard, so only its answer shows that its primary still runs.
+    let has_no_key = view.dcs.cluster.as_ref().is_some_and(|cluster| !cluster.members.contains_key(name));
+    if has_no_key && !view.settings.failsafe_mode && view.facts.last_leader.as_deref() == Some(name) {
+        return AnswerLimits { connection: Duration::from_millis(300), ..AnswerLimits::USUAL };
+    }
+    match takeover::election::answers_within(view) {
+        Some(limit) => AnswerLimits { connection: limit, answer: limit },
+        None => AnswerLimits::USUAL,
+    }
+}
+
+/// How long this node's answer to a member waits for a new query of PostgreSQL. After that it has no position.
+///
+/// In a leader race, a slow standby would then be passed over with its commits, and its vote would be missing. At other times
+/// the answer must be quick, because an early takeover does not wait for long.
+pub fn position_limit(view: &View) -> Duration {
+    let is_race = view.dcs.cluster.as_ref().is_some_and(|cluster| cluster.leader.is_none());
+    let is_standby = view.pg.server.as_ref().is_some_and(|server| server.in_recovery);
+    // In these states, waiting would bring no position.
+    let refuses = view.pg.shutdown.is_some() || view.pg.refusing_since.is_some();
+    Duration::from_millis(if is_race && is_standby && !refuses { 1700 } else { 500 })
 }
 
 /// Another node has acquired the lease while this node was querying the others. Returns why this node would not have

@@ -1,13 +1,11 @@
 //! REST requests between nodes: `GET <api_url>` before a node acquires the lease (agent: `api::peers`, `api::server`).
 //! The answer comes from the last view. It contains positions only if PostgreSQL was observed after the request.
 
-use std::time::Duration;
-
 use labrun_agent_core::clock::Moment;
 use labrun_agent_core::cluster::{MemberRole, PgState};
 use labrun_agent_core::controller;
 use labrun_agent_core::decide::takeover::{self, Silence};
-use labrun_agent_core::decide::{self, Peer, Peers, Process, Server as ServerView};
+use labrun_agent_core::decide::{self, AnswerLimits, Peer, Peers, Process, Server as ServerView};
 
 use crate::event::{Event, Target};
 use crate::mutations::Mutation;
@@ -23,13 +21,11 @@ pub struct PeerRequest {
     last_observation: u64,
 }
 
-/// The agent's time limits for a peer's answer (`api::peers::LIMIT`), and for the observation before it
-/// (`api::server::LOOK`).
-const LIMIT: u64 = 2000;
-const OBSERVATION_LIMIT: u64 = 500;
+/// The longest time for a peer's answer.
+const LIMIT: u64 = AnswerLimits::USUAL.answer.as_millis() as u64;
 
 impl World {
-    pub fn ask_peers(&mut self, node: usize, list: Vec<(String, String, Option<Duration>)>) {
+    pub fn ask_peers(&mut self, node: usize, list: Vec<(String, String, AnswerLimits)>) {
         let (now, target, incarnation) = (self.clock(node), self.agent_target(node), self.nodes[node].incarnation);
         let Some(agent) = &mut self.nodes[node].agent else { return };
         agent.round += 1;
@@ -37,13 +33,17 @@ impl World {
         (agent.round_asked, agent.answers) = (Moment(now), Default::default());
         agent.waiting.clear();
         let round = agent.round;
-        for (name, url, limit) in list {
+        for (name, url, limits) in list {
             let Some(peer) = self.names.iter().position(|other| *other == name) else { continue };
             if let Some(agent) = &mut self.nodes[node].agent {
                 agent.answers.insert(peer, None);
                 agent.waiting.insert(peer);
             }
-            if let Some(limit) = limit {
+            let there = &self.nodes[peer];
+            let accepts =
+                !there.off && !there.paused && self.network.connects(node, peer) && !self.has_left(peer, &url);
+            let limit = if accepts { limits.answer } else { limits.connection };
+            if limit < AnswerLimits::USUAL.answer {
                 self.after(limit.as_millis() as u64, target, Event::PeerAnswered { round, from: peer, peer: None });
             }
             let delay = self.network.delay(&mut self.random, node, peer);
@@ -68,9 +68,10 @@ impl World {
         let (asked, target) = (self.clock(node), self.agent_target(node));
         let Some(agent) = &mut self.nodes[node].agent else { return };
         let last_observation = agent.view().pg.observed.0;
+        let limit = decide::position_limit(agent.view()).as_millis() as u64;
         agent.peer_requests.push(PeerRequest { by, incarnation, round, asked, last_observation });
         self.inform(node, controller::Event::ObservationRequested);
-        self.after(OBSERVATION_LIMIT, target, Event::ObservationTimeout { by, round });
+        self.after(limit, target, Event::ObservationTimeout { by, round });
     }
 
     /// After each step, answers the requests for which the observation is recent enough, and requests another

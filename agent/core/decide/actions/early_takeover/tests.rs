@@ -281,11 +281,21 @@ fn the_mode_determines_whose_position_counts() {
     assert_eq!(results(|peer| peer.position = Some(Lsn(POSITION + 1))), [true, false, false]);
     assert_eq!(results(|peer| peer.priority = 2), [true, false, false]);
     assert_eq!(results(|peer| (peer.position, peer.may_lead) = (Some(Lsn(POSITION + 1)), false)), [true, false, true]);
-    assert_eq!(results(|peer| peer.position = None), [true, false, true]);
+    assert_eq!(results(|peer| peer.position = None), [true, false, false]);
     assert_eq!(results(|peer| peer.silence.as_mut().unwrap().detached = Some(-1)), [true, false, true]);
     // A Patroni node is not in the group.
     assert!(takes_over_with(SyncMode::Off, &[], |_| {}));
     assert!(!takes_over_with(SyncMode::Off, &[], |peer| peer.position = Some(Lsn(POSITION + 1))));
+}
+
+#[test]
+fn a_standby_without_a_position_delays_an_asynchronous_takeover_for_two_seconds() {
+    for (silent, is_over) in [(3649, false), (3650, true)] {
+        let mut view = standby(SyncMode::Off, silent, &[]);
+        let peer = Peer { may_lead: true, ..Peer::default() };
+        view.peers = Some(Peers { asked: NOW, answers: [("pg3".to_owned(), Some(peer))].into() });
+        assert_eq!(takes_over(&view), is_over);
+    }
 }
 
 #[test]

@@ -81,13 +81,15 @@ fn a_leader_without_keys_is_also_asked() {
     let url = "http://127.0.1.2:8008/patroni".to_owned();
     (view.facts.last_leader, view.facts.last_leader_url) = (Some("pg2".into()), Some(url.clone()));
     assert_eq!(first(&view), Action::AskPeers(vec![("pg2".into(), url)]));
-    assert!(answers_within(&view, "pg2").is_some() && answers_within(&view, "pg3").is_none());
+    let limits = answer_limits(&view, "pg2");
+    assert!(limits.connection < limits.answer && limits.answer == AnswerLimits::USUAL.answer);
+    assert_eq!(answer_limits(&view, "pg3"), AnswerLimits::USUAL);
     answer(&mut view, "pg2", Some(Peer { is_primary: true, ..peer(1) }));
     assert_eq!(wanted(&view), []);
     answer(&mut view, "pg2", None);
     assert_eq!(first(&view), acquire());
     view.settings.failsafe_mode = true;
-    assert_eq!(answers_within(&view, "pg2"), None);
+    assert_eq!(answer_limits(&view, "pg2"), AnswerLimits::USUAL);
 }
 
 #[test]

@@ -10,6 +10,9 @@ use crate::decide::verdicts::{ballot, failover, fitness, members};
 use crate::decide::view::takeover::{Promise, majority};
 use crate::decide::view::{Peer, Peers, Server, View};
 
+/// How long a takeover waits for a standby that answers without its position. A leader race waits as long for an answer.
+const SLOW_RIVAL: Duration = Duration::from_secs(2);
+
 pub fn why_unfit(view: &View, cluster: &Cluster, server: &Server, now: Moment) -> Option<String> {
     if view.settings.sync_mode != SyncMode::Off && !cluster.sync().has_standby(&view.me.name) {
         return Some("not a synchronous standby".into());
@@ -64,6 +67,15 @@ pub fn objection(
     }
     let rivals = rivals(view, cluster, promise, now);
     let known: Vec<_> = rivals.into_iter().filter_map(|name| Some((name, of(name)?))).collect();
+    // In asynchronous mode nothing else keeps a slow standby from being passed over with its commits. It competes meanwhile.
+    let is_early = now.since(promise::ends_at(promise.at, duration)) < SLOW_RIVAL;
+    if view.settings.sync_mode == SyncMode::Off
+        && is_early
+        && let Some((name, _)) = known.iter().find(|(_, peer)| peer.may_lead && peer.position.is_none())
+    {
+        return Some(format!("{name} has not reported its WAL position yet"));
+    }
+
     let is_detached = |peer: &Peer| peer.silence.is_some_and(|silence| silence.detached == Some(promise.request.sync));
     let voters: Vec<_> = known.iter().copied().filter(|(_, peer)| is_detached(peer)).collect();
     ballot::objection(view, cluster, server, &known, now)
