@@ -58,6 +58,7 @@ impl SlowDisk {
         run(Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library)).unwrap();
         node.environment("LD_PRELOAD", library.to_str().unwrap());
         node.environment("LABRUN_DISK_STALLS", sign.to_str().unwrap());
+        node.environment("LABRUN_DISK_TABLES_STALL", sign.with_extension("tables").to_str().unwrap());
         node.environment("LABRUN_DISK_DELAY", sign.with_extension("delay").to_str().unwrap());
         node.environment("LABRUN_DISK_FLUSHED", sign.with_extension("flushed").to_str().unwrap());
         SlowDisk(sign)
@@ -79,6 +80,15 @@ impl SlowDisk {
 
     pub fn stall(&self) {
         std::fs::write(&self.0, "").unwrap();
+    }
+
+    /// Holds up checkpoints, but no commits.
+    pub fn stall_tables(&self) {
+        std::fs::write(self.0.with_extension("tables"), "").unwrap();
+    }
+
+    pub fn resume_tables(&self) {
+        std::fs::remove_file(self.0.with_extension("tables")).unwrap();
     }
 
     pub fn resume(&self) {

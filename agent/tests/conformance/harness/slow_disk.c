@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -20,8 +22,23 @@ static void record(int file) {
     close(out);
 }
 
+static int is_table(int file) {
+    char link[32], path[4096] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    struct stat info;
+    if (fstat(file, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return 0;
+    }
+    return readlink(link, path, sizeof path - 1) > 0 && strstr(path, "/base/") != NULL;
+}
+
+/* The file in LABRUN_DISK_TABLES_STALL holds up only the flushes of tables, and so only checkpoints. */
 int fsync(int file) {
     const char *sign = getenv("LABRUN_DISK_STALLS");
+    const char *tables = getenv("LABRUN_DISK_TABLES_STALL");
+    while (tables && access(tables, F_OK) == 0 && is_table(file)) {
+        usleep(10000);
+    }
     while (sign && access(sign, F_OK) == 0) {
         usleep(10000);
     }

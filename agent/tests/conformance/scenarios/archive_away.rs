@@ -114,6 +114,20 @@ pub async fn asynchronous_failover_with_a_hung_archive(stage: &Stage) {
     assert!(cluster[1].log().contains(WITHOUT_THE_ARCHIVE));
 }
 
+/// The error at the standby's start has long passed when the archive hangs.
+pub async fn old_fatal_error_and_then_a_hung_archive(stage: &Stage) {
+    let cluster = with_a_breakable_archive(stage, 2).await;
+    cluster[1].stop().await;
+    set_defect(&cluster[1], FATAL);
+    cluster[1].start();
+    cluster.streams(1).await;
+
+    set_defect(&cluster[1], HANGS);
+    cluster.lose_leader(0).await;
+    leads_without_a_wait(&cluster, 1).await;
+    assert!(cluster[1].log().contains(WITHOUT_THE_ARCHIVE));
+}
+
 /// The standby's agent is new, and has not seen it stream. The status key shows that it is within the allowed lag.
 pub async fn standby_starts_alone_without_its_repository(stage: &Stage) {
     let cluster = with_a_breakable_archive(stage, 2).await;

@@ -106,6 +106,29 @@ pub async fn adopted_standby_has_diverged(stage: &Stage) {
 /// A standby starts with the new timeline's history file, as from an archive, and with WAL beyond the switch that it has
 /// not replayed yet. Its WAL receiver then reports the new timeline, although it can never replay that.
 pub async fn standby_receives_a_timeline_that_it_cannot_replay(stage: &Stage) {
+    let cluster = with_a_missed_switch(stage).await;
+    cluster[2].start();
+    cluster[2].logs("rewound to the timeline", 1).await;
+    rejoins(&cluster, 2).await;
+}
+
+/// The agent asks its own server by a replication connection, which is refused at first.
+pub async fn missed_switch_is_found_after_a_refused_login(stage: &Stage) {
+    let cluster = with_a_missed_switch(stage).await;
+    let node = &cluster[2];
+    let clients = "host all all 127.0.0.0/8 md5";
+    node.reconfigure(&json!({"postgresql": {"pg_hba": [clients]}}));
+    node.start();
+    node.logs("no pg_hba.conf entry for replication", 1).await;
+
+    node.reconfigure(&json!({"postgresql": {"pg_hba": [clients, "host replication all 127.0.0.0/8 md5"]}}));
+    node.signal(Signal::SIGHUP);
+    node.logs("rewound to the timeline", 1).await;
+    rejoins(&cluster, 2).await;
+}
+
+/// pg3 is down. It has the history file of the new timeline, and WAL of the old one beyond the switch.
+async fn with_a_missed_switch(stage: &Stage) -> Cluster {
     let cluster = stage.cluster(3).started().await;
     let node = &cluster[2];
     cluster.caught_up(2, 0).await;
@@ -125,9 +148,7 @@ pub async fn standby_receives_a_timeline_that_it_cannot_replay(stage: &Stage) {
     let history = "pg_wal/00000002.history";
     let (from, to) = (cluster[1].data().join(history), node.data().join(history));
     assert!(Command::new("cp").arg("--preserve").args([from, to]).status().unwrap().success());
-    node.start();
-    node.logs("rewound to the timeline", 1).await;
-    rejoins(&cluster, 2).await;
+    cluster
 }
 
 /// Three nodes. pg3 may not lead, and keeps running with a commit that pg2 lacks. The leader is lost, and pg2 is stopped.

@@ -125,6 +125,24 @@ pub async fn leader_restored_after_stop(stage: &Stage) {
     standby_leads_and_both_have_the_commit(&cluster).await;
 }
 
+/// The agent starts before the disk with the WAL is mounted.
+pub async fn leader_restored_without_its_wal_disk(stage: &Stage) {
+    let (cluster, snapshot) = with_a_snapshot(stage).await;
+    cluster[1].stop().await;
+    cluster[0].stop().await;
+    restore(&cluster[0], &snapshot);
+    let node = &cluster[0];
+    let wal = node.data().join("pg_wal");
+    std::fs::rename(&wal, node.dir.join("unmounted")).unwrap();
+    std::os::unix::fs::symlink(node.dir.join("mounted"), &wal).unwrap();
+    let lines = node.log().matches("pg_wal").count();
+    node.start();
+    node.logs("pg_wal", lines + 1).await;
+
+    std::fs::rename(node.dir.join("unmounted"), node.dir.join("mounted")).unwrap();
+    reports_old_data(node, 0).await;
+}
+
 /// pgBackRest restores the control file last.
 pub async fn leader_restored_while_its_agent_runs(stage: &Stage) {
     let (cluster, snapshot) = with_a_snapshot(stage).await;
