@@ -14,7 +14,7 @@ use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::{launched, stop};
 use labrun_record::texts;
 
-/// The default lab.
+/// The reference lab.
 pub const USUAL_LAB: &str = "builtin:ha-postgres";
 
 /// Deploy a lab.
@@ -22,9 +22,9 @@ pub const USUAL_LAB: &str = "builtin:ha-postgres";
 // `run` includes these options, and two groups must not have the same name.
 #[group(id = "deploy")]
 pub struct Args {
-    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: ha-postgres]
-    #[arg(default_value = USUAL_LAB, hide_default_value = true)]
-    pub lab: String,
+    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab
+    /// [default: the lab.yaml in the current folder, otherwise ha-postgres]
+    pub lab: Option<String>,
     /// Where to run the nodes: as local processes or in Docker containers (DOCKER_HOST selects the engine)
     /// [default: as deployed, or local]
     #[arg(long, value_name = "BACKEND")]
@@ -108,13 +108,10 @@ impl Args {
 
     /// Loads the lab, shows its warnings, and decides where it goes.
     pub fn decide(&self, globals: &Globals, intent: Intent) -> Result<(Loaded, Decision), CliError> {
-        if !is_rehearsal() {
-            lab_here::note_if_ignored(&self.lab, if intent == Intent::Deploy { "labrun deploy" } else { "labrun run" });
-        }
-        let loaded = labrun_lab::load(&self.lab)?;
+        let loaded = labrun_lab::load(lab_here::named_or_default(self.lab.as_deref()))?;
         let decision =
             Decision::of_launcher().unwrap_or_else(|| self.decision(intent, globals, &loaded, &globals.output));
-        labrun_deploy::consent::check_lab(&self.lab, &loaded, decision.options.backend)?;
+        labrun_deploy::consent::check_lab(self.lab.as_deref(), &loaded, decision.options.backend)?;
         if !is_rehearsal() {
             output::warnings(&loaded);
         }

@@ -1,6 +1,6 @@
 //! `labrun doctor`.
 
-use super::deploy::USUAL_LAB;
+use super::lab_here::named_or_default;
 use super::{CliError, Globals, exit, output};
 use labrun_deploy::doctor::{Finding, Level, examine, examine_engine};
 use labrun_deploy::{BackendKind, DeployError, sketch_for};
@@ -9,9 +9,8 @@ use labrun_lab::localized;
 /// Check whether this machine can run a lab.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Check the programs and ports that this lab needs [default: ha-postgres]
-    #[arg(default_value = USUAL_LAB, hide_default_value = true)]
-    pub lab: String,
+    /// Check the programs and ports that this lab needs [default: the lab.yaml in the current folder, otherwise ha-postgres]
+    pub lab: Option<String>,
     /// Add N to every published port.
     #[arg(long, value_name = "N", default_value_t = 0)]
     port_offset: u16,
@@ -22,7 +21,7 @@ pub struct Args {
 
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        let loaded = labrun_lab::load(&self.lab)?;
+        let loaded = labrun_lab::load(named_or_default(self.lab.as_deref()))?;
         labrun_topology::check_runnable(&loaded).map_err(DeployError::from)?;
         let plan = sketch_for(&loaded, self.port_offset, self.backend).map_err(DeployError::from)?;
         let findings = match self.backend {

@@ -1,21 +1,21 @@
-//! What a `lab.yaml` in the current folder means for a command that names no lab.
+//! Which lab a command takes if it names none: the `lab.yaml` in the current folder, or else the reference lab.
 
 use std::path::Path;
 
 use super::deploy::USUAL_LAB;
-use super::output;
 use labrun_lab::library::LAB_FILE;
-use labrun_lab::localized;
 
-/// Says that `command` starts the default lab, where a user of Compose expects the one in this folder.
-pub fn note_if_ignored(lab: &str, command: &str) {
-    if lab == USUAL_LAB && Path::new(LAB_FILE).is_file() {
-        output::message!(
-            "{}",
-            localized!(
-                "примечание: запускается встроенная лабораторная ha-postgres; запустить lab.yaml из этой папки: `{command} .`",
-                "note: this starts the included lab ha-postgres; to start the lab.yaml in this folder: `{command} .`"
-            )
-        );
-    }
+/// The lab in the current folder, as one would name it.
+pub const HERE: &str = ".";
+
+/// The lab that was named, or the default one.
+pub fn named_or_default(named: Option<&str>) -> &str {
+    named.unwrap_or_else(|| default_in(Path::new(HERE)))
+}
+
+/// The default lab. `current` is where this process can read the user's current folder.
+pub fn default_in(current: &Path) -> &'static str {
+    // A broken link counts too. It must lead to an error, and not to a pass of another lab.
+    let has_lab = current.join(LAB_FILE).symlink_metadata().is_ok();
+    if has_lab { HERE } else { USUAL_LAB }
 }

@@ -6,7 +6,7 @@ use futures_util::StreamExt;
 use futures_util::stream;
 use serde_json::json;
 
-use super::deploy::USUAL_LAB;
+use super::lab_here::named_or_default;
 use super::verify::cancel_on_request;
 use super::{CliError, Globals, exit, output, table};
 use labrun_deploy::BackendKind;
@@ -18,9 +18,9 @@ use labrun_verify::cancellation;
 /// Test a lab's checks with mutants: copies of the lab with one known mistake, or of a solution with one change.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: ha-postgres]
-    #[arg(default_value = USUAL_LAB, hide_default_value = true)]
-    pub lab: String,
+    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab
+    /// [default: the lab.yaml in the current folder, otherwise ha-postgres]
+    pub lab: Option<String>,
     /// Run only these mutants.
     #[arg(long, value_name = "NAME", num_args = 1..)]
     only: Vec<String>,
@@ -43,15 +43,16 @@ pub struct Args {
 
 impl Args {
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
+        let lab = named_or_default(self.lab.as_deref());
         if let Some(solution) = &self.project {
-            return self.of_project.run(&self.lab, solution, self.jobs, globals).await;
+            return self.of_project.run(lab, solution, self.jobs, globals).await;
         }
-        let loaded = labrun_lab::load(&self.lab)?;
+        let loaded = labrun_lab::load(lab)?;
         let chosen = self.chosen(labrun_mutants::of(&loaded.library)?)?;
         if self.list {
             return self.show_list(globals, &chosen);
         }
-        labrun_deploy::consent::check_lab(&self.lab, &loaded, self.backend)?;
+        labrun_deploy::consent::check_lab(self.lab.as_deref(), &loaded, self.backend)?;
         let dir = workshop_dir(globals, &loaded.lab.file.name)?;
         let (canceller, cancel) = cancellation();
         let listening = cancel_on_request(canceller);
@@ -88,7 +89,7 @@ impl Args {
             } else {
                 localized!(" с именами {}", " named {}", missing.join(", "))
             };
-            return Err(MutantError::None { lab: self.lab.clone(), named });
+            return Err(MutantError::None { lab: named_or_default(self.lab.as_deref()).to_owned(), named });
         }
         Ok(chosen)
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use super::deploy::USUAL_LAB;
+use super::lab_here::named_or_default;
 use super::{CliError, Globals, exit, output};
 use labrun_compose::project::facts;
 use labrun_compose::read_files;
@@ -21,9 +21,9 @@ use labrun_topology::ConfigFile;
 /// An empty line skips a question. Nothing is stored; students hand in their answers in answers.yaml.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: ha-postgres]
-    #[arg(default_value = USUAL_LAB, hide_default_value = true)]
-    lab: String,
+    /// A lab file, a folder that contains a lab.yaml, or the name of an included lab
+    /// [default: the lab.yaml in the current folder, otherwise ha-postgres]
+    lab: Option<String>,
     /// Your compose project. Some answers depend on it [default: the project that `labrun export` writes]
     #[arg(long, value_name = "DIR")]
     project: Option<PathBuf>,
@@ -31,7 +31,7 @@ pub struct Args {
 
 impl Args {
     pub fn run(self, globals: &Globals) -> Result<u8, CliError> {
-        let loaded = labrun_lab::load(&self.lab)?;
+        let loaded = labrun_lab::load(named_or_default(self.lab.as_deref()))?;
         let files: Vec<ConfigFile> = match &self.project {
             Some(dir) => {
                 let read = read_files(dir).map_err(|finding| CliError::Lint(Box::new(finding)))?;

@@ -1,5 +1,5 @@
 //! A service runs any program, so on the local backend its lab must be one that the user has named. The current folder can
-//! be somebody else's: it can hide an included lab, and it can contain an output folder with a deployment.
+//! be somebody else's: its lab can be the default or hide an included one, and it can contain an output folder with a deployment.
 
 use labrun_lab::library::builtin_labs;
 use labrun_lab::{Loaded, text};
@@ -8,10 +8,26 @@ use labrun_topology::Service;
 use crate::state::file::{self, FolderId};
 use crate::{BackendKind, DeployError, Deployment};
 
-/// Fails if `name` is that of an included lab, but has led to a lab with services in the current folder.
-pub fn check_lab(name: &str, loaded: &Loaded, backend: BackendKind) -> Result<(), DeployError> {
-    let hides_included = builtin_labs().any(|lab| lab == name) && !loaded.source.starts_with("builtin:");
-    if !hides_included || backend != BackendKind::Local || loaded.lab.file.topology.service_nodes().next().is_none() {
+/// Fails for a lab with services in the current folder, if the user has named no lab, or has given the name of an included one.
+pub fn check_lab(name: Option<&str>, loaded: &Loaded, backend: BackendKind) -> Result<(), DeployError> {
+    let has_services = loaded.lab.file.topology.service_nodes().next().is_some();
+    if !has_services || backend != BackendKind::Local || loaded.source.starts_with("builtin:") {
+        return Ok(());
+    }
+
+    let Some(name) = name else {
+        return Err(DeployError::UnnamedLab {
+            why: text!(
+                "в текущей папке есть lab.yaml, но лабораторная не названа",
+                "the current folder has a lab.yaml, but no lab was named"
+            ),
+            help: text!(
+                "для лабораторной из этой папки добавьте к команде точку (`.`), для образцовой — ha-postgres",
+                "add a dot (`.`) to the command for the lab in this folder, or ha-postgres for the reference lab"
+            ),
+        });
+    };
+    if builtin_labs().all(|lab| lab != name) {
         return Ok(());
     }
     Err(DeployError::UnnamedLab {

@@ -36,7 +36,7 @@ pub use deployment::{
 pub use edit::{Edit, EditError, Existing, WrittenOptions};
 pub use error::DeployError;
 pub use readiness::cluster::until_ready;
-pub use readiness::completeness::{advice_if_stopped, check_complete};
+pub use readiness::completeness::{advice_if_stopped, check_complete, command as deploy_command};
 pub use readiness::diagnosis::{Awaited, Concern, NodeWatch, Watch, locate, proxy_mistake};
 pub use readiness::probe::{LISTENING_COMMAND, accepts_connections, listening, listening_in, unready_reason};
 pub use readiness::unready::Unready;

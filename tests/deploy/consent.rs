@@ -14,6 +14,18 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
+fn the_services_of_the_current_folder_start_only_if_their_lab_is_named() {
+    let (sandbox, folder) = (Sandbox::new(), lab("services"));
+    let run = |args: &[&str]| CommandResult::of(sandbox.command(args).current_dir(&folder).output().unwrap());
+    for command in ["deploy", "run"] {
+        let result = run(&[command]).ends(2);
+        assert!(result.err.contains("LR0323") && result.err.contains("add a dot"), "{}", result.err);
+    }
+    assert_eq!(run(&["deploy", ".", "--dry-run", "--json"]).ends(0).json()["deployment"], "services");
+    assert_eq!(run(&["deploy", "--backend", "docker", "--dry-run", "--json"]).ends(0).json()["deployment"], "services");
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_lab_in_the_current_folder_is_not_taken_for_an_included_one() {
     let (sandbox, here) = (Sandbox::new(), tempfile::tempdir().unwrap());

@@ -28,18 +28,39 @@ fn the_manuals_lab_starts_with_tls() {
     assert!(sandbox.labrun(&["sql", version]).ends(0).out.contains("TLSv1"));
 }
 
+/// A lab that must fail, unlike the reference lab.
+const FAILING: &str = "
+lab: labrun/v1
+name: mine
+title: One is two
+topology: {nodes: {db: {kind: postgres, agent: none}}}
+parts: [{id: never, title: Never, steps: [{sql: {on: db, run: SELECT 1}, expect: [first == 2]}]}]
+";
+
 #[test]
-fn commands_without_a_lab_notice_the_one_in_the_folder() {
+fn commands_without_a_lab_take_the_one_in_the_folder() {
     let sandbox = Sandbox::new();
-    // The invalid name ends the command before it starts anything.
-    let said = |words: &[&str]| sandbox.labrun(&[words, &["--name", "Not valid"]].concat()).err;
+    let planned = |words: &[&str]| {
+        let preview = sandbox.labrun(&[&["deploy", "--dry-run", "--json"], words].concat()).ends(0).json();
+        preview["deployment"].clone()
+    };
     sandbox.labrun(&["validate"]).ends(2);
-    assert!(!said(&["deploy"]).contains("note:"));
-    std::fs::copy(lab("two-stores/lab.yaml"), sandbox.dir().join("lab.yaml")).unwrap();
-    assert!(sandbox.labrun(&["validate"]).ends(0).out.contains("lab two-stores"));
-    for verb in ["deploy", "run"] {
-        let bare = said(&[verb]);
-        assert!(bare.starts_with("note: this starts the included lab") && bare.contains(&format!("`labrun {verb} .`")));
-        assert!(!said(&[verb, "ha-postgres"]).contains("note:"));
+    assert_eq!(planned(&[]), "ha-postgres");
+
+    std::fs::write(sandbox.dir().join("lab.yaml"), FAILING).unwrap();
+    assert!(sandbox.labrun(&["validate"]).ends(0).out.contains("lab mine"));
+    assert_eq!(planned(&[]), "mine");
+    assert_eq!(planned(&["ha-postgres"]), "ha-postgres");
+    let result = sandbox.labrun(&["run", "--clean"]).ends(1).all();
+    assert!(result.contains("verdict: fail, points: 0/1"), "{result}");
+}
+
+#[test]
+fn a_lab_in_the_folder_that_cannot_be_read_is_not_replaced_by_the_reference_lab() {
+    let sandbox = Sandbox::new();
+    std::os::unix::fs::symlink("moved.yaml", sandbox.dir().join("lab.yaml")).unwrap();
+    for command in ["run", "deploy", "mutate", "doctor", "quiz"] {
+        let error = sandbox.labrun(&[command]).ends(2).err;
+        assert!(error.contains("lab.yaml"), "{command}: {error}");
     }
 }

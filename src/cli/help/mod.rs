@@ -24,7 +24,7 @@ pub const CHECK: Examples = &[
 ];
 
 pub const DEPLOY: Examples = &[
-    ("labrun deploy", "Start the reference lab as local processes"),
+    ("labrun deploy", "Start the lab in this folder, or else the reference lab"),
     ("labrun deploy my-lab --backend docker", "Start your own lab in containers"),
     ("labrun deploy my-lab --dry-run", "After an edit of a running lab, show what would change"),
     ("labrun deploy my-lab --port-offset 100", "Move the published ports, if they are in use"),

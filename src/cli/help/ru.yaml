@@ -125,8 +125,8 @@
   "Развернуть лабораторную, проверить её и написать отчёт"
 "Arguments:":
   "Аргументы:"
-"A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: ha-postgres]":
-  "Файл лабораторной, папка с lab.yaml или имя встроенной лабораторной [по умолчанию: ha-postgres]"
+"A lab file, a folder that contains a lab.yaml, or the name of an included lab [default: the lab.yaml in the current folder, otherwise ha-postgres]":
+  "Файл лабораторной, папка с lab.yaml или имя встроенной лабораторной [по умолчанию: lab.yaml из текущей папки, иначе ha-postgres]"
 "Options:":
   "Параметры:"
 "Where to run the nodes: as local processes or in Docker containers (DOCKER_HOST selects the engine) [default: as deployed, or local]":
@@ -199,8 +199,8 @@
   "Показать правки и план действий, ничего не меняя"
 "Examples:":
   "Примеры:"
-"Start the reference lab as local processes":
-  "Запустить образцовую лабораторную локальными процессами"
+"Start the lab in this folder, or else the reference lab":
+  "Запустить лабораторную из этой папки, а без неё — образцовую"
 "Start your own lab in containers":
   "Запустить свою лабораторную в контейнерах"
 "After an edit of a running lab, show what would change":
@@ -675,8 +675,8 @@
 # doctor
 "Check this machine's programs, ports, disk space and limits":
   "Проверить программы, порты, диск и лимиты этого компьютера"
-"Check the programs and ports that this lab needs [default: ha-postgres]":
-  "Проверить программы и порты, которые нужны этой лабораторной [по умолчанию: ha-postgres]"
+"Check the programs and ports that this lab needs [default: the lab.yaml in the current folder, otherwise ha-postgres]":
+  "Проверить программы и порты, которые нужны этой лабораторной [по умолчанию: lab.yaml из текущей папки, иначе ha-postgres]"
 "Add N to every published port":
   "Прибавить N к каждому опубликованному порту"
 "Where the nodes will run: as local processes or in Docker containers":

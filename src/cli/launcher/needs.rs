@@ -18,7 +18,7 @@ use labrun_report::outputs::{github, grading};
 
 use super::arguments::Parsed;
 use crate::decision::{Decision, Intent};
-use crate::{Command, Globals, deploy, grade, live};
+use crate::{Command, Globals, deploy, grade, lab_here, live};
 
 /// What libpq and ssh read in the home folder.
 const LOGIN_FILES: [&str; 4] = [".pgpass", ".pg_service.conf", ".postgresql", ".ssh"];
@@ -104,7 +104,7 @@ impl Finder<'_> {
         Ok(match command {
             Command::Run(args) => {
                 self.pass_file(github::VARIABLE);
-                let loaded = self.load(&args.deploy.lab);
+                let loaded = self.load_named_or_default(args.deploy.lab.as_deref());
                 let checks = args.what.checks.checks.as_deref().map(|checks| self.source(checks));
                 let loaded = match (loaded, checks) {
                     (Some(loaded), Some(checks)) => labrun_lab::with_checks_of(loaded, &checks).ok(),
@@ -112,14 +112,17 @@ impl Finder<'_> {
                 };
                 self.deploy(&args.deploy, args.intent(), loaded)
             }
-            Command::Deploy(args) => match self.deploy(&args.deploy, Intent::Deploy, self.load(&args.deploy.lab)) {
-                Action::Deploy(deploy) if args.dry_run => {
-                    self.command.memory_mib = 0;
-                    self.command.paths.extend(self.planner.stored(&deploy.dir).iter().flat_map(plan::files_of));
-                    Action::Once(Equipment { access: Access::Files, ..deploy.equipment })
+            Command::Deploy(args) => {
+                let loaded = self.load_named_or_default(args.deploy.lab.as_deref());
+                match self.deploy(&args.deploy, Intent::Deploy, loaded) {
+                    Action::Deploy(deploy) if args.dry_run => {
+                        self.command.memory_mib = 0;
+                        self.command.paths.extend(self.planner.stored(&deploy.dir).iter().flat_map(plan::files_of));
+                        Action::Once(Equipment { access: Access::Files, ..deploy.equipment })
+                    }
+                    action => action,
                 }
-                action => action,
-            },
+            }
             Command::Destroy(args) => self.destroy(args.all),
             Command::Status(_) => {
                 self.command.is_brief = true;
@@ -153,9 +156,13 @@ impl Finder<'_> {
             Command::Grade(args) => Action::Once(self.grade(args)),
             Command::Mutate(args) if args.list => once(Access::Files),
             Command::Mutate(args) if args.project.is_some() => once(Access::Engine),
-            Command::Mutate(args) => Action::Once(self.nodes(self.load(&args.lab).as_ref(), args.backend)),
+            Command::Mutate(args) => {
+                let loaded = self.load_named_or_default(args.lab.as_deref());
+                Action::Once(self.nodes(loaded.as_ref(), args.backend))
+            }
             Command::Doctor(args) => {
-                let equipment = self.nodes(self.load(&args.lab).as_ref(), args.backend);
+                let loaded = self.load_named_or_default(args.lab.as_deref());
+                let equipment = self.nodes(loaded.as_ref(), args.backend);
                 // It reports too little memory itself.
                 self.command.memory_mib = 0;
                 Action::Once(equipment)
@@ -195,6 +202,21 @@ impl Finder<'_> {
 
     fn load(&self, lab: &str) -> Option<Loaded> {
         labrun_lab::load(&self.source(lab)).ok()
+    }
+
+    /// Loads the lab that the command itself will choose.
+    fn load_named_or_default(&mut self, named: Option<&str>) -> Option<Loaded> {
+        if let Some(lab) = named {
+            return self.load(lab);
+        }
+
+        let here = Path::new(lab_here::HERE);
+        let lab = self.planner.locate(here).map_or(deploy::USUAL_LAB, |current| lab_here::default_in(&current));
+        if lab == lab_here::HERE {
+            // In a container without this folder, the command would take the reference lab.
+            self.command.paths.push(Wanted::Named(self.planner.computer().absolute(here)));
+        }
+        self.load(lab)
     }
 
     fn nodes(&mut self, loaded: Option<&Loaded>, backend: BackendKind) -> Equipment {

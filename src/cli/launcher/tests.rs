@@ -387,6 +387,24 @@ fn a_series_runs_on_the_backend_that_its_container_was_chosen_for() {
 }
 
 #[test]
+fn without_a_lab_the_container_is_made_for_the_one_in_the_current_folder() {
+    let fixture = Fixture::new();
+    let lab = "
+lab: labrun/v1
+name: mine
+title: Mine
+topology: {nodes: {db: {kind: postgres, agent: none, publish: {sql: 2999}}}}
+parts: [{id: up, title: Up, steps: [{sql: {on: db, run: SELECT 1}, expect: [first == 1]}]}]
+";
+    fs::write(fixture.view.path().join(CURRENT).join("lab.yaml"), lab).unwrap();
+    for line in ["run", "deploy"] {
+        let calls = fixture.calls(line);
+        assert!(calls.contains("--publish 127.0.0.1:2999:2999") && !calls.contains(":5000"), "{calls}");
+    }
+    assert!(fixture.calls("deploy ha-postgres").contains("--publish 127.0.0.1:5000:5000"));
+}
+
+#[test]
 fn a_folder_for_results_is_created_and_then_mounted_alone() {
     let fixture = Fixture::new();
     // The script has found the second choice, /anna.

@@ -258,12 +258,13 @@ pub async fn all_run(deployment: &Deployment) -> Result<bool, DeployError> {
 
 fn interrupted(deployment: &Deployment, removed: bool) -> DeployError {
     let name = &deployment.name;
+    let deploy = crate::deploy_command(deployment);
     let left = match removed {
         true => text!("запущенные узлы удалены", "the started nodes were removed"),
         false => text!(
-            "запущенные узлы продолжают работать; продолжить: labrun deploy --name {name}; удалить их вместе с данными: labrun \
+            "запущенные узлы продолжают работать; продолжить: {deploy}; удалить их вместе с данными: labrun \
                  destroy --name {name}",
-            "the started nodes keep running; to continue: labrun deploy --name {name}; to remove them with their data: labrun \
+            "the started nodes keep running; to continue: {deploy}; to remove them with their data: labrun \
                  destroy --name {name}"
         ),
     };
