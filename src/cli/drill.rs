@@ -64,12 +64,29 @@ impl Args {
                     "Nothing was changed. To run this plan, add --yes."
                 )
             );
+            let code = self.code_without_run();
+            if code != exit::OK {
+                output::message!(
+                    "{}",
+                    localized!(
+                        "итог: не определено; учения не проводились, а --max-outage, --max-lost и --junit без них ничего не проверяют",
+                        "verdict: inconclusive; no drill has run, and --max-outage, --max-lost and --junit test nothing without one"
+                    )
+                );
+            }
             if globals.json {
                 output::json(&plan_as_json(&drill))?;
             }
-            return Ok(exit::OK);
+            return Ok(code);
         }
         self.carry_out(globals, &drill).await
+    }
+
+    /// The exit code if only the plan was shown. Limits and a file for the results ask for a verdict, so a CI job that lacks
+    /// `--yes` must not be green.
+    fn code_without_run(&self) -> u8 {
+        let has_limits = self.request.max_outage.is_some() || self.request.max_lost.is_some();
+        if has_limits || self.junit.is_some() { exit::INCONCLUSIVE } else { exit::OK }
     }
 
     async fn carry_out(&self, globals: &Globals, drill: &Drill) -> Result<u8, CliError> {

@@ -5,6 +5,7 @@
 mod alone;
 mod consent;
 mod described;
+mod drill_plan;
 mod errors;
 mod existing;
 mod interrupted;
