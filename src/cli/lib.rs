@@ -34,6 +34,7 @@ mod lab_here;
 mod lab_of_run;
 mod labs;
 pub mod launcher;
+mod leftovers;
 mod lint;
 mod live;
 mod logs;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use serde_json::json;
 
+use super::leftovers::Leftovers;
 use super::table::boxed;
 use super::{CliError, Globals, deploy, exit, output, pause, services};
 use labrun_deploy::{Backend, DeployedNode, Deployment, NodeStatus, Phase, advice_if_stopped, unready_reason};
@@ -49,6 +50,8 @@ impl Args {
             None => unready_service(&*backend, &nodes).await,
             why => why,
         };
+        let leftovers = Leftovers::find(&deployment, &nodes, &views)?;
+        let not_yet = not_yet.or_else(|| leftovers.unready_reason());
         let services = ServiceRoles::new(&deployment, None);
         let answers = services.look().await;
         if globals.json {
@@ -57,6 +60,7 @@ impl Args {
                 status["roles"] = answers.iter().map(|(node, answer)| (*node, answer.role())).collect();
             }
             status["paused"] = pause::json(&pauses);
+            leftovers.add_to(&mut status);
             output::json(&status)?;
         } else {
             if !answers.is_empty() {
@@ -66,6 +70,7 @@ impl Args {
                 output::print(&format!("{table}\n\n"))?;
             }
             output::print(&globals.suggest(&as_text(&deployment, &nodes, (&views, &proxies), not_yet.as_deref())))?;
+            output::print(&leftovers.lines(&deployment, globals))?;
             output::print(&pause::lines(&pauses, &deployment.name, globals))?;
             if !nodes.iter().any(|status| matches!(status, NodeStatus::Running { .. }))
                 && let Some(advice) = advice_if_stopped(&deployment).await

@@ -9,6 +9,7 @@ mod drill_plan;
 mod errors;
 mod existing;
 mod interrupted;
+mod leftovers;
 mod life;
 mod moved;
 mod network;
