@@ -16,7 +16,7 @@ use labrun_grade::merge::merge;
 use labrun_grade::review::Tally;
 use labrun_grade::run::Place;
 use labrun_grade::run::admission::Jobs;
-use labrun_grade::{Changed, Grading, Options, Partition, Report, Results, corrections, grade, total};
+use labrun_grade::{Changed, GradeError, Grading, Options, Partition, Report, Results, corrections, grade, total};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_lint::Expected;
@@ -75,7 +75,7 @@ pub struct Args {
     /// The time limit of a run, in minutes.
     #[arg(long, value_name = "MINUTES", default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=1440))]
     limit: u64,
-    /// Where clusters run: docker (in the containers of the project) or local [default: docker, if it is available]
+    /// Where clusters run: docker (in the containers of the project) or local (no image is built) [default: docker]
     #[arg(long, value_name = "BACKEND")]
     pub backend: Option<BackendKind>,
     /// Combine the results of several machines instead.
@@ -90,7 +90,7 @@ impl Args {
             None if !self.merge.is_empty() => Partition::ALL,
             None => Partition::of_job(|name| std::env::var(name).ok(), Partition::stored(&self.to))?,
         };
-        partition.store(&self.to)?;
+        partition.store(&self.to).map_err(GradeError::with_advice_for_results)?;
         let has_semicolon = self.separator.as_ref().map_or(locale::lang() == Lang::Ru, |sign| sign == ";");
         let options = Options {
             submissions: self.submissions.clone().unwrap_or_default(),
@@ -104,7 +104,7 @@ impl Args {
             replace: self.replace,
             jobs: self.jobs.map_or(Jobs::ByLoad, |jobs| Jobs::Fixed(jobs.into())),
             limit: Duration::from_secs(self.limit * 60),
-            containers: self.needs_containers(),
+            in_containers: self.backend != Some(BackendKind::Local),
             expected: labrun_lab::for_projects(&self.lab)
                 .and_then(|lab| labrun_lab::load(&lab))
                 .map(|lab| Expected::for_lab(&lab.lab))
@@ -112,15 +112,14 @@ impl Args {
             lang: locale::lang(),
         };
         if !self.merge.is_empty() {
-            let results = merge(&self.merge, &options)?;
+            let results = merge(&self.merge, &options).map_err(GradeError::with_advice_for_results)?;
             let missing = results.missing();
             if !missing.is_empty() {
                 let names = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
                 output::message!("{}", localized!("без результата: {names}", "without a result: {names}"));
             }
             let is_incomplete = !missing.is_empty();
-            let report =
-                Report { results, changed: Vec::new(), dropped: Vec::new(), is_replaced: false, is_interrupted: false };
+            let report = Report { results, ..Report::default() };
             match globals.json {
                 true => output::json(&summary(&report))?,
                 false => print(&report, &self.to)?,
@@ -142,22 +141,12 @@ impl Args {
         Ok(code(&report))
     }
 
-    /// Whether projects run in containers; `None` if they do so where that is possible. The launcher has given this command
-    /// Docker's socket, so a project must not run beside it as local processes.
-    fn needs_containers(&self) -> Option<bool> {
-        match self.backend {
-            Some(backend) => Some(backend != BackendKind::Local),
-            None => labrun_operation::launched::get().map(|_| true),
-        }
-    }
-
     /// Grades one lab after the other, each in its own folder, and writes the points of the whole course.
     async fn grade_labs(&self, folder: &Path, options: &Options, globals: &Globals) -> Result<u8, CliError> {
         let (mut summaries, mut worst) = (serde_json::Map::new(), exit::OK);
-        for lab in course::labs(folder) {
-            // The name of `.` is that of the real folder.
-            let real = lab.canonicalize().unwrap_or_else(|_| lab.clone());
-            let name = real.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let mut labs = course::labs(folder).into_iter();
+        for lab in labs.by_ref() {
+            let name = name_of_lab(&lab);
             let course = Course::of_lab(&lab)?;
             let options = Options { to: self.to.join(&name), ..options.clone() };
             if !globals.json {
@@ -173,13 +162,28 @@ impl Args {
                 break;
             }
         }
-        total::write(&self.to, options.separator)?;
+        let not_begun: Vec<String> = labs.map(|lab| name_of_lab(&lab)).collect();
+        if !not_begun.is_empty() {
+            let names = not_begun.join(", ");
+            output::message!(
+                "{}",
+                localized!("до этих лабораторных проверка не дошла: {names}", "these labs were not reached: {names}")
+            );
+        }
+
+        total::write(&self.to, options.separator).map_err(GradeError::with_advice_for_results)?;
         match globals.json {
             true => output::json(&summaries)?,
             false => output::line(&output::path(&self.to.join(total::TOTAL)).to_string())?,
         }
         Ok(worst)
     }
+}
+
+/// The name of a lab's folder in a course. That of `.` is the name of the real folder.
+fn name_of_lab(lab: &Path) -> String {
+    let real = lab.canonicalize().unwrap_or_else(|_| lab.to_owned());
+    real.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// Grades the submissions of one lab until the user interrupts it.
@@ -189,7 +193,7 @@ async fn graded(options: &Options, course: Option<&Course>, globals: &Globals) -
     let shown = GradingPrinter { is_silent: globals.json, lang: locale::lang() };
     let report = Box::pin(grade(options, course, &shown, &cancel)).await;
     listening.abort();
-    Ok(report?)
+    Ok(report.map_err(GradeError::with_advice_for_results)?)
 }
 
 fn print(report: &Report, to: &Path) -> Result<(), CliError> {
@@ -219,18 +223,61 @@ fn print(report: &Report, to: &Path) -> Result<(), CliError> {
     }
     print_review(&report.results);
     print_decisions(&report.results, to);
-    let (all, graded) = (outcomes.len(), outcomes.iter().filter(|outcome| outcome.points.is_some()).count());
-    let attention = outcomes.iter().filter(|outcome| outcome.needs_person()).count();
-    output::line(&localized!(
-        "работ: {all}, с оценкой: {graded}, требуют внимания: {attention}",
-        "{all} submissions, {graded} with a mark, {attention} need attention"
-    ))?;
+    print_not_reached(report);
+    output::line(&counts(report))?;
     if report.results.lab.is_some() {
         for line in Tally::of(outcomes, &report.results.review).lines() {
             output::line(line.get(locale::lang()))?;
         }
     }
     output::line(&output::path(&to.join("overview.html")).to_string())
+}
+
+/// The line that says how far the class is.
+fn counts(report: &Report) -> String {
+    let outcomes = &report.results.outcomes;
+    let all = report.results.count();
+    let graded = outcomes.iter().filter(|outcome| outcome.points.is_some()).count();
+    let attention = outcomes.iter().filter(|outcome| outcome.needs_person()).count();
+    let mut line = localized!(
+        "работ: {all}, с оценкой: {graded}, требуют внимания: {attention}",
+        "{all} submissions, {graded} with a mark, {attention} need attention"
+    );
+
+    if let count @ 1.. = report.results.not_graded.len() {
+        line += &localized!(", ещё не проверены: {count}", ", {count} not graded yet");
+    }
+    if let count @ 1.. = report.not_regraded.len() {
+        line += &localized!(", ещё не перепроверены: {count}", ", {count} not graded again yet");
+    }
+    if report.is_interrupted {
+        line += &localized!("; чтобы продолжить, повторите команду", "; repeat the command to continue");
+    }
+    line
+}
+
+/// The students whom an interrupted call has not reached.
+fn print_not_reached(report: &Report) {
+    // A merge has named its missing students already.
+    if !report.is_interrupted {
+        return;
+    }
+
+    let not_graded: Vec<&str> = report.results.not_graded.iter().map(|it| it.student.as_str()).collect();
+    if !not_graded.is_empty() {
+        let names = not_graded.join(", ");
+        output::message!("{}", localized!("ещё не проверены: {names}", "not graded yet: {names}"));
+    }
+    if !report.not_regraded.is_empty() {
+        let names = report.not_regraded.join(", ");
+        output::message!(
+            "{}",
+            localized!(
+                "ещё не перепроверены, в таблицах прежние результаты: {names}",
+                "not graded again yet, so the tables have their earlier results: {names}"
+            )
+        );
+    }
 }
 
 /// The causes that have cost most, unless the instructor has decided about them.
@@ -322,6 +369,9 @@ fn summary(report: &Report) -> serde_json::Value {
         "tally": Tally::of(&report.results.outcomes, &report.results.review),
         "replaced": report.is_replaced,
         "missing": report.results.missing(),
+        "interrupted": report.is_interrupted,
+        "not_graded": report.results.not_graded,
+        "not_regraded": report.not_regraded,
     })
 }
 

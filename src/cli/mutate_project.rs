@@ -57,7 +57,7 @@ impl Args {
             replace: true,
             jobs: jobs.map_or(Jobs::ByLoad, |jobs| Jobs::Fixed(jobs.into())),
             limit: LIMIT,
-            containers: Some(true),
+            in_containers: true,
             expected: Expected::default(),
             lang: locale::lang(),
         };

@@ -41,12 +41,18 @@ pub enum GradeError {
         /// All folders of students.
         known: String,
     },
-    /// Containers were requested, but something is missing.
+    /// Projects have to run in containers, but something is missing.
     #[error("{}", localized!("контейнеры недоступны: {}", "containers are not available: {}", .0.get(locale::lang())))]
     #[diagnostic(code(LR0904), help("{}", localized!(
-        "установите Docker с docker compose или уберите `--backend docker`: тогда узлы будут процессами этого компьютера",
-        "install Docker with docker compose, or remove `--backend docker`: then the nodes are processes of this machine")))]
+        "запустите Docker или установите его с docker compose; проекты с Patroni можно проверить и с `--backend local`, но без сборки образов",
+        "start Docker, or install it with docker compose; `--backend local` can grade projects with Patroni, but builds none of their images")))]
     NoContainers(Text),
+    /// The folder for the results cannot be written.
+    #[error("{0}")]
+    #[diagnostic(code(LR0306), help("{}", localized!(
+        "освободите место или разрешите запись и повторите команду: готовые результаты сохранятся; либо укажите другую папку: --to ПАПКА",
+        "free some space or make the folder writable, and repeat the command, which keeps finished results; or use another folder: --to DIR")))]
+    Unwritable(Text),
     /// The results of different courses cannot be merged.
     #[error("{}", localized!("{} — не папка с результатами `labrun grade`", "{} is not a folder with results of `labrun grade`", .0.display()))]
     #[diagnostic(code(LR0905), help("{}", localized!(
@@ -96,4 +102,15 @@ pub enum GradeError {
     #[error(transparent)]
     #[diagnostic(transparent)]
     Report(#[from] ReportError),
+}
+
+impl GradeError {
+    /// The error with the advice for `labrun grade`. That of other commands is about `--output` and about reports.
+    pub fn with_advice_for_results(self) -> GradeError {
+        match self {
+            GradeError::Report(error @ ReportError::Unwritable { .. }) => GradeError::Unwritable(Text::of(error)),
+            GradeError::Deploy(error @ DeployError::Disk(_)) => GradeError::Unwritable(Text::of(error)),
+            error => error,
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Grades a course: checks the files of all submissions, runs their clusters, and writes the results.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use labrun_deploy::Lock;
-use labrun_lab::model::Lang;
+use labrun_lab::model::{Lang, Text};
 use labrun_lint::Expected;
 use labrun_operation::file_error::{FileAct, FileError};
 use labrun_verify::Cancel;
@@ -31,7 +31,7 @@ use crate::run::containers::Containers;
 use crate::sheet::Sheet;
 use crate::store::Folder;
 use crate::submission::{Prepared, prepare};
-use crate::tables::Results;
+use crate::tables::{NotGraded, Results};
 use crate::{GradeError, answer_marks};
 
 /// The name of the place if only the files are checked.
@@ -64,8 +64,8 @@ pub struct Options {
     pub jobs: Jobs,
     /// The time limit of a run.
     pub limit: Duration,
-    /// Where clusters run; by default in containers, if that is possible.
-    pub containers: Option<bool>,
+    /// Whether projects run in their containers. Otherwise their settings run as processes of this machine.
+    pub in_containers: bool,
     /// What the projects must contain if only their files are checked. Otherwise, the lab of the course says so.
     pub expected: Expected,
     /// The language of the pages.
@@ -104,7 +104,7 @@ pub struct Changed {
 }
 
 /// The result of a call.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Report {
     /// The results in `marks.json`.
     pub results: Results,
@@ -112,10 +112,20 @@ pub struct Report {
     pub changed: Vec<Changed>,
     /// The students of the last call who are no longer among the submissions.
     pub dropped: Vec<String>,
+    /// The students who were to be graded again, but have their earlier result because of an interruption.
+    pub not_regraded: Vec<String>,
     /// Whether the changed marks were replaced.
     pub is_replaced: bool,
     /// Whether the user interrupted it.
     pub is_interrupted: bool,
+}
+
+/// How the runs of one submission have ended.
+enum End {
+    /// With its current result, and the change of its mark.
+    Settled((Outcome, Option<Changed>)),
+    /// The user interrupted the call before it had a result. `earlier` is that of an earlier call for the same files.
+    Interrupted { earlier: Option<Outcome> },
 }
 
 /// Grades the submissions. Without a course, only the files are checked. Results that exist already are kept.
@@ -147,21 +157,12 @@ pub async fn grade(
         |outcome: &Outcome| final_mark(outcome.clone(), course.map_or(&[], |_| entries.as_slice()), maximum);
     let is_decided = |outcome: &Outcome| !with_entries(outcome).needs_person();
     let owner = format!("g{}", &digest(to.as_os_str().as_encoded_bytes())[..6]);
-    let place = match course {
-        Some(course) if course.work == Work::Lab => Some(Place::Local),
-        Some(_) => {
-            let place = place(options.containers, &owner).await?;
-            shown.place(&place);
-            Some(place)
-        }
-        None => None,
-    };
-    let course_and_place = course.zip(place.as_ref());
+    let in_containers = options.in_containers && course.is_some_and(|course| course.work == Work::Project);
     let basis = Basis {
         files: String::new(),
         checks: course.map(Course::digest_of_checks).unwrap_or_default(),
         rules: course.map(Course::digest_of_rules).unwrap_or_default(),
-        place: place.as_ref().map_or(ONLY_FILES, Place::name).to_owned(),
+        place: course.map_or(ONLY_FILES, |_| Place::name(in_containers)).to_owned(),
         method: course.map_or(0, |_| METHOD),
         nodes: course.map(Course::digest_of_nodes).unwrap_or_default(),
     };
@@ -195,24 +196,43 @@ pub async fn grade(
         Ok(settled)
     };
     let mut evidence = BTreeMap::<String, Evidence>::new();
-    let (mut settled, mut running) = (Vec::new(), Vec::<(usize, Outcome, Chosen)>::new());
+    let mut without_run = Vec::<(usize, Outcome)>::new();
+    let mut running = Vec::<(usize, Outcome, Chosen)>::new();
     for (place, prepared, found) in prepared {
         evidence.insert(names[place].clone(), found);
         let folder = Folder::of(&to, &names[place]);
         match prepared {
-            Prepared::Done(outcome) => settled.push((place, finish(&folder, *outcome)?)),
+            Prepared::Done(outcome) => without_run.push((place, *outcome)),
             Prepared::Ready(outcome, chosen) => {
                 let known = course
                     .filter(|_| !again.contains(&place))
                     .and_then(|course| reused(&folder, &outcome, course, is_decided));
                 match known {
-                    Some(known) => settled.push((place, finish(&folder, known)?)),
+                    Some(known) => without_run.push((place, known)),
                     None => running.push((place, *outcome, chosen)),
                 }
             }
         }
     }
-    if let Some((course, place)) = course_and_place {
+
+    let place = match find_place(in_containers, &owner).await {
+        Ok(place) => Some(place),
+        // Applying the instructor's points to stored results needs no engine.
+        Err(_) if running.is_empty() => None,
+        Err(why) => return Err(GradeError::NoContainers(why)),
+    };
+    if let Some(place) = &place
+        && course.is_some_and(|course| course.work == Work::Project)
+    {
+        shown.place(place);
+    }
+
+    let mut settled = Vec::new();
+    for (number, outcome) in without_run {
+        settled.push((number, finish(&Folder::of(&to, &names[number]), outcome)?));
+    }
+    let mut not_reached = BTreeSet::new();
+    if let Some((course, place)) = course.zip(place.as_ref()) {
         let admission = &if course.is_sql_homework() {
             Admission::for_short_attempts(options.jobs)
         } else {
@@ -226,16 +246,23 @@ pub async fn grade(
                 let running = Running { place, course, output: &output, name: &name, limit, admission, cancel };
                 let files = outcome.basis.files.clone();
                 let is_valid = |known: &Outcome| known.basis.files == files && known.basis.place != ONLY_FILES;
-                match running.grade(outcome, &chosen, &folder, |student| shown.started(student)).await {
-                    Some(outcome) => finish(&folder, outcome).map(|settled| Some((number, settled))),
-                    // An interruption must not remove an earlier mark from the tables.
-                    None => Ok(folder.result().filter(is_valid).map(|known| (number, (known, None)))),
-                }
+                let end = match running.grade(outcome, &chosen, &folder, |student| shown.started(student)).await {
+                    Some(outcome) => End::Settled(finish(&folder, outcome)?),
+                    None => End::Interrupted { earlier: folder.result().filter(is_valid) },
+                };
+                Ok::<_, GradeError>((number, end))
             }
         });
         let mut clusters = clusters.collect::<FuturesUnordered<_>>();
         while let Some(one) = clusters.next().await {
-            settled.extend(one?);
+            match one? {
+                (number, End::Settled(result)) => settled.push((number, result)),
+                (number, End::Interrupted { earlier }) => {
+                    not_reached.insert(number);
+                    // An interruption must not remove an earlier mark from the tables.
+                    settled.extend(earlier.map(|known| (number, (known, None))));
+                }
+            }
         }
         // After an interruption, the next call needs them.
         if let Place::Containers(containers) = place
@@ -248,6 +275,18 @@ pub async fn grade(
     if !is_interrupted {
         let _ = fs::remove_dir_all(&work);
     }
+
+    let mut not_graded = Vec::new();
+    let mut not_regraded = Vec::new();
+    for number in not_reached {
+        let student = deliveries[number].student.clone();
+        if settled.iter().any(|(place, _)| *place == number) {
+            not_regraded.push(student);
+        } else {
+            not_graded.push(NotGraded { student, folder: names[number].clone() });
+        }
+    }
+
     settled.sort_by_key(|(place, _)| *place);
     let (outcomes, changed): (Vec<Outcome>, Vec<Option<Changed>>) =
         settled.into_iter().map(|(_, settled)| settled).unzip();
@@ -257,6 +296,7 @@ pub async fn grade(
         lab: course.map(|course| course.graded().lab.file.title.clone()),
         maximum,
         outcomes,
+        not_graded,
         all: names,
         ignored,
         same_run: copies::pairs(&evidence),
@@ -265,7 +305,7 @@ pub async fn grade(
     let results = publish(&to, results, sheet, options, &[])?;
     lock.remove()?;
     let changed = changed.into_iter().flatten().collect();
-    Ok(Report { results, changed, dropped, is_replaced: options.replace, is_interrupted })
+    Ok(Report { results, changed, dropped, not_regraded, is_replaced: options.replace, is_interrupted })
 }
 
 fn file_error(what: FileAct, path: &Path) -> impl FnOnce(std::io::Error) -> GradeError {
@@ -284,16 +324,13 @@ fn chosen(wanted: &[String], deliveries: &[Delivery], names: &[String]) -> Resul
     wanted.iter().map(place).collect()
 }
 
-/// Where clusters run.
-async fn place(containers: Option<bool>, owner: &str) -> Result<Place, GradeError> {
-    if containers == Some(false) {
+/// Where clusters run. Local processes never stand in for a missing engine: they build no image, so a project with a broken
+/// Dockerfile would get full marks.
+async fn find_place(in_containers: bool, owner: &str) -> Result<Place, Text> {
+    if !in_containers {
         return Ok(Place::Local);
     }
-    match (Containers::find(owner).await, containers) {
-        (Ok(found), _) => Ok(Place::Containers(Box::new(found))),
-        (Err(why), Some(true)) => Err(GradeError::NoContainers(why)),
-        (Err(_), _) => Ok(Place::Local),
-    }
+    Ok(Place::Containers(Box::new(Containers::find(owner).await?)))
 }
 
 /// Stores a result, unless it would change a mark and this is not wanted. Returns the current result. `with_entries` adds the

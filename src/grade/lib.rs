@@ -55,4 +55,4 @@ pub mod total;
 pub use error::GradeError;
 pub use grade::{Changed, Grading, Options, Report, grade};
 pub use partition::Partition;
-pub use tables::Results;
+pub use tables::{NotGraded, Results};

@@ -11,7 +11,7 @@ use crate::copies;
 use crate::grade::Options;
 use crate::publish::publish;
 use crate::store::Folder;
-use crate::tables::Results;
+use crate::tables::{NotGraded, Results};
 
 /// Copies the results in `parts` to the folder `options.to`, and writes its tables and pages. [`Results::missing`] has the
 /// students without a result.
@@ -37,10 +37,12 @@ pub fn merge(parts: &[PathBuf], options: &Options) -> Result<Results, GradeError
             Some(all) => {
                 all.outcomes.retain(|known| read.outcomes.iter().all(|other| other.folder != known.folder));
                 all.outcomes.extend(read.outcomes);
+                all.not_graded.extend(read.not_graded);
             }
         }
     }
     let mut results = merged.ok_or_else(|| GradeError::None(options.to.clone()))?;
+    results.not_graded = not_graded_in_any_part(&results);
     let place = |folder: &String| results.all.iter().position(|name| name == folder);
     let places: BTreeMap<String, Option<usize>> =
         results.outcomes.iter().map(|outcome| (outcome.folder.clone(), place(&outcome.folder))).collect();
@@ -48,6 +50,17 @@ pub fn merge(parts: &[PathBuf], options: &Options) -> Result<Results, GradeError
     let evidence = |name: &String| (name.clone(), copies::evidence(&Folder::of(&options.to, name).files()));
     results.same_run = copies::pairs(&places.keys().map(evidence).collect());
     publish(&options.to, results, sheet, options, parts)
+}
+
+/// The students without a result. Of those in a part that is missing, only the folders are known.
+fn not_graded_in_any_part(merged: &Results) -> Vec<NotGraded> {
+    let mut not_graded = Vec::new();
+    for folder in merged.missing() {
+        let known = merged.not_graded.iter().find(|known| known.folder == *folder);
+        let student = known.map_or(folder, |known| &known.student);
+        not_graded.push(NotGraded { student: student.clone(), folder: folder.clone() });
+    }
+    not_graded
 }
 
 /// Copies a folder, with its links. An existing one is replaced.

@@ -3,8 +3,8 @@
 use std::io::{Cursor, Write};
 use std::path::Path;
 
-use labrun_lab::locale;
 use labrun_lab::model::Text;
+use labrun_lab::{locale, localized};
 use labrun_report::put;
 use serde::{Deserialize, Serialize};
 use zip::write::SimpleFileOptions;
@@ -37,6 +37,9 @@ pub struct Results {
     pub maximum: Option<u32>,
     /// The results, in the order of the submissions.
     pub outcomes: Vec<Outcome>,
+    /// The submissions that these results should have, but lack: the call was interrupted, or a part was not merged.
+    #[serde(default)]
+    pub not_graded: Vec<NotGraded>,
     /// The folders of all students of the course, also of those that another part grades.
     pub all: Vec<String>,
     /// The files that belong to no student.
@@ -64,6 +67,15 @@ pub struct Results {
     pub decision_form: Form,
 }
 
+/// A submission that has no result yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotGraded {
+    /// The student's name.
+    pub student: String,
+    /// The student's folder.
+    pub folder: String,
+}
+
 #[derive(Serialize, Deserialize)]
 struct File {
     format: String,
@@ -76,6 +88,11 @@ impl Results {
     pub fn read(folder: &Path) -> Option<Results> {
         let file: File = serde_json::from_slice(&std::fs::read(folder.join(MARKS)).ok()?).ok()?;
         (file.format == FORMAT).then_some(file.results)
+    }
+
+    /// The number of submissions, with those that are not graded yet.
+    pub fn count(&self) -> usize {
+        self.outcomes.len() + self.not_graded.len()
     }
 
     /// The students without a result. Another part of the course has them, or labrun was interrupted.
@@ -126,7 +143,27 @@ pub fn write(to: &Path, results: &Results, separator: u8) -> Result<(), GradeErr
             as_text(&outcome.members.join("; ")),
         ]);
     }
+    for submission in &results.not_graded {
+        table.rows.push(row_without_result(submission, results.maximum));
+    }
     Ok(put(&to.join("marks.csv"), &table.content())?)
+}
+
+/// The row of a submission that is not graded yet. Without it, the table would look like that of a smaller class.
+fn row_without_result(submission: &NotGraded, maximum: Option<u32>) -> Vec<String> {
+    let mut row = Vec::new();
+    for title in TITLES {
+        row.push(match title {
+            "student" => as_text(&submission.student),
+            "maximum" => maximum.map(|points| points.to_string()).unwrap_or_default(),
+            "status" => "not_graded".to_owned(),
+            "needs_person" => "no".to_owned(),
+            "why" => localized!("работа ещё не проверена", "not graded yet"),
+            "folder" => submission.folder.clone(),
+            _ => String::new(),
+        });
+    }
+    row
 }
 
 /// Writes the feedback for all students. That of a conflict could reach the wrong student, so it is left out.

@@ -7,7 +7,6 @@ use labrun_lab::localized;
 use labrun_report::put;
 
 use crate::GradeError;
-use crate::mark::Outcome;
 use crate::score::Score;
 use crate::sheet::{Table, as_text};
 use crate::tables::Results;
@@ -23,13 +22,33 @@ pub fn write(to: &Path, separator: u8) -> Result<(), GradeError> {
     Ok(put(&to.join(TOTAL), &table(&labs, separator).content())?)
 }
 
+/// The row of a student.
+struct Student<'a> {
+    name: &'a str,
+    /// The mark for each lab.
+    points: Vec<Option<Score>>,
+    /// Whether a lab was handed in, but has no mark yet.
+    lacks_mark: bool,
+}
+
+impl<'a> Student<'a> {
+    fn new(name: &'a str, labs: usize) -> Student<'a> {
+        Student { name, points: vec![None; labs], lacks_mark: false }
+    }
+}
+
 /// A lab without a mark is an empty cell, and so is the sum until the lab has one. The first row contains the maximums.
 fn table(labs: &BTreeMap<String, Results>, separator: u8) -> Table {
-    let mut students = BTreeMap::<&str, (&str, Vec<Option<&Outcome>>)>::new();
+    let mut students = BTreeMap::<&str, Student<'_>>::new();
     for (place, results) in labs.values().enumerate() {
         for outcome in &results.outcomes {
-            let (_, marks) = students.entry(&outcome.folder).or_insert((&outcome.student, vec![None; labs.len()]));
-            marks[place] = Some(outcome);
+            let student = students.entry(&outcome.folder).or_insert(Student::new(&outcome.student, labs.len()));
+            student.points[place] = outcome.points.map(|points| points.reached);
+            student.lacks_mark |= outcome.points.is_none();
+        }
+        for submission in &results.not_graded {
+            let student = students.entry(&submission.folder).or_insert(Student::new(&submission.student, labs.len()));
+            student.lacks_mark = true;
         }
     }
     let head = [localized!("студент", "student")].into_iter().chain(labs.keys().cloned());
@@ -49,9 +68,30 @@ fn table(labs: &BTreeMap<String, Results>, separator: u8) -> Table {
         labs.values().map(|results| results.maximum.or(of_marks(results)).map(Score::from)).collect(),
         true,
     );
-    for (student, marks) in students.values() {
-        let points = marks.iter().map(|outcome| Some(outcome.as_ref()?.points?.reached)).collect();
-        row(as_text(student), points, marks.iter().flatten().all(|outcome| outcome.points.is_some()));
+    for student in students.into_values() {
+        row(as_text(student.name), student.points, !student.lacks_mark);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::intake::Delivery;
+    use crate::intake::identity::Identity;
+    use crate::mark::{Basis, Outcome, Points};
+    use crate::tables::NotGraded;
+
+    #[test]
+    fn a_student_has_no_sum_while_a_lab_is_not_graded() {
+        let delivery =
+            Delivery { student: "Anna".into(), identity: Identity::Name, late: false, submitted: None, parts: vec![] };
+        let outcome = Outcome::new("anna", &delivery, Basis::default()).graded(Points::new(4, 5));
+        let finished = Results { outcomes: vec![outcome], ..Results::default() };
+        let anna = NotGraded { student: "Anna".into(), folder: "anna".into() };
+        let interrupted = Results { not_graded: vec![anna], ..Results::default() };
+
+        let labs = BTreeMap::from([("1".to_owned(), finished), ("2".to_owned(), interrupted)]);
+        assert_eq!(table(&labs, b',').rows[1], ["Anna", "4", "", ""]);
+    }
 }

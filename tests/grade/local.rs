@@ -3,10 +3,12 @@
 use std::fs;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::command_result::CommandResult;
 use crate::grade::course::{edited, reference, write_files};
 use crate::grade::{command, grade, marks};
 
@@ -24,6 +26,14 @@ fn until_a_cluster_runs(to: &Path) {
         assert!(begun.elapsed() < Duration::from_secs(120), "no cluster was started");
         std::thread::sleep(Duration::from_millis(50));
     }
+}
+
+/// Presses Ctrl-C as soon as a cluster runs.
+fn interrupted(submissions: &Path, to: &Path, options: &[&str]) -> CommandResult {
+    let grading = command(submissions, to, options).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    until_a_cluster_runs(to);
+    assert!(std::process::Command::new("kill").args(["-INT", &grading.id().to_string()]).status().unwrap().success());
+    CommandResult::of(grading.wait_with_output().unwrap()).ends(130)
 }
 
 fn points(mark: &Value) -> (u64, u64) {
@@ -60,9 +70,34 @@ fn a_killed_call_is_continued_and_nothing_is_left_running() {
     assert_eq!(marks(&to), first);
 
     // An interruption keeps the mark of a student who is graded again.
-    let mut third = command(dir.path(), &to, &["--backend", "local", "--again", "anna"]).spawn().unwrap();
-    until_a_cluster_runs(&to);
-    assert!(std::process::Command::new("kill").args(["-INT", &third.id().to_string()]).status().unwrap().success());
-    assert!(!third.wait().unwrap().success());
+    let third = interrupted(dir.path(), &to, &["--backend", "local", "--again", "anna"]);
+    assert!(third.out.contains("2 with a mark, 0 need attention, 1 not graded again yet"), "{}", third.out);
+    assert!(third.err.contains("their earlier results: anna\n"), "{}", third.err);
     assert_eq!((marks(&to), running_in(&to)), (first, Vec::new()));
+}
+
+#[test]
+fn an_interrupted_call_counts_and_lists_the_students_that_it_has_not_reached() {
+    let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    for student in ["anna", "b", "Bo Li"] {
+        write_files(&dir.path().join(student), &reference());
+    }
+    let to = to.path().canonicalize().unwrap();
+    let (first, merged) = (to.join("first"), to.join("merged"));
+
+    // `b` belongs to the other part.
+    let result = interrupted(dir.path(), &first, &["--backend", "local", "--jobs", "1", "--partition", "1/2"]);
+    let counts = "2 submissions, 0 with a mark, 0 need attention, 2 not graded yet; repeat the command to continue";
+    assert!(result.out.contains(counts), "{}", result.out);
+    assert!(result.err.contains("not graded yet: anna, Bo Li\n"), "{}", result.err);
+    let table = fs::read_to_string(first.join("marks.csv")).unwrap();
+    assert!(table.contains("\nBo Li,,5,not_graded,") && table.lines().count() == 3, "{table}");
+    let overview = fs::read_to_string(first.join("overview.html")).unwrap();
+    assert!(overview.contains("Students: 2, with a mark: 0") && overview.contains("Not graded yet: 2"), "{overview}");
+
+    let mut merge = std::process::Command::new(env!("CARGO_BIN_EXE_labrun"));
+    merge.args(["grade", "--lang", "en", "--json", "--to"]).arg(&merged).arg("--merge").arg(&first);
+    let summary = CommandResult::of(merge.output().unwrap()).ends(3).json();
+    let students: Vec<&Value> = summary["not_graded"].as_array().unwrap().iter().map(|it| &it["student"]).collect();
+    assert_eq!(students, ["anna", "b", "Bo Li"]);
 }

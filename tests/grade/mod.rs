@@ -5,6 +5,7 @@ mod course;
 mod files;
 mod labs;
 mod local;
+mod obstacles;
 mod sheets;
 
 use std::path::Path;

@@ -399,8 +399,8 @@
   "Сколько кластеров запускать одновременно [по умолчанию: сколько позволяют свободные процессоры и память]"
 "The time limit of a run, in minutes":
   "Сколько минут может длиться запуск"
-"Where clusters run: docker (in the containers of the project) or local [default: docker, if it is available]":
-  "Где запускать кластеры: docker (в контейнерах проекта) или local [по умолчанию: docker, если он доступен]"
+"Where clusters run: docker (in the containers of the project) or local (no image is built) [default: docker]":
+  "Где запускать кластеры: docker (в контейнерах проекта) или local (образы не собираются) [по умолчанию: docker]"
 "Combine the results of several machines instead":
   "Только объединить результаты с нескольких компьютеров"
 "Grade compose projects for the reference lab":

@@ -121,7 +121,7 @@ pub async fn mutate(
         submissions: copies.clone(),
         to: marks.clone(),
         replace: true,
-        containers: Some(true),
+        in_containers: true,
         ..options.clone()
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());

@@ -41,7 +41,8 @@ pub fn values(results: &Results, lang: Lang) -> Value {
     };
     json!({
         "lab": results.lab.as_ref().map(text),
-        "count": results.outcomes.len(),
+        "count": results.count(),
+        "not_graded": results.not_graded.iter().map(|submission| &submission.student).collect::<Vec<_>>(),
         "graded": results.outcomes.iter().filter(|outcome| outcome.points.is_some()).count(),
         "review": Vec::from_iter(results.review.iter().map(|one| group(one, results, lang))),
         "tally": Tally::of(&results.outcomes, &results.review).lines().iter().map(text).collect::<Vec<_>>(),

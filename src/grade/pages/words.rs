@@ -97,6 +97,7 @@ fn of_course() -> Value {
         ),
         "not_in_sheet": localized!("Работы студентов, которых нет в таблице оценок", "Submissions of students who are not in the grade sheet"),
         "without": localized!("Студенты без работы", "Students without a submission"),
+        "not_graded": localized!("Ещё не проверены", "Not graded yet"),
         "no_result": localized!("Ещё без результата", "Without a result so far"),
         "ignored": localized!("Файлы, которые не относятся ни к одному студенту", "Files that belong to no student"),
     })

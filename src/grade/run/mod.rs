@@ -50,12 +50,9 @@ impl Place {
         }
     }
 
-    /// Its name in results.
-    pub fn name(&self) -> &'static str {
-        match self {
-            Place::Local => "local",
-            Place::Containers(_) => "containers",
-        }
+    /// The name of a place in results.
+    pub fn name(is_containers: bool) -> &'static str {
+        if is_containers { "containers" } else { "local" }
     }
 
     /// The folder where the clusters store their data, if it is known.
