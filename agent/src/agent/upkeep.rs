@@ -1,6 +1,7 @@
 //! Repairs and records beside a running PostgreSQL. No decision depends on them, so the controller does not know them.
 
 mod archive;
+mod passwords;
 
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use crate::postgres::{Error, own_files, slot_wal};
 
 pub(super) fn start(configs: Receiver<Arc<Config>>, views: Receiver<Arc<View>>) {
     crate::task::spawn(keep_files(configs.clone(), views.clone()));
+    crate::task::spawn(passwords::provide_for_connections(configs.clone(), views.clone()));
     crate::task::spawn(archive::note_joins(configs.clone(), views.clone()));
     crate::task::spawn(archive::look_for_shared_archive(configs.clone(), views.clone()));
     crate::task::spawn(archive::end_hung_calls_of_starts(configs.clone(), views.clone()));

@@ -46,7 +46,7 @@ pub mod operator;
 pub mod own_files;
 pub mod pending;
 mod pgpass;
-mod pidfd;
+pub mod pidfd;
 pub mod postmaster;
 pub mod presence;
 pub(crate) mod program;

@@ -9,6 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use super::pgpass::Needed;
 use super::{Error, conf, control, datadir, durable, off_the_loop, pgpass, postmaster};
 use crate::config::Config;
 use crate::decide::ControlState;
@@ -61,7 +62,10 @@ pub async fn restore(config: &Config) -> Result<(), Error> {
         if !is_in_use(&data_dir) {
             return Ok(());
         }
-        let mut result = if datadir::standby_signal(&data_dir) { pgpass::restore() } else { Ok(()) };
+        let mut result = Ok(());
+        if datadir::standby_signal(&data_dir) {
+            result = pgpass::restore(Needed::Later).map(drop);
+        }
         let written = files().written.clone();
         for Written { path, text, permissions } in written.into_values() {
             if path.metadata().map_or_else(|error| error.kind() == ErrorKind::NotFound, |found| found.len() == 0) {
@@ -70,6 +74,18 @@ pub async fn restore(config: &Config) -> Result<(), Error> {
             }
         }
         result
+    })
+    .await
+}
+
+/// Repairs the password file of a standby that has to connect. Returns true if it has written the file.
+pub async fn restore_passwords(config: &Config) -> Result<bool, Error> {
+    let data_dir = config.data_dir.clone();
+    conf::in_turn(move || {
+        if !is_in_use(&data_dir) || !datadir::standby_signal(&data_dir) {
+            return Ok(false);
+        }
+        pgpass::restore(Needed::Now)
     })
     .await
 }

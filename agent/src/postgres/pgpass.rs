@@ -2,6 +2,7 @@
 //! there is a service file (`<pgpass>.service`) beside the password file.
 //!
 //! By default, all agents of a user have the same password file. So each writes only its own lines, and keeps the others.
+//! Patroni does not: whenever it finds a line that is not its own, it overwrites the file and reloads its PostgreSQL.
 
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
@@ -34,17 +35,39 @@ pub(super) fn write(config: &Config, upstream: &Upstream) -> Result<(), Error> {
     write_services(config)
 }
 
-/// The WAL receiver reads the password file at each connection. The service file is written before each use.
-pub(super) fn restore() -> Result<(), Error> {
-    let written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
-    let Some((path, own)) = written.as_ref().filter(|(_, own)| !own.is_empty()) else { return Ok(()) };
+/// When the WAL receiver needs its password. It reads the file only when it connects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Needed {
+    Now,
+    Later,
+}
 
-    let wanted = merged(&read(path), "", own);
-    if !is_intact(path, &wanted) {
-        replace(path, &wanted)?;
-        tracing::warn!("repaired {}: it was lost, changed or not private, and is written again", path.display());
+/// Puts this agent's lines back into the password file. Returns true if it has written the file. (The service file is
+/// written before each use.)
+pub(super) fn restore(needed: Needed) -> Result<bool, Error> {
+    let written = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some((path, own)) = written.as_ref().filter(|(_, own)| !own.is_empty()) else { return Ok(false) };
+
+    let found = read(path);
+    // Each repair would make a Patroni that shares the file overwrite it again, and reload its PostgreSQL.
+    if needed == Needed::Later && is_private(path) && has_only_others_lines(&found, own) {
+        return Ok(false);
     }
-    Ok(())
+
+    let wanted = merged(&found, "", own);
+    if is_intact(path, &wanted) {
+        return Ok(false);
+    }
+    replace(path, &wanted)?;
+    tracing::warn!("repaired {}: it was lost, changed or not private, and is written again", path.display());
+    Ok(true)
+}
+
+/// Whether another program has overwritten the file with the passwords for its own servers.
+fn has_only_others_lines(file: &str, own: &str) -> bool {
+    let own_keys: Vec<&str> = own.lines().filter_map(key).collect();
+    let found_keys: Vec<&str> = file.lines().filter_map(key).collect();
+    !found_keys.is_empty() && !found_keys.iter().any(|found| own_keys.contains(found))
 }
 
 fn read(path: &Path) -> String {
@@ -96,10 +119,13 @@ fn may_hide_others(line: &str) -> bool {
     !has_any_database || fields.iter().filter(|field| **field == "*").count() > 1
 }
 
-/// libpq ignores a password file to which others have access.
 fn is_intact(path: &Path, text: &str) -> bool {
-    let is_private = path.metadata().is_ok_and(|found| found.permissions().mode() & 0o077 == 0);
-    text.is_empty() || (is_private && std::fs::read_to_string(path).is_ok_and(|old| old == text))
+    text.is_empty() || (is_private(path) && std::fs::read_to_string(path).is_ok_and(|old| old == text))
+}
+
+/// libpq ignores a password file to which others have access.
+fn is_private(path: &Path) -> bool {
+    path.metadata().is_ok_and(|found| found.permissions().mode() & 0o077 == 0)
 }
 
 /// Writes the passwords of the users' keys.
@@ -211,6 +237,15 @@ mod tests {
         assert_eq!(merged("a:1:*:u:old\ngarbage\n", "", own), own);
         for hiding in ["*:1:*:u:x\n", "a:1:replication:u:x\n"] {
             assert_eq!(merged(&format!("{hiding}{own}"), "", own), format!("{own}{hiding}"));
+        }
+    }
+
+    #[test]
+    fn a_file_of_another_program_is_told_from_a_damaged_one() {
+        let own = "a:1:*:u:p\n";
+        assert!(has_only_others_lines("b:1:*:u:q\n", own));
+        for damaged in ["", "garbage\n", "a:1:*:u:old\n", "b:1:*:u:q\na:1:*:u:old\n"] {
+            assert!(!has_only_others_lines(damaged, own), "{damaged}");
         }
     }
 

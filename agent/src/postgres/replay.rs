@@ -88,6 +88,12 @@ async fn streams(config: &Config) -> Option<bool> {
     Some(status.as_deref() == Some("streaming"))
 }
 
+/// The pid of the WAL receiver, if it is known to be connected.
+pub async fn connected_receiver(config: &Config) -> Option<i32> {
+    let pid = kept::existing(config)?.text("SELECT pid FROM pg_stat_get_wal_receiver()").await.ok()??;
+    pid.parse().ok()
+}
+
 /// Called after a change of the upstream. Ends the WAL receiver if the startup process cannot. A vote needs that.
 pub(super) async fn end_former_receiver(config: &Config, settings: &Settings) -> Result<(), Error> {
     let receiver = "SELECT pid FROM pg_stat_get_wal_receiver() WHERE EXISTS (SELECT FROM pg_stat_get_activity(NULL) \

@@ -412,6 +412,7 @@ scenarios! {
     leftovers::slow_standby_reports_its_position_in_a_race (labrun);
     leftovers::leader_without_keys_answers_slowly (labrun);
     repairs::two_clusters_share_a_password_file (labrun);
+    password_file::password_file_shared_with_patroni (labrun, ctl);
     slow_waits::subscriber_inside_a_large_transaction (labrun);
     slow_waits::slow_session (labrun);
     slow_waits::slow_checkpoint (labrun);

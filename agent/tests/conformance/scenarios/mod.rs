@@ -54,6 +54,7 @@ pub mod outage;
 pub mod overload;
 pub mod own_ctl;
 pub mod padding;
+pub mod password_file;
 pub mod pause;
 pub mod pooler;
 pub mod preparation;
