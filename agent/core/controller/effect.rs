@@ -69,8 +69,8 @@ pub enum Effect {
     AskStandby { call: takeover::Call, asked: Moment },
     /// Read the timeline and its history from the leader. `created` identifies the leader key. `Event::LeaderTimeline`.
     AskLeader { from: Upstream, created: i64 },
-    /// The ttl for sessions has changed, or is the same as before.
-    SetTtl(Duration),
+    /// The lease that sessions must ask for has changed, or is the same as before.
+    SetLease(Duration),
     /// Store the dynamic configuration for the next start. If there is a `postmaster`, write its configuration files
     /// and reload it if they have changed, or in any case with `force`. `Event::Reloaded` after a reload;
     /// `Event::Pending`.

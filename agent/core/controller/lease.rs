@@ -1,4 +1,5 @@
-//! Orders for the guard process and the watchdog, which stop PostgreSQL in time when the agent cannot.
+//! The length of the lease, and orders for the guard process and the watchdog, which stop PostgreSQL in time when the agent
+//! cannot.
 
 use std::time::Duration;
 
@@ -17,6 +18,24 @@ pub enum WatchdogUse {
 }
 
 impl<R: Rules> Controller<R> {
+    /// The lease that this node asks the store for.
+    pub fn wanted_lease(&self) -> Duration {
+        let settings = &self.view.settings;
+        // A watchdog resets the machine `safety_margin` before the end of `ttl`, as with Patroni. A shorter lease would
+        // take that margin away, and a shorter timeout would reset the machine during a short outage of the store.
+        if self.view.watchdog.is_present {
+            return settings.ttl;
+        }
+        self.config.dcs.shortest_lease(settings.ttl, settings.loop_wait)
+    }
+
+    /// Called when the wanted lease may have changed. Another length needs a new session, which takes the keys over.
+    pub(super) fn ask_for_lease(&mut self) {
+        let lease = self.wanted_lease();
+        self.view.dcs.lease_shortened_by = self.view.settings.ttl.saturating_sub(lease);
+        self.effects.push(Effect::SetLease(lease));
+    }
+
     /// Tells the guard until when PostgreSQL may be writable. This comes before any job that makes it writable.
     pub(super) fn update_guard(&mut self) {
         let permit = self.rules.permit(&self.view);
@@ -83,7 +102,11 @@ impl<R: Rules> Controller<R> {
 
     /// Records the state of the watchdog after the driver has done this.
     pub fn learn_watchdog(&mut self, watchdog: Watchdog) {
+        let was_present = self.view.watchdog.is_present;
         self.view.watchdog = watchdog;
+        if watchdog.is_present != was_present {
+            self.ask_for_lease();
+        }
     }
 
     /// The times that determine the watchdog's timeout.
@@ -92,5 +115,33 @@ impl<R: Rules> Controller<R> {
         let negotiated = Duration::from_millis(self.view.dcs.session_timeout);
         let lease = if negotiated.is_zero() { settings.ttl } else { settings.ttl.min(negotiated) };
         Times { ttl: settings.ttl, lease, loop_wait: settings.loop_wait, early: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::super::Event;
+    use super::super::testing::controller;
+    use super::*;
+    use crate::config::{Config, Dcs, Etcd};
+    use crate::decide::testing::{NOW, primary};
+
+    #[test]
+    fn on_etcd_the_lease_is_shorter_without_a_watchdog_and_the_hang_timeout_is_not() {
+        let mut controller = controller(primary());
+        let on_etcd = Config { dcs: Dcs::Etcd(Etcd::default()), ..Config::clone(&controller.config) };
+        let effects = controller.effects_of(Event::Configured(Arc::new(on_etcd)), NOW);
+        assert!(effects.contains(&Effect::SetLease(Duration::from_secs(24))), "{effects:?}");
+        controller.handle(Event::Connected { session: 2, timeout: Duration::from_secs(24) }, NOW);
+        assert_eq!(decide::patience(&controller.view), Duration::from_millis(22_500));
+        drop(controller.new_effects());
+
+        let present = Watchdog { is_present: true, ..Watchdog::default() };
+        controller.learn_watchdog(present);
+        assert_eq!(controller.new_effects(), [Effect::SetLease(Duration::from_secs(30))]);
+        controller.learn_watchdog(present);
+        assert_eq!(controller.new_effects(), []);
     }
 }

@@ -41,11 +41,11 @@ impl<R: Rules> Controller<R> {
             || settings.pg_hba != old.pg_hba
             || settings.pg_ident != old.pg_ident;
         let first = self.applied.replace(dynamic.clone()).is_none();
-        self.effects.push(Effect::SetTtl(settings.ttl));
         if self.view.settings.pause && !settings.pause && !self.is_up() {
             self.inspect_as_at_start();
         }
         self.view.settings = settings;
+        self.ask_for_lease();
         self.apply_settings(json::spaced(&usable), postgres_changed || first);
     }
 

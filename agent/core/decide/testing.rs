@@ -79,6 +79,7 @@ pub fn replica() -> View {
             last_lease_until: Moment(NOW.0 + 30_000),
             failsafe_until: Moment(0),
             session_timeout: 30_000,
+            lease_shortened_by: std::time::Duration::ZERO,
         },
         pg: Pg {
             data: DataDir::Present { system_identifier: SYSID },

@@ -22,12 +22,29 @@ impl Dcs {
         }
     }
 
-    /// The session timeout to request for a lease of `ttl`. Etcd deletes the keys of a lease half a second after its end
-    /// at the latest.
-    pub fn session_timeout(&self, ttl: Duration) -> Duration {
+    /// The shortest lease that outlasts every stall which Patroni's lease is certain to outlast. It is at most `ttl`.
+    ///
+    /// On etcd, Patroni renews its lease once in `loop_wait`, so only `ttl - loop_wait` may be left when a stall begins.
+    /// The agent renews after a fifteenth of the lease, and stops PostgreSQL a tenth before its end. That leaves five
+    /// sixths, so it needs 1.2 times as much. With the whole `ttl`, a dead leader would be replaced later than Patroni's.
+    pub fn shortest_lease(&self, ttl: Duration, loop_wait: Duration) -> Duration {
         match self {
-            Dcs::ZooKeeper(_) => ZooKeeper::session_timeout(ttl),
-            Dcs::Etcd(_) => ttl,
+            // Patroni's client renews a session by itself, whatever `loop_wait` is.
+            Dcs::ZooKeeper(_) => ttl,
+            Dcs::Etcd(_) => {
+                let left_at_worst = ttl.saturating_sub(loop_wait).as_secs();
+                // etcd grants whole seconds.
+                Duration::from_secs((left_at_worst * 6).div_ceil(5)).min(ttl)
+            }
+        }
+    }
+
+    /// The session timeout to request for this `lease`. Etcd deletes the keys of a lease half a second after its end
+    /// at the latest.
+    pub fn session_timeout(&self, lease: Duration) -> Duration {
+        match self {
+            Dcs::ZooKeeper(_) => ZooKeeper::session_timeout(lease),
+            Dcs::Etcd(_) => lease,
         }
     }
 
@@ -104,6 +121,18 @@ mod tests {
         assert!(warnings.iter().any(|text| text.starts_with("`etcd3` is ignored")), "{warnings:?}");
         let (_, warnings) = store("etcd: {host: a}\netcd3: {host: a}").unwrap();
         assert!(warnings.iter().any(|text| text.contains("Patroni would use `etcd`:")), "{warnings:?}");
+    }
+
+    #[test]
+    fn only_on_etcd_a_long_loop_wait_shortens_the_lease() {
+        let etcd = Dcs::Etcd(Etcd::default());
+        let zookeeper = Dcs::ZooKeeper(ZooKeeper::default());
+        for (ttl, loop_wait, on_etcd) in [(30, 10, 24), (30, 5, 30), (20, 2, 20), (20, 5, 18), (20, 14, 8)] {
+            let ttl = Duration::from_secs(ttl);
+            let loop_wait = Duration::from_secs(loop_wait);
+            assert_eq!(etcd.shortest_lease(ttl, loop_wait), Duration::from_secs(on_etcd));
+            assert_eq!(zookeeper.shortest_lease(ttl, loop_wait), ttl);
+        }
     }
 
     #[test]

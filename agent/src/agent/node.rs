@@ -14,7 +14,7 @@ use super::key_reader::Question;
 use crate::api::poolers::Poolers;
 use crate::api::{Rest, peers};
 use crate::clock::{self, Moment};
-use crate::config::{Config, Dcs};
+use crate::config::{Config, Dcs, WatchdogConfig, WatchdogMode};
 use crate::controller::{self, Controller, Failure, WatchdogUse};
 use crate::dcs::{self, Store};
 use crate::decide::{self, Process, View};
@@ -42,7 +42,7 @@ pub(super) struct Agent {
     /// The REST request that waits for the requested restart.
     pub(super) restart_answer: Option<oneshot::Sender<Result<(), String>>>,
     pub(super) promise_flushed: Arc<super::promise::Flushed>,
-    pub(super) ttl: watch::Sender<Duration>,
+    pub(super) lease: watch::Sender<Duration>,
     /// The settings for connections to the DCS.
     pub(super) dcs: watch::Sender<Dcs>,
     /// The last job.
@@ -83,7 +83,9 @@ impl Agent {
         };
         let early = decide::takeover::watchdog_timeout(self.controller.view());
         let is_too_slow = early.is_some_and(|timeout| self.watchdog.is_too_slow(timeout));
+        let is_present = self.watchdog.is_armed() || has_watchdog(&self.controller.config().watchdog);
         self.controller.learn_watchdog(decide::Watchdog {
+            is_present,
             failed,
             unusable: !self.watchdog.is_usable(times),
             is_too_slow,
@@ -155,6 +157,16 @@ impl Agent {
         }
         self.guard.leave().await;
         code
+    }
+}
+
+/// Whether this node will use a watchdog when it leads. A standby must know that too: it acquires the leader key with the
+/// lease that it already has.
+pub(super) fn has_watchdog(config: &WatchdogConfig) -> bool {
+    match config.mode {
+        WatchdogMode::Off => false,
+        WatchdogMode::Automatic => rustix::fs::access(&config.device, rustix::fs::Access::WRITE_OK).is_ok(),
+        WatchdogMode::Required => true,
     }
 }
 

@@ -61,7 +61,7 @@ impl Agent {
             Effect::AskFailsafe { members, call, asked } => self.ask_failsafe(members, &call, asked),
             Effect::AskStandby { call, asked } => self.ask_standby(call, asked),
             Effect::AskLeader { from, created } => self.ask_leader(from, created),
-            Effect::SetTtl(ttl) => drop(self.ttl.send_replace(ttl)),
+            Effect::SetLease(lease) => drop(self.lease.send_replace(lease)),
             Effect::ApplySettings { json, postmaster, force } => self.apply_settings(json, postmaster, force),
             Effect::CheckPendingRestart => self.check_pending_restart(|| ()),
             Effect::RemoveBootstrapMarker => self.remove_bootstrap_marker(),

@@ -9,7 +9,7 @@ use tokio::sync::mpsc::{self, Sender};
 use tokio::sync::watch;
 
 use super::callbacks::Callbacks;
-use super::node::{Agent, QUEUE};
+use super::node::{Agent, QUEUE, has_watchdog};
 use super::tasks::inspection;
 use super::{Error, Event, by_hand, identity, jobs, key_reader, platform, promise, systemd, upkeep};
 use crate::api::{self, Rest, Shared, peers};
@@ -18,7 +18,7 @@ use crate::cluster::{DynamicConfig, Paths};
 use crate::config::{self, Config, Dcs};
 use crate::controller::{self, Controller, Found, InForce};
 use crate::dcs::keep_session;
-use crate::decide::{DataDir, View};
+use crate::decide::{self, DataDir, View};
 use crate::guard::Guard;
 use crate::postgres::presence::{self, Presence};
 use crate::postgres::{chores, datadir, postmaster};
@@ -68,20 +68,23 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
     };
     let guard = Guard::start(&config.data_dir);
     let watchdog = Watchdog::new(config.watchdog.clone());
-    let controller = Controller::new(InForce, config.clone(), found, now);
+    let mut controller = Controller::new(InForce, config.clone(), found, now);
+    // The lease of the first session depends on it.
+    let is_present = has_watchdog(&config.watchdog);
+    controller.learn_watchdog(decide::Watchdog { is_present, ..Default::default() });
     let (events, queue) = mpsc::channel(QUEUE);
     let (published, views) = watch::channel(Arc::new(controller.view().clone()));
     by_hand::watch(config.data_dir.clone(), views.clone(), events.clone());
     let configs = watch::Sender::new(config.clone());
     upkeep::start(configs.subscribe(), views.clone());
-    let (ttl, ttls) = watch::channel(controller.view().settings.ttl);
+    let (lease, leases) = watch::channel(controller.wanted_lease());
     let (rest, rest_settings) = watch::channel(Arc::new(Rest::new(&config.restapi).await?));
     let (peers, access) = watch::channel(peers::Access::new(&config.peers)?);
     let shared = shared(&config, views, access, events.clone());
     let poolers = shared.poolers.clone();
     api::serve(listener, rest_settings, shared)?;
     let dcs = watch::Sender::new(config.dcs.clone());
-    spawn_session(&config, dcs.subscribe(), ttls, events.clone());
+    spawn_session(&config, dcs.subscribe(), leases, events.clone());
     spawn_signals(events.clone())?;
     if let Some(postmaster) = running {
         tracing::info!("PostgreSQL is already running (process {}): taking it over", postmaster.pid);
@@ -103,7 +106,7 @@ async fn start(path: &Path, config: Arc<Config>) -> Result<u8, Error> {
         peers,
         restart_answer: None,
         promise_flushed: Arc::default(),
-        ttl,
+        lease,
         dcs,
         job: None,
         settings_turns: Default::default(),
@@ -136,10 +139,10 @@ fn shared(
     Shared { view, requests, scope: config.scope.clone(), peers, poolers: Default::default() }
 }
 
-fn spawn_session(config: &Config, dcs: watch::Receiver<Dcs>, ttl: watch::Receiver<Duration>, events: Sender<Event>) {
+fn spawn_session(config: &Config, dcs: watch::Receiver<Dcs>, lease: watch::Receiver<Duration>, events: Sender<Event>) {
     let (sender, mut session) = mpsc::channel(64);
     let paths = Paths::new(&config.namespace, &config.scope);
-    crate::task::spawn(keep_session(dcs, paths, config.name.clone(), ttl, sender));
+    crate::task::spawn(keep_session(dcs, paths, config.name.clone(), lease, sender));
     crate::task::spawn(async move {
         while let Some(event) = session.recv().await {
             let _ = events.send(Event::Session(event)).await;

@@ -29,12 +29,13 @@ pub enum Event {
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
 
 /// Maintains a session as long as `events` has a receiver. The timeout is determined when a session is opened, so a
-/// change of `ttl` needs a new session, and so do new `settings`. The old one remains open as long as its [`Store`] exists.
+/// change of `wanted_lease` needs a new session, and so do new `settings`. The old one remains open as long as its
+/// [`Store`] exists.
 pub async fn keep_session(
     mut settings: watch::Receiver<Dcs>,
     paths: Paths,
     name: String,
-    mut ttl: watch::Receiver<Duration>,
+    mut wanted_lease: watch::Receiver<Duration>,
     events: Sender<Event>,
 ) {
     let (mut replacement, mut former) = (None, None::<Arc<Client>>);
@@ -42,7 +43,7 @@ pub async fn keep_session(
         let (dcs, lease, opened) = match replacement.take() {
             Some(replacement) => replacement,
             None => {
-                let (dcs, lease) = (settings.borrow().clone(), *ttl.borrow_and_update());
+                let (dcs, lease) = (settings.borrow().clone(), *wanted_lease.borrow_and_update());
                 let opened = open(&dcs, &paths, &name, lease, former.as_deref()).await;
                 (dcs, lease, opened)
             }
@@ -59,7 +60,7 @@ pub async fn keep_session(
                         // A server may close each connection soon.
                         tokio::time::sleep_until(next).await;
                     }
-                    () = changed_from(&mut ttl, &lease) => {}
+                    () = changed_from(&mut wanted_lease, &lease) => {}
                     (dcs, store) = reopen(&mut settings, &dcs, &paths, &name, lease) => {
                         replacement = Some((dcs, lease, Ok(store)));
                     }

@@ -310,6 +310,11 @@ scenarios! {
     lease::killed_agent_without_store;
     lease::paused_node;
     lease::hung_postgres;
+    short_lease::lease_follows_ttl_and_loop_wait (labrun, etcd);
+    short_lease::node_with_a_watchdog_keeps_the_whole_lease (labrun, etcd);
+    short_lease::frozen_agent_with_a_short_lease (labrun_first, mixed, etcd);
+    short_lease::failsafe_mode_with_a_short_lease (mixed, etcd);
+    short_lease::stalled_postgres_with_a_short_lease (labrun, etcd);
     waits::quorum_switchover_with_a_lost_standby (labrun);
     waits::switchover_is_called_off (labrun);
     waits::consumer_does_not_confirm (labrun);

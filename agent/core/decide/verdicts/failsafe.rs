@@ -36,12 +36,13 @@ pub fn named(view: &View, key: &Versioned<IndexMap<String, String>>) -> IndexMap
 
 /// When the members have to be asked next.
 pub fn due(view: &View, now: Moment) -> Moment {
-    let third = view.settings.ttl / 3;
-    let often = view.settings.loop_wait.min(third);
+    // The members' promises last for ttl, however long the lease is.
+    let often = view.settings.loop_wait.min(view.settings.ttl / 3);
     match view.facts.failsafe_asked {
         Some(asked) if (1..FINAL).contains(&view.facts.failsafe_refusals) => asked + RETRY_AFTER.min(often),
         Some(asked) if is_active(view, now) => asked + often,
         asked => {
+            let third = view.settings.ttl.saturating_sub(view.dcs.lease_shortened_by) / 3;
             let lease = Moment(view.dcs.session_until.0.saturating_sub((third * 2).as_millis() as u64));
             lease.max(asked.map_or(lease, |asked| asked + often))
         }

@@ -16,7 +16,9 @@ use crate::decide::view::{JobKind, Process, StopMode, View};
 pub fn patience(view: &View) -> Duration {
     let lease = match view.dcs.session_timeout {
         0 => view.settings.ttl,
-        negotiated => Duration::from_millis(negotiated),
+        // Shortening the lease is meant to replace a dead leader sooner. It must not kill a PostgreSQL for a stall of its
+        // disk that Patroni would outlast.
+        negotiated => Duration::from_millis(negotiated) + view.dcs.lease_shortened_by,
     };
     lease * 3 / 4
 }

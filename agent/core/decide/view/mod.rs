@@ -80,9 +80,11 @@ pub struct Me {
     pub initial_config: String,
 }
 
-/// The state of the watchdog, if it is required.
+/// The state of the watchdog. Its failures count only if it is required.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Watchdog {
+    /// This node arms one when it leads, or at least tries to.
+    pub is_present: bool,
     /// It cannot be armed, so this node must not become the leader.
     pub unusable: bool,
     /// It was needed but could not be armed.
@@ -115,6 +117,8 @@ pub struct Dcs {
     pub failsafe_until: Moment,
     /// How long the session certainly exists after an answered request, in milliseconds.
     pub session_timeout: u64,
+    /// By how much the lease that this node asks for is shorter than `ttl`.
+    pub lease_shortened_by: std::time::Duration,
 }
 
 impl View {

@@ -68,7 +68,7 @@ impl Agent {
 
     /// The session timeout that it requests.
     pub fn session_timeout(&self) -> u64 {
-        self.controller.config().dcs.session_timeout(self.view().settings.ttl).as_millis() as u64
+        self.controller.config().dcs.session_timeout(self.controller.wanted_lease()).as_millis() as u64
     }
 }
 

@@ -89,10 +89,10 @@ impl World {
                 self.changed = true;
             }
             Effect::RemovePromise(given) => drop(self.nodes[node].stored_promise.take_if(|stored| stored.at <= given)),
-            // The model's client has one session at a time, and its ttl does not change. There are no callbacks, and no
+            // The model's client has one session at a time, and its lease does not change. There are no callbacks, and no
             // restarts are requested. A PostgreSQL that ends leaves no processes behind.
             Effect::EndFormerSession
-            | Effect::SetTtl(_)
+            | Effect::SetLease(_)
             | Effect::Callback { .. }
             | Effect::AnswerRestart(_)
             | Effect::KillOrphans => {}

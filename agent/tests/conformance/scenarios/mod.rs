@@ -81,6 +81,7 @@ pub mod session;
 pub mod setup;
 pub mod shape;
 pub mod shared_archive;
+pub mod short_lease;
 pub mod shutdown;
 pub mod slot_upkeep;
 pub mod slot_wal;

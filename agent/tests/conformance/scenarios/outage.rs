@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use serde_json::json;
 
 use crate::harness::rest::Ask;
-use crate::harness::store::Server;
+use crate::harness::store::{Kind, Server};
 use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cast, Node, Program, Stage, until};
 
@@ -32,15 +32,19 @@ pub async fn short_outage(stage: &Stage) {
     cluster.nothing_lost(writer, leader).await;
 }
 
-/// The store hangs for 20 s, with the settings of the reference lab (ttl 30): no client is disconnected, and the leader
-/// accepts writes. (Patroni demotes the leader after retry_timeout.)
+/// The store hangs for most of the lease, with the settings of the reference lab (ttl 30): no client is disconnected, and
+/// the leader accepts writes. (Patroni demotes the leader after retry_timeout.)
 pub async fn outage_within_lease(stage: &Stage) {
     let times = json!({"ttl": 30, "loop_wait": 10, "retry_timeout": 10, "synchronous_mode": true});
     let cluster = stage.cluster(2).dcs(times).started().await;
     cluster.synchronous(0, &[1]).await;
     let writer = cluster.writer(0).await;
+    let outage = match stage.store.kind() {
+        Kind::ZooKeeper => Duration::from_secs(20),
+        Kind::Etcd => Duration::from_secs(18),
+    };
     stage.store.freeze();
-    tokio::time::sleep(Duration::from_secs(20)).await;
+    tokio::time::sleep(outage).await;
     stage.store.thaw();
     cluster.ready().await;
     writer.progresses().await;

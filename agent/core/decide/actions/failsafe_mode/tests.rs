@@ -26,6 +26,14 @@ fn cut_off(seconds: u64) -> View {
 }
 
 #[test]
+fn the_members_are_first_asked_after_a_third_of_a_shortened_lease() {
+    let mut view = cut_off(0);
+    view.dcs.lease_shortened_by = std::time::Duration::from_secs(6);
+    view.dcs.session_until = Moment(NOW.0 + 24_000);
+    assert_eq!(crate::decide::verdicts::failsafe::due(&view, NOW), Moment(NOW.0 + 8000));
+}
+
+#[test]
 fn requests_survive_a_round_trip() {
     let slots = [("pg2".to_string(), Lsn(7))].into_iter().collect();
     let call = Call { name: "pg1".into(), conn_url: "c".into(), api_url: "a".into(), slots };

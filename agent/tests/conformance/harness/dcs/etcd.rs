@@ -34,6 +34,12 @@ impl Client {
         Ok(())
     }
 
+    /// The seconds for which a lease was granted.
+    pub async fn granted(&self, lease: i64) -> Result<i64, String> {
+        let answer = self.call("lease/timetolive", &json!({"ID": lease.to_string()}), Repeat::Always).await?;
+        Ok(number(&answer["grantedTTL"]))
+    }
+
     pub async fn put(&self, path: &str, data: &str) -> Result<(), String> {
         let mut request = one(path);
         request["value"] = json!(base64::encode(data.as_bytes()));

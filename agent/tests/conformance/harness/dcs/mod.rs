@@ -82,6 +82,14 @@ impl Dcs {
         Ok(Instant::now())
     }
 
+    /// The length in seconds of the lease of etcd that owns `key`.
+    pub async fn lease_of(&self, key: &str) -> Result<i64, String> {
+        match &self.client {
+            Client::ZooKeeper(_) => panic!("ZooKeeper does not show the timeout of another session"),
+            Client::Etcd(client) => client.granted(self.get(key).await?.session).await,
+        }
+    }
+
     /// Writes `key`, whatever it contained.
     pub async fn put(&self, key: &str, data: &str) {
         let path = self.path(key);
