@@ -85,7 +85,10 @@ pub async fn frozen_agent_with_a_short_lease(stage: &Stage) {
 pub async fn failsafe_mode_with_a_short_lease(stage: &Stage) {
     let cluster = stage.cluster(2).dcs(short_times()).dcs(json!({"failsafe_mode": true})).started().await;
     until("the leader knows that the failsafe key has both members", async || {
-        let key = cluster[0].get("/failsafe").await?.json();
+        let answer = cluster[0].get("/failsafe").await?;
+        // Patroni answers with an error page until it has the key.
+        ensure(answer.status == 200, || answer.status.to_string())?;
+        let key = answer.json();
         ensure(key.as_object().is_some_and(|names| names.len() == 2), || key.to_string())
     })
     .await;
