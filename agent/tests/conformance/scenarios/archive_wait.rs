@@ -63,7 +63,10 @@ pub async fn operator_ends_the_wait_for_a_hung_archive(stage: &Stage) {
 
 /// Both nodes are restored from backups, and the keys stay. Only the archive has the row, and it fails on both.
 async fn restored_without_the_archive(stage: &Stage) -> Cluster {
-    let cluster = started(stage, 2, Mode::Asynchronous, breakable_archive()).await;
+    let mut dcs = breakable_archive();
+    // The padding after the row counts as lag, which alone would keep the backups from competing.
+    dcs["maximum_lag_on_failover"] = json!(1 << 30);
+    let cluster = started(stage, 2, Mode::Asynchronous, dcs).await;
     for node in &cluster.nodes {
         back_up(&cluster[0], &node.dir.join("backup")).await;
     }
