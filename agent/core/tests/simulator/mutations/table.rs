@@ -66,9 +66,10 @@ impl Mutation {
             Mutation::TakesOverWithoutTheSetting => Focus::Scenario(&takeovers::NOT_ENABLED),
             Mutation::ReplacesAnyLeaderKey => Focus::Scenario(&takeovers::NEW_LEADER_KEY),
             Mutation::AcquiresAfterAPause => Focus::Scenario(&requests::PAUSE_DURING_A_RACE),
+            Mutation::ServesWithoutAKey | Mutation::OutstaysThePromises => {
+                Focus::Scenario(&absences::RETURN_TO_A_FULL_STORE)
+            }
             Mutation::RetriesAtOnce
-            | Mutation::ServesWithoutAKey
-            | Mutation::OutstaysThePromises
             | Mutation::IgnoresAForgottenLease
             | Mutation::LeavesAnEmptyStore
             | Mutation::WritesTheInitialConfig
@@ -234,8 +235,8 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (SetsAShortWatchdogTimeout, "which leads undisturbed", 2),
         (UsesAClockThatJumps, "leads undisturbed", 77),
         (RetriesAtOnce, "repeats writes without a pause", 1),
-        (ServesWithoutAKey, "accepts writes while", 322),
-        (OutstaysThePromises, "accepts writes while", 322),
+        (ServesWithoutAKey, "accepts writes while", 0),
+        (OutstaysThePromises, "accepts writes while", 0),
         (TakesASessionForALease, "accepts writes while", 1),
         (IgnoresAForgottenLease, "accepts writes while", 11),
         (LeavesAnEmptyStore, "there is no leader", 39),

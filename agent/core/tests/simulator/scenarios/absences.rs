@@ -9,7 +9,7 @@ use crate::plan::Plan;
 use crate::store_faults::StoreFault;
 use crate::world::World;
 
-pub const ALL: &[Scenario] = &[MISSED_NEW_STORE, MISSED_BY_BOTH, MISSED_NEW_SYNC_KEY];
+pub const ALL: &[Scenario] = &[MISSED_NEW_STORE, MISSED_BY_BOTH, MISSED_NEW_SYNC_KEY, RETURN_TO_A_FULL_STORE];
 
 /// The store's station in the network.
 const STORE: usize = 3;
@@ -57,6 +57,18 @@ pub const MISSED_NEW_SYNC_KEY: Scenario = Scenario {
         script.wait(script.ttl, 2 * script.ttl).inject(Fault::KillNode(leader)).inject(Fault::KillNode(other));
         script.lose_keys(StoreFault::Emptied, leader).repair(Repair::Network);
         script.forbid(3 * script.ttl, move |world| world.has_lease(standby), "a node leads by what it remembers");
+    },
+};
+
+/// The leader's key has expired in failsafe mode, and the store rejects a new one. Only the members' last promises are left.
+pub const RETURN_TO_A_FULL_STORE: Scenario = Scenario {
+    name: "ReturnToAFullStore",
+    settings: failsafe_mode,
+    steps: |script, Cast { leader, .. }| {
+        script.wait(2000, 3000).inject(Fault::CutBoth(leader, STORE));
+        script.wait_until(2 * script.ttl, |world| world.zookeeper.keys.leader.is_none());
+        script.inject(Fault::Store(StoreFault::RejectsWrites)).wait(0, 10_000).repair(Repair::Network);
+        script.wait(script.ttl, 2 * script.ttl).repair(Repair::Writes);
     },
 };
 
