@@ -60,13 +60,9 @@ impl Call {
         })
     }
 
-    /// Whether the request needs authorisation, and if so, whether members of the cluster are allowed to send it.
-    pub(super) fn is_guarded(self) -> Option<bool> {
-        match self {
-            Call::Mpp => None,
-            Call::Failsafe | Call::Takeover => Some(false),
-            _ => Some(true),
-        }
+    /// Whether `allowlist_include_members` applies to the request.
+    pub(super) fn counts_members(self) -> bool {
+        !matches!(self, Call::Failsafe | Call::Takeover)
     }
 }
 
@@ -204,7 +200,7 @@ mod tests {
         {
             assert_eq!(Call::of(method, route), None, "{method} {route}");
         }
-        assert_eq!((Call::Mpp.is_guarded(), Call::Failsafe.is_guarded()), (None, Some(false)));
+        assert!(Call::Mpp.counts_members() && !Call::Failsafe.counts_members());
     }
 
     #[test]

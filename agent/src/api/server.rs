@@ -140,14 +140,14 @@ async fn respond(
     let Some(call) = change::Call::of(&request.method, request.route()) else {
         return Answer::error(501, &format!("Unsupported method ('{}')", request.method));
     };
-    if let Some(counts_members) = call.is_guarded() {
-        let authorization = request.header("authorization").map(str::to_owned);
-        let caller = Caller { address: from.ip(), has_certificate, authorization: authorization.as_deref() };
-        let view = shared.view.borrow().clone();
-        if let Some(refusal) = rest.access.refusal(&caller, &view, counts_members).await {
-            return refusal;
-        }
+    let authorization = request.header("authorization").map(str::to_owned);
+    let caller = Caller { address: from.ip(), has_certificate, authorization: authorization.as_deref() };
+    let view = shared.view.borrow().clone();
+    if let Some(refusal) = rest.access.refusal(&caller, &view, call.counts_members()).await {
+        return refusal;
     }
+    // The request may take long, and must not keep an old view alive.
+    drop(view);
     change::perform(call, request, shared).await
 }
 

@@ -29,6 +29,7 @@ pub async fn rest_authentication(stage: &Stage) {
         ("POST", "/switchover"),
         ("POST", "/failover"),
         ("POST", "/reinitialize"),
+        ("POST", "/mpp"),
         ("PUT", "/config"),
         ("DELETE", "/restart"),
         ("DELETE", "/switchover"),
