@@ -38,8 +38,8 @@ pub use verdicts::sync::senders::name_warnings;
 pub use verdicts::upstream::{remote, upstream_slot};
 pub use view::requests::UserRequests;
 pub use view::{
-    ArchiveFacts, ArchiveNeed, Awaited, Checkpointer, Control, ControlState, Crashes, DataDir, DataVerdict, Dcs,
-    ExpectedLoss, Facts, FailedPromotions, FailedWrites, FoundData, Identity, JobFailure, JobKind, JobView,
+    ArchiveFacts, ArchiveNeed, Awaited, Checkpointer, Control, ControlState, Countdown, Crashes, DataDir, DataVerdict,
+    Dcs, ExpectedLoss, Facts, FailedPromotions, FailedWrites, FoundData, Identity, JobFailure, JobKind, JobView,
     KnownConfig, LeaderTimeline, Loss, Me, OldData, ParameterChange, Peer, Peers, Pg, Phase, Preparation, Process,
     Responder, Role, Server, Shutdown, ShutdownReport, Slot, StopMode, SyncSetting, Upstream, View, WalEnd, WalReading,
     WalReceiver, WalSender, WalSource, Watchdog, describe, requests,

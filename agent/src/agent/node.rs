@@ -76,7 +76,9 @@ impl Agent {
         let failed = match self.controller.watchdog_use(now) {
             WatchdogUse::Disarm => {
                 self.watchdog.disarm();
-                false
+                // A leader that was stopped for lack of its watchdog must remember that until it has released the lease.
+                let view = self.controller.view();
+                view.watchdog.failed && view.leads() && !self.watchdog.is_usable(times)
             }
             WatchdogUse::Arm => !self.watchdog.arm(times),
             WatchdogUse::Leave => self.controller.view().watchdog.failed,
@@ -89,6 +91,7 @@ impl Agent {
             failed,
             unusable: !self.watchdog.is_usable(times),
             is_too_slow,
+            countdown: self.watchdog.countdown(),
         });
     }
 

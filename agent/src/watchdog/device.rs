@@ -5,12 +5,17 @@ use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::fd::AsFd;
 use std::os::unix::fs::OpenOptionsExt;
+use std::time::Duration;
 
 use super::ioctl;
+use crate::clock::{self, Moment};
 use crate::config::{WatchdogConfig, WatchdogDriver};
+use crate::decide::Countdown;
 
 /// The kernel's default timeout, in force until another one is set.
 const DEFAULT_TIMEOUT: i64 = 60;
+/// A device that is closed without this remains armed.
+const DISARM: &[u8] = b"V";
 
 pub struct Device {
     file: File,
@@ -19,6 +24,8 @@ pub struct Device {
     can_be_disabled: bool,
     /// The testing driver cannot store the timeout, so it is kept here.
     testing: Option<i64>,
+    /// When it was opened, or last got a keepalive.
+    kept_alive: Moment,
 }
 
 impl Device {
@@ -28,16 +35,24 @@ impl Device {
         let nonblocking = rustix::fs::OFlags::NONBLOCK.bits() as i32;
         let file = OpenOptions::new().write(true).custom_flags(nonblocking).open(&config.device);
         let file = file.map_err(|error| format!("Can't open watchdog device: {error}"))?;
+        let kept_alive = clock::now();
         let place = match config.device.to_str() {
             Some("/dev/watchdog") => String::new(),
             _ => format!(" at {}", config.device.display()),
         };
         if config.driver == WatchdogDriver::Testing {
             let name = format!("Watchdog test harness{place}");
-            return Ok(Device { file, name, settable: true, can_be_disabled: true, testing: Some(DEFAULT_TIMEOUT) });
+            let testing = Some(DEFAULT_TIMEOUT);
+            return Ok(Device { file, name, settable: true, can_be_disabled: true, testing, kept_alive });
         }
-        let info = ioctl::support(file.as_fd())
-            .map_err(|error| format!("Could not get information about watchdog device: {error}"))?;
+        let info = match ioctl::support(file.as_fd()) {
+            Ok(info) => info,
+            Err(error) => {
+                // Opening has armed it, and it will get no keepalives.
+                let _ = (&file).write_all(DISARM);
+                return Err(format!("Could not get information about watchdog device: {error}"));
+            }
+        };
         let firmware = if info.firmware == 0 { String::new() } else { format!(" (firmware {})", info.firmware) };
         Ok(Device {
             name: format!("{}{firmware}{place}", info.identity()),
@@ -45,6 +60,7 @@ impl Device {
             can_be_disabled: info.options & ioctl::MAGICCLOSE != 0,
             file,
             testing: None,
+            kept_alive,
         })
     }
 
@@ -85,13 +101,21 @@ impl Device {
         }
     }
 
+    /// `None` if the device does not tell its timeout.
+    pub fn countdown(&self) -> Option<Countdown> {
+        let seconds = u64::try_from(self.timeout().ok()?).ok()?;
+        Some(Countdown { since: self.kept_alive, timeout: Duration::from_secs(seconds) })
+    }
+
     /// Sends a keepalive.
     pub fn keepalive(&mut self) -> Result<(), String> {
-        self.file.write_all(b"1").map_err(|error| format!("Could not send watchdog keepalive: {error}"))
+        self.file.write_all(b"1").map_err(|error| format!("Could not send watchdog keepalive: {error}"))?;
+        self.kept_alive = clock::now();
+        Ok(())
     }
 
     /// Disarms the device, if possible, and closes it.
     pub fn close(mut self) -> Result<(), String> {
-        self.file.write_all(b"V").map_err(|error| format!("Error while closing {}: {error}", self.name))
+        self.file.write_all(DISARM).map_err(|error| format!("Error while closing {}: {error}", self.name))
     }
 }

@@ -4,7 +4,8 @@
 //! Rules and messages are those of Patroni (`watchdog/base.py`). The watchdog is armed while this node is the leader,
 //! receives a keepalive each time the lease is renewed, and is disarmed when PostgreSQL is stopped or the cluster is
 //! paused. An agent that is killed leaves it armed: either a restarted agent takes it over, or the machine is reset.
-//! Unlike with Patroni, the reset comes no later than the end of the negotiated lease. While a standby may take over
+//! Unlike with Patroni, the reset comes no later than the end of the negotiated lease. A leader that gets no
+//! renewals stops PostgreSQL before the reset (`lease::stopped_by`). While a standby may take over
 //! early in asynchronous mode, the timeout is much shorter (`decide::takeover`).
 
 mod device;
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use crate::config::{WatchdogConfig, WatchdogMode};
 use crate::controller::Times;
+use crate::decide::Countdown;
 use device::Device;
 
 pub struct Watchdog {
@@ -21,8 +23,9 @@ pub struct Watchdog {
     open: Option<Device>,
     /// The times that the open device was configured with.
     times: Option<Times>,
-    /// The watchdog could not be armed, but is not required. It is tried again when the configuration changes.
-    given_up: bool,
+    /// The watchdog could not be armed, with these times, but is not required. It is tried again when they or its
+    /// configuration change.
+    given_up: Option<Times>,
     /// When a required watchdog could last not be armed, and the pause until the next attempt. Otherwise a node whose
     /// device is writable but busy would acquire and release the lease all the time.
     failed: Option<(Instant, Duration)>,
@@ -32,7 +35,7 @@ pub struct Watchdog {
 
 impl Watchdog {
     pub fn new(config: WatchdogConfig) -> Watchdog {
-        Watchdog { config, open: None, times: None, given_up: false, failed: None, tried: None }
+        Watchdog { config, open: None, times: None, given_up: None, failed: None, tried: None }
     }
 
     /// Applies a changed configuration.
@@ -42,7 +45,7 @@ impl Watchdog {
         }
         self.disarm();
         self.config = config.clone();
-        (self.given_up, self.failed) = (false, None);
+        (self.given_up, self.failed) = (None, None);
     }
 
     pub fn is_required(&self) -> bool {
@@ -56,7 +59,8 @@ impl Watchdog {
     /// Whether the watchdog, if required, can be armed.
     pub fn is_usable(&self, times: Times) -> bool {
         let writable = || rustix::fs::access(&self.config.device, rustix::fs::Access::WRITE_OK).is_ok();
-        !self.is_required() || (self.slack(times) >= 0 && (self.is_armed() || (writable() && !self.pauses())))
+        let fits = wanted_timeout(&self.config, times).is_ok();
+        !self.is_required() || (fits && (self.is_armed() || (writable() && !self.pauses())))
     }
 
     fn pauses(&self) -> bool {
@@ -69,7 +73,7 @@ impl Watchdog {
 
     /// Arms the watchdog if it is not armed. Returns false if it is required but unreliable.
     pub fn arm(&mut self, times: Times) -> bool {
-        if self.config.mode == WatchdogMode::Off || self.is_armed() || self.given_up {
+        if self.config.mode == WatchdogMode::Off || self.is_armed() || self.given_up == Some(times) {
             return true;
         }
         if self.pauses() {
@@ -98,41 +102,29 @@ impl Watchdog {
             }
             Err(reason) => {
                 tracing::debug!("Could not activate watchdog: {reason}");
-                self.given_up = true;
+                self.given_up = Some(times);
                 true
             }
         }
     }
 
-    /// Opens and arms a device whose timeout is short enough.
+    /// Opens and arms a device whose timeout fits the times.
     fn open(&self, times: Times) -> Result<Device, String> {
-        let wanted = self.config.timeout(times.ttl, times.lease);
-        let loop_wait = times.loop_wait.as_secs() as i64;
-        if wanted < loop_wait {
-            let ttl = times.ttl.min(times.lease).as_secs();
-            return Err(format!("leader TTL {ttl} is less than 2x loop_wait {loop_wait}"));
-        }
+        let wanted = wanted_timeout(&self.config, times)?;
         let mut device = Device::open(&self.config)?;
-        let timeout = device.set_timeout(wanted).and_then(|()| device.timeout());
-        let reason = match timeout {
-            Ok(timeout) if timeout < loop_wait => {
-                format!("loop_wait of {loop_wait} seconds is too long for watchdog {timeout} second timeout")
-            }
-            Ok(timeout) if timeout > wanted && self.is_required() => {
-                format!("a safe timeout of {wanted} seconds could not be configured, it is {timeout}")
-            }
-            Ok(timeout) => {
-                if timeout > wanted {
-                    tracing::warn!(
-                        "Watchdog timeout {timeout} seconds does not ensure safe termination within {wanted} seconds"
-                    );
-                }
-                return Ok(device);
-            }
-            Err(reason) => reason,
-        };
-        device.close()?;
-        Err(reason)
+        if let Err(reason) = set_safe_timeout(&mut device, &self.config, wanted, times) {
+            device.close()?;
+            return Err(reason);
+        }
+        Ok(device)
+    }
+
+    /// When the device last got a keepalive, unless it is disarmed or follows the limit of an early takeover.
+    pub fn countdown(&self) -> Option<Countdown> {
+        if self.times?.early.is_some() {
+            return None;
+        }
+        self.open.as_ref()?.countdown()
     }
 
     /// Whether a required watchdog cannot be relied on to have this timeout. Each device has its own shortest one, so this
@@ -160,20 +152,26 @@ impl Watchdog {
         is_required && self.tried != Some((timeout, true))
     }
 
-    /// Sends a keepalive, and applies changed times.
+    /// Sends a keepalive, and applies changed times. A device that does not fit them is disarmed: it would reset a healthy
+    /// leader, or a hung one too late. The next attempt to arm it then decides whether this node may go on.
     pub fn keepalive(&mut self, times: Times) {
         let Some(device) = &mut self.open else { return };
-        let times = Times { early: times.early.filter(|early| self.tried == Some((*early, true))), ..times };
-        let usual = self.config.timeout(times.ttl, times.lease);
-        let timeout = times.early.map_or(usual, |early| usual.min(early.as_secs() as i64));
-        let mut result = device.keepalive();
-        if result.is_ok() && self.times != Some(times) {
-            result = device.set_timeout(timeout);
-            self.times = Some(times);
-        }
-        if let Err(reason) = result {
+        if let Err(reason) = device.keepalive() {
             tracing::error!("Error while sending keepalive: {reason}");
+            return;
         }
+
+        let times = Times { early: times.early.filter(|early| self.tried == Some((*early, true))), ..times };
+        if self.times == Some(times) {
+            return;
+        }
+        if let Err(reason) = change_timeout(device, &self.config, times) {
+            tracing::warn!("disarming the watchdog, which does not fit the changed settings: {reason}");
+            self.times = None;
+            self.disarm();
+            return;
+        }
+        self.times = Some(times);
     }
 
     /// Disarms the watchdog if it is armed.
@@ -191,6 +189,46 @@ impl Watchdog {
             tracing::error!("Error while disabling watchdog: {reason}");
         }
     }
+}
+
+/// The timeout to ask for, in seconds.
+///
+/// Only `ttl` has to leave room for `loop_wait`. A shorter lease is renewed more often, and after both settings were raised,
+/// the old lease remains in force for a moment.
+fn wanted_timeout(config: &WatchdogConfig, times: Times) -> Result<i64, String> {
+    let by_ttl = config.timeout(times.ttl, times.ttl);
+    let loop_wait = times.loop_wait.as_secs() as i64;
+    if by_ttl < loop_wait {
+        return Err(format!(
+            "ttl and safety_margin leave a timeout of {by_ttl} seconds, which is less than loop_wait ({loop_wait})"
+        ));
+    }
+    Ok(config.timeout(times.ttl, times.lease))
+}
+
+/// Sets the timeout, and checks what the device has made of it. Some devices have only one.
+fn set_safe_timeout(device: &mut Device, config: &WatchdogConfig, wanted: i64, times: Times) -> Result<(), String> {
+    device.set_timeout(wanted)?;
+    let timeout = device.timeout()?;
+
+    let loop_wait = times.loop_wait.as_secs() as i64;
+    if timeout < wanted && timeout < loop_wait {
+        return Err(format!("loop_wait of {loop_wait} seconds is too long for watchdog {timeout} second timeout"));
+    }
+    if timeout > wanted {
+        if config.mode == WatchdogMode::Required {
+            return Err(format!("a safe timeout of {wanted} seconds could not be configured, it is {timeout}"));
+        }
+        tracing::warn!("Watchdog timeout {timeout} seconds does not ensure safe termination within {wanted} seconds");
+    }
+    Ok(())
+}
+
+/// Applies other times to an armed device.
+fn change_timeout(device: &mut Device, config: &WatchdogConfig, times: Times) -> Result<(), String> {
+    let usual = wanted_timeout(config, times)?;
+    let wanted = times.early.map_or(usual, |early| usual.min(early.as_secs() as i64));
+    set_safe_timeout(device, config, wanted, times)
 }
 
 #[cfg(test)]
@@ -252,6 +290,34 @@ mod tests {
         let times = Times { loop_wait: Duration::from_secs(16), ..TIMES };
         assert!(!watchdog.is_usable(times) && !watchdog.arm(times));
         assert_eq!(std::fs::read_to_string(file.path()).unwrap(), "");
+    }
+
+    #[test]
+    fn an_armed_watchdog_follows_the_times_out_of_use_and_back() {
+        let too_tight = Times { loop_wait: Duration::from_secs(16), ..TIMES };
+        for mode in [WatchdogMode::Automatic, WatchdogMode::Required] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let mut watchdog = watchdog(mode, file.path().into());
+            assert!(watchdog.arm(TIMES) && watchdog.countdown().is_some());
+            watchdog.keepalive(too_tight);
+            assert_eq!(std::fs::read_to_string(file.path()).unwrap(), "Ctimeout=15\n1V");
+            assert_eq!(watchdog.countdown(), None);
+            assert_eq!(watchdog.arm(too_tight), mode == WatchdogMode::Automatic);
+
+            watchdog.failed = None;
+            assert!(watchdog.arm(TIMES) && watchdog.is_armed());
+        }
+    }
+
+    #[test]
+    fn the_old_lease_does_not_disarm_the_watchdog_when_ttl_and_loop_wait_are_raised() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut watchdog = watchdog(WatchdogMode::Required, file.path().into());
+        assert!(watchdog.arm(TIMES));
+        let raised = Times { ttl: Duration::from_secs(60), loop_wait: Duration::from_secs(25), ..TIMES };
+        watchdog.keepalive(raised);
+        assert!(watchdog.is_armed() && watchdog.is_usable(raised));
+        assert_eq!(watchdog.countdown().unwrap().timeout, TIMES.lease);
     }
 
     #[test]

@@ -97,6 +97,28 @@ mod tests {
     }
 
     #[test]
+    fn a_primary_is_stopped_before_its_watchdog_resets_the_machine() {
+        let mut view = primary();
+        view.dcs.reachable = false;
+        view.dcs.session_until = Moment(100_000);
+        let since = Moment(70_000);
+        view.watchdog.countdown = Some(Countdown { since, timeout: Duration::from_secs(25) });
+        assert_eq!(deadline(&view, Moment(90_000)), Duration::from_secs(2));
+        assert_eq!(guard(&view, Moment(91_999)), None);
+        let decision = guard(&view, Moment(92_000)).unwrap();
+        assert_eq!(decision.actions, [Job::Stop { mode: StopMode::Fast { checkpoint: false } }.into()]);
+        let decision = guard(&view, Moment(93_500)).unwrap();
+        assert_eq!(decision.actions, [Job::Stop { mode: StopMode::Immediate }.into()]);
+
+        // A longer timeout does not extend the lease, and one that the next keepalive barely meets is no reason to stop.
+        for seconds in [60, 11] {
+            view.watchdog.countdown = Some(Countdown { since, timeout: Duration::from_secs(seconds) });
+            assert_eq!(guard(&view, Moment(96_999)), None);
+            assert!(guard(&view, Moment(97_000)).is_some());
+        }
+    }
+
+    #[test]
     fn a_primary_stops_immediately_when_another_node_is_the_leader() {
         let mut view = primary();
         lead_by(&mut view, "pg2");

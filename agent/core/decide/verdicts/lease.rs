@@ -99,6 +99,22 @@ pub fn until(view: &View) -> Moment {
     by_key.max(view.dcs.failsafe_until)
 }
 
+/// The time by which the agent must have stopped a primary. A watchdog gets its keepalives with the renewals of the lease,
+/// and expires before it. Unless PostgreSQL has stopped by then, an outage of the store would reset a healthy machine.
+pub fn stopped_by(view: &View) -> Moment {
+    let Some(countdown) = view.watchdog.countdown else {
+        return until(view);
+    };
+
+    // In failsafe mode, keepalives can be this far apart. A timeout that is barely longer leaves no time for a stop.
+    let longest_interval = view.settings.loop_wait.max(view.settings.ttl / 3);
+    if countdown.timeout <= longest_interval + margin(view) {
+        return until(view);
+    }
+
+    until(view).min(countdown.since + countdown.timeout)
+}
+
 pub fn standing(view: &View, now: Moment) -> Standing {
     let in_time = match validity(view, now) {
         Validity::Others => return Standing::Others,
@@ -107,7 +123,7 @@ pub fn standing(view: &View, now: Moment) -> Standing {
         Validity::ByKey | Validity::ByPromises | Validity::Expired => Standing::Held,
         Validity::Free => Standing::Free,
     };
-    let left = now.until(until(view));
+    let left = now.until(stopped_by(view));
     // Writing the key is faster than a clean stop.
     let is_renewing = view.dcs.reachable && (in_time == Standing::Free || view.leads_in_former_session());
     if left > margin(view) || (is_renewing && left > margin(view) / 2) {

@@ -21,7 +21,7 @@ pub fn deadline(view: &View, now: Moment) -> Duration {
     if view.settings.pause || !lease::writable(view) {
         return Duration::MAX;
     }
-    let left = now.until(lease::until(view));
+    let left = now.until(lease::stopped_by(view));
     let steps = [lease::margin(view), lease::margin(view) / 2, lease::margin(view) / 6];
     let next = steps.iter().map(|step| left.saturating_sub(*step)).find(|wait| !wait.is_zero());
     let promised = Some(lease::left_by_promises(view, now)).filter(|left| !left.is_zero());

@@ -80,7 +80,7 @@ pub struct Me {
     pub initial_config: String,
 }
 
-/// The state of the watchdog. Its failures count only if it is required.
+/// The state of the watchdog. Only one that is required can be unusable, failed or too slow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Watchdog {
     /// This node arms one when it leads, or at least tries to.
@@ -91,6 +91,15 @@ pub struct Watchdog {
     pub failed: bool,
     /// It cannot reset the machine before an early takeover in asynchronous mode, or is not known to.
     pub is_too_slow: bool,
+    /// `None` while it is disarmed, or has the short timeout of an early takeover.
+    pub countdown: Option<Countdown>,
+}
+
+/// An armed watchdog resets the machine when `timeout` has passed `since` its last keepalive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Countdown {
+    pub since: Moment,
+    pub timeout: std::time::Duration,
 }
 
 /// The known state of the DCS.
