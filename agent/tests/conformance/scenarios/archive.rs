@@ -58,11 +58,21 @@ pub async fn rewind_archives_first(stage: &Stage) {
 /// fetches it from there, and no new copy is made. (After the crash recovery of a former primary, Patroni 4.1.5 does
 /// not pass a restore_command: pg_rewind fails, and the node that it then starts never follows the leader.)
 pub async fn rewind_restores_from_the_archive(stage: &Stage) {
+    rewind_restores(stage, "parameters").await;
+}
+
+/// A `restore_command` in `recovery_conf` is not in the files of a primary, but pg_rewind has to find it there.
+pub async fn rewind_restores_with_recovery_conf(stage: &Stage) {
+    rewind_restores(stage, "recovery_conf").await;
+}
+
+/// `section` is the one below `postgresql` that has the `restore_command`.
+async fn rewind_restores(stage: &Stage, section: &str) {
     let folder = archive(stage);
     open(&folder);
     let dcs = json!({"member_slots_ttl": 0});
     // Otherwise the other node would restore WAL from the archive that only the leader has.
-    let restore = json!({"postgresql": {"parameters": {"restore_command": restoring(&folder)}}});
+    let restore = json!({"postgresql": {section: {"restore_command": restoring(&folder)}}});
     let cluster = stage.cluster(2).dcs(archiving(&folder)).dcs(dcs).node(0, restore).started().await;
     cluster[0].execute("create table kept as select 1 as id").await;
     cluster[0].execute("checkpoint").await;

@@ -10,7 +10,7 @@ use crate::harness::wait::{ensure, holds};
 use crate::harness::{Cluster, Program, Stage, until};
 
 /// Waits until `/sync` and synchronous_standby_names have these values.
-async fn quorum_is(cluster: &Cluster, leader: usize, quorum: u64, voters: &str, names: &str) {
+pub async fn quorum_is(cluster: &Cluster, leader: usize, quorum: u64, voters: &str, names: &str) {
     until(&format!("/sync has quorum {quorum} of {voters:?}"), async || {
         let sync = cluster.dcs.json("sync").await?;
         let named = sync["leader"] == *cluster[leader].name && sync["quorum"] == quorum;

@@ -35,7 +35,7 @@ async fn session(node: &Node) -> (Client, Pid) {
 }
 
 /// A session whose backend reacts to no request to end.
-async fn stuck_session(node: &Node) -> Client {
+pub async fn stuck_session(node: &Node) -> Client {
     let (client, backend) = session(node).await;
     kill(backend, Signal::SIGSTOP).unwrap();
     client

@@ -12,12 +12,12 @@ use crate::harness::watchdog::Watchdog;
 use crate::harness::{Stage, process, until};
 
 /// The file that a node uses as its watchdog.
-fn device(stage: &Stage, name: &str) -> PathBuf {
+pub fn device(stage: &Stage, name: &str) -> PathBuf {
     stage.folder("devices").join(name)
 }
 
 /// Creates that file, and returns the node's settings.
-fn watched(stage: &Stage, name: &str) -> Value {
+pub fn watched(stage: &Stage, name: &str) -> Value {
     let device = device(stage, name);
     std::fs::write(&device, "").unwrap();
     if let Some(user) = crate::harness::machine::unprivileged_user() {
