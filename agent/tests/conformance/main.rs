@@ -17,7 +17,7 @@ use select::Level;
 
 fn main() -> ExitCode {
     harness::wait::relax();
-    let all = [table::SCENARIOS, &scenarios::availability::scenarios()].concat().leak();
+    let all = [table::SCENARIOS, table::data::SCENARIOS, &scenarios::availability::scenarios()].concat().leak();
     // Scenarios that are not selected are omitted, and those that cannot run here are listed as ignored. The standard
     // test harness cannot decide this at run time.
     let (trials, skipped) = select::trials(all, Level::from_environment(), &select::stores_from_environment());
