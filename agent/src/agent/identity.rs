@@ -8,6 +8,7 @@ use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
 
@@ -38,9 +39,15 @@ pub(super) fn record_sessions(config: &Config, sessions: &[i64], listed_at: Opti
     if path.starts_with(&config.data_dir) {
         return Ok(());
     }
-    let _ = std::fs::remove_file(&path);
-    let mut file = File::create_new(path)?;
-    file.write_all(&serde_json::to_vec(&Record(origin(&file)?, sessions.to_vec(), listed_at.map(Into::into)))?)
+
+    // An agent that is killed meanwhile must leave the former record. Without one, the next agent waits for the lease's end.
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let new = path.with_added_extension("new");
+    let _ = std::fs::remove_file(&new);
+    let mut file = File::create_new(&new)?;
+    file.write_all(&serde_json::to_vec(&Record(origin(&file)?, sessions.to_vec(), listed_at.map(Into::into)))?)?;
+    std::fs::rename(new, path)
 }
 
 pub(super) fn recorded_sessions(config: &Config) -> Option<(Vec<i64>, Option<String>)> {
