@@ -1,5 +1,6 @@
 //! Somebody else than the agent changes, stops or connects to PostgreSQL, or it fails by itself.
 
+use labrun_agent_core::decide::JobKind;
 use serde_json::json;
 
 use super::{Cast, Scenario};
@@ -8,8 +9,15 @@ use crate::interventions::Intervention;
 use crate::plan::Plan;
 use crate::world::World;
 
-pub const ALL: &[Scenario] =
-    &[ALTERED_PRIMARY, ALTERED_CANDIDATE, BACKUP_TOOL, SMART_SHUTDOWN, SLOW_RECOVERY, HANG_BEFORE_A_STOP];
+pub const ALL: &[Scenario] = &[
+    ALTERED_PRIMARY,
+    ALTERED_CANDIDATE,
+    BACKUP_TOOL,
+    SMART_SHUTDOWN,
+    SHUTDOWN_IN_A_PROMOTION,
+    SLOW_RECOVERY,
+    HANG_BEFORE_A_STOP,
+];
 
 /// After ALTER SYSTEM, commits no longer wait for the standbys in the sync key.
 pub const ALTERED_PRIMARY: Scenario = Scenario {
@@ -58,6 +66,21 @@ pub const SMART_SHUTDOWN: Scenario = Scenario {
     steps: |script, Cast { leader, .. }| {
         script.intervene(leader, Intervention::SmartShutdown);
         script.expect(20_000, has_primary, "a shutdown that others have requested leaves no primary");
+    },
+};
+
+/// The shutdown begins after the agent has decided to promote PostgreSQL, which then ignores that request.
+pub const SHUTDOWN_IN_A_PROMOTION: Scenario = Scenario {
+    name: "ShutdownInAPromotion",
+    settings: |_| {},
+    steps: |script, Cast { standby, .. }| {
+        let promotes = move |world: &World| {
+            let job = world.nodes[standby].agent.as_ref().and_then(|agent| agent.view().job);
+            job.is_some_and(|job| job.kind == JobKind::Promote)
+        };
+        script.inject(Fault::Switchover(Some(standby))).wait_until(30_000, promotes);
+        script.intervene(standby, Intervention::SmartShutdown);
+        script.expect(5 * script.ttl, has_primary, "a shutdown during a promotion leaves no primary");
     },
 };
 
