@@ -205,7 +205,9 @@ mod tests {
         let url = format!("http://{}/patroni", silent.local_addr().unwrap());
         let access = Access::new(&PeerAccess::default()).unwrap();
         let unreachable = "http://127.20.0.14:1/".to_owned();
-        let peers = ask(&access, vec![(LIMIT, "a".into(), url), (LIMIT, "b".into(), unreachable)]).await;
+        let peers =
+            ask(&access, vec![("a".into(), url, AnswerLimits::USUAL), ("b".into(), unreachable, AnswerLimits::USUAL)])
+                .await;
         assert_eq!(peers.answers.values().filter(|answer| answer.is_none()).count(), 2);
     }
 

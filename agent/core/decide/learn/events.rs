@@ -440,10 +440,10 @@ mod tests {
     fn a_standby_that_ends_before_its_first_answer_has_failed_to_start() {
         let mut view = replica();
         view.learn_postmaster_ended(NOW);
-        assert_eq!(self_report::state(&view), crate::cluster::PgState::Crashed);
+        assert_eq!(crate::decide::state(&view), crate::cluster::PgState::Crashed);
         view.learn_postmaster_started();
         view.learn_postmaster_ended(NOW);
-        assert_eq!(self_report::state(&view), crate::cluster::PgState::StartFailed);
+        assert_eq!(crate::decide::state(&view), crate::cluster::PgState::StartFailed);
     }
 
     #[test]
