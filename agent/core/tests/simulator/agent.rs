@@ -166,6 +166,8 @@ impl World {
         let end = WalEnd { timeline: self.wal.timeline(tip), position: self.wal.end(tip) };
         let mut overwritten = positions.clone();
         overwritten.retain(|at| *at < end.position && self.wal.end(self.wal.at(tip, *at)) != *at);
+        // A flush can also end after a page, in the middle of a record.
+        overwritten.retain(|at| !at.0.is_multiple_of(8192));
         if self.plan.mutation == Some(Mutation::JudgesByTheEndOfWal) {
             overwritten.clear();
         }

@@ -1,6 +1,6 @@
 //! Switchovers and failovers that users request in unusual states.
 
-use labrun_agent_core::decide::Write;
+use labrun_agent_core::decide::{Preparation, Write};
 use serde_json::json;
 
 use super::{Cast, Scenario, Script};
@@ -40,9 +40,19 @@ pub const SLOW_SCHEDULED_SWITCHOVER: Scenario = Scenario {
         let duration = script.random.between(20_000, 30_000);
         script.act(move |world| world.obstruct_for(leader, Obstacle::StuckSession, duration));
         script.act(move |world| world.schedule_switchover(standby, 2));
-        script.expect(60_000, move |world| world.has_taken_over(standby), "a scheduled switchover is abandoned");
+        let has_ended =
+            move |world: &World| world.has_taken_over(standby) || is_rightly_called_off(world, leader, standby);
+        script.expect(60_000, has_ended, "a scheduled switchover is abandoned");
     },
 };
+
+/// The agent has ended the shutdown by force just as the last record was on its way, so the candidate lacks it.
+fn is_rightly_called_off(world: &World, leader: usize, candidate: usize) -> bool {
+    let Some(agent) = &world.nodes[leader].agent else { return false };
+    let is_called_off = matches!(agent.view().facts.preparation, Preparation::Refused(_));
+    let lacks_wal = !world.nodes[candidate].data.holds(&world.wal, world.nodes[leader].data.tip);
+    is_called_off && lacks_wal && world.server(leader).is_none()
+}
 
 /// The time of a switchover comes during a pause, while the lease is free.
 pub const SCHEDULED_IN_A_PAUSE: Scenario = Scenario {
