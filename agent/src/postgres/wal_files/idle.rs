@@ -137,6 +137,8 @@ mod tests {
         fn idle(&self) -> Option<IdleWal> {
             let dir = tempfile::tempdir().unwrap();
             self.write(dir.path(), 1);
+            // PostgreSQL has no such file, in which zeros would be a valid address.
+            std::fs::remove_file(dir.path().join(format!("{:08X}{:016X}", 1, 0))).unwrap();
             find(dir.path(), CurrentFile::at(Lsn(self.bytes.len() as u64), SIZE).unwrap()).unwrap()
         }
     }
@@ -184,6 +186,7 @@ mod tests {
         let mut wal = Wal::after_a_checkpoint(SIZE);
         wal.add(COMMIT, 34);
         wal.switch();
+        assert!(wal.idle().is_some());
         wal.bytes[(SIZE + LONG_HEADER) as usize] += 8;
         assert_eq!(wal.idle(), None);
     }
