@@ -145,6 +145,18 @@ mod tests {
     use crate::decide::testing::{NOW, primary, replica};
 
     #[test]
+    fn in_failsafe_mode_a_leader_decides_during_further_reads_of_a_silent_store() {
+        for failsafe_mode in [true, false] {
+            let mut controller = controller(primary());
+            controller.view.settings.failsafe_mode = failsafe_mode;
+            controller.effects_of(Event::KeysNotRead("no answer".into()), NOW);
+            controller.read_keys_now();
+            controller.busy.snapshot = true;
+            assert_eq!(controller.is_settled(), failsafe_mode);
+        }
+    }
+
+    #[test]
     fn a_session_without_the_leader_key_does_not_extend_the_time_of_a_primary() {
         let mut controller = controller(primary());
         let mut cluster = controller.cluster();

@@ -229,7 +229,10 @@ impl<R: Rules> Controller<R> {
 
     /// All observations that the next decision needs have arrived, or take too long.
     fn is_settled(&self) -> bool {
-        let waiting_for_dcs = self.busy.snapshot && self.need.snapshot;
+        // Each further read of a silent store takes seconds, and the members must be asked before a short lease ends.
+        let view = &self.view;
+        let relies_on_members = view.settings.failsafe_mode && !view.dcs.reachable && view.pg.is_primary();
+        let waiting_for_dcs = self.busy.snapshot && self.need.snapshot && !relies_on_members;
         let observing = self.need.observation || (self.busy.observing && self.is_up());
         let waiting_for_postgres = observing && !self.is_late();
         let waiting_for_files = self.is_examining_data();

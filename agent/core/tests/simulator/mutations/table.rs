@@ -277,7 +277,7 @@ pub const ALL: &[(Mutation, &str, u64)] = {
         (TrustsItsOldSyncKey, "but it lacks the commit acknowledged", 0),
         (UsesAKeyThatItCannotDelete, "the commit acknowledged", 0),
         (ConfirmsARestoredSyncKey, "but it lacks the commit acknowledged", 1),
-        (TrustsARestoredMemberKey, "accepts writes while", 20),
+        (TrustsARestoredMemberKey, "accepts writes while", 22),
         (TrustsTheRoleOfAnUnknownLeader, "accepts writes while", 20),
         (TrustsKeysAfterAnOutage, "the commit acknowledged", 0),
         (DoubtsForEver, "repeats writes without a pause", 0),
