@@ -64,7 +64,8 @@ pub async fn ask(access: &Access, peers: Vec<(String, String, AnswerLimits)>) ->
         tasks.spawn(async move {
             let question = request_connecting_within(limits.connection, &access, "GET", &url, None);
             let answer = tokio::time::timeout(limits.answer, question).await;
-            (name, answer.ok().and_then(Result::ok).map(|reply| parse(&reply.body, clock::now())))
+            let reply = answer.ok().and_then(Result::ok).filter(|reply| is_status(&reply.body));
+            (name, reply.map(|reply| parse(&reply.body, clock::now())))
         });
     }
     while let Some(joined) = tasks.join_next().await {
@@ -134,6 +135,11 @@ async fn request_connecting_within(
     Ok(Reply { code: head.status.as_u16(), headers: head.headers, body: body.to_vec() })
 }
 
+/// A proxy in front of a member that is down answers too. In failsafe mode, that must not count as the member's answer.
+fn is_status(body: &[u8]) -> bool {
+    serde_json::from_slice::<Value>(body).is_ok_and(|status| status["state"].is_string())
+}
+
 /// Parses the status of another member, and converts its times to our clock.
 fn parse(body: &[u8], arrived: Moment) -> Peer {
     let status: Value = serde_json::from_slice(body).unwrap_or_default();
@@ -174,6 +180,12 @@ mod tests {
     fn the_silence_of_the_leader_is_counted_back_from_the_arrival_of_the_answer() {
         let silence = parse(br#"{"leader_silence": {"ms": 1600, "detached": 7}}"#).silence;
         assert_eq!((silence, parse(b"{}").silence), (Some(Silence { since: Moment(8400), detached: Some(7) }), None));
+    }
+
+    #[test]
+    fn the_error_page_of_a_proxy_is_no_answer() {
+        assert!(is_status(br#"{"state": "unknown", "role": "replica"}"#));
+        assert!(!is_status(b"<html>503 Service Unavailable</html>") && !is_status(br#"{"error": "no upstream"}"#));
     }
 
     #[test]
