@@ -276,7 +276,7 @@ pub(super) async fn chore(config: &Config, settings: &Settings, chore: &Chore, p
             chores::set_sync_names_without_sql(config, settings, names, pid).await.map(|()| None)
         }
         Chore::SyncNames(names) => chores::set_sync_names(config, settings, names, pid).await,
-        Chore::WatchCheckpointer => chores::watch_checkpointer(config, settings).await,
+        Chore::WatchCheckpointer => chores::watch_checkpointer(config, settings, pid).await,
         Chore::Slots { create, drop, advance } => {
             slots::physical(config, settings, create, drop, advance).await.map(|()| None)
         }

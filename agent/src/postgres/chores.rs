@@ -72,7 +72,7 @@ pub async fn set_sync_names(config: &Config, settings: &Settings, names: &str, p
 }
 
 /// Returns a WAL position from which on commits wait for standbys, or `None` while the checkpointer is busy.
-pub async fn watch_checkpointer(config: &Config, settings: &Settings) -> Result<Option<Lsn>, Error> {
+pub async fn watch_checkpointer(config: &Config, settings: &Settings, pid: i32) -> Result<Option<Lsn>, Error> {
     let connection = kept::connection(config, settings).await?;
     if !checkpointer::reload(&connection).await? {
         return Ok(None);
@@ -82,6 +82,8 @@ pub async fn watch_checkpointer(config: &Config, settings: &Settings) -> Result<
     let in_files = "SELECT FROM pg_show_all_file_settings() \
         WHERE lower(name) = 'synchronous_standby_names' AND applied AND setting <> ''";
     if connection.rows(in_files).await?.is_empty() {
+        // An agent that was killed before its signal leaves sessions with the old value, so that nobody would write it again.
+        postmaster::signal(pid, Signal::SIGHUP);
         let why = "the configuration files have an error, or do not set it (see the view pg_file_settings)";
         return Err(Error::Other(why.into()));
     }

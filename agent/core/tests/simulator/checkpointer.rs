@@ -53,6 +53,9 @@ impl World {
     /// The agent signals it. Returns how long the agent then watches it.
     pub fn watch_checkpointer(&mut self, node: usize) -> u64 {
         self.wake_checkpointer(node);
+        if self.nodes[node].data.names_in_force().is_empty() {
+            self.reload(node);
+        }
         let remaining = self.server(node).map_or(0, |server| server.checkpointer.busy_until.saturating_sub(self.now));
         match self.plan.mutation {
             Some(Mutation::TrustsABusyCheckpointer) => remaining.min(PATIENCE),
