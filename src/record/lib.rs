@@ -2,6 +2,7 @@
 //! prove; the phases and causes of outages. Nothing here contacts a cluster.
 
 pub mod application;
+pub mod assessment;
 pub mod caveats;
 pub mod definition;
 pub mod drill;
