@@ -15,6 +15,7 @@ pub(crate) mod http;
 pub mod limit;
 mod logs;
 mod operate;
+pub(crate) mod refused_writes;
 mod roles;
 pub mod running;
 pub mod service_ends;
