@@ -9,9 +9,13 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::forward::Forwards;
 use super::log::{CHECK_EVERY, Log};
+use super::processes::{descendants, live};
 use super::service::{BackOff, Service, last_exit, start};
 use super::status::now;
 use super::{Error, LastExit, Restart, Spec, State, Status, forward, network, pidfile, pids_in, stubs};
+
+/// The pause before the next look at processes that were killed.
+const AFTER_KILL: Duration = Duration::from_millis(5);
 
 /// Runs the node until SIGTERM or SIGINT, or, with `restart: never`, until its service ends. Call it in a separate
 /// process, because it reaps all its descendants.
@@ -129,9 +133,15 @@ impl<'a> Supervisor<'a> {
                         self.finish(State::Exited).await;
                         return Ok(());
                     };
+                    self.kill_leftovers();
                     restart_at = Some(Instant::now() + pause);
                 }
                 Wake::Start => {
+                    // One of them may have forked meanwhile, or may still hold the port.
+                    if self.kill_leftovers() {
+                        restart_at = Some(Instant::now() + AFTER_KILL);
+                        continue;
+                    }
                     restart_at = None;
                     self.status.restarts += 1;
                     // The program may be missing only temporarily, so keep trying.
@@ -221,6 +231,20 @@ impl<'a> Supervisor<'a> {
         Some(pause)
     }
 
+    /// Kills what the ended service has left running, and returns whether there was anything. The command of an `exec` step
+    /// also runs in the node's folder, but is no descendant, so it can report its result.
+    fn kill_leftovers(&self) -> bool {
+        if !self.spec.ends_as_a_whole {
+            return false;
+        }
+        let mut left = descendants(vec![Pid::this().as_raw()]);
+        left.retain(|pid| live(*pid).is_some());
+        for pid in &left {
+            let _ = kill(Pid::from_raw(*pid), Signal::SIGKILL);
+        }
+        !left.is_empty()
+    }
+
     /// Asks the service to stop and waits for it, at most for the configured time.
     async fn stop(&mut self, child: &mut tokio::signal::unix::Signal) {
         self.enter(State::Stopping);
@@ -261,7 +285,7 @@ impl<'a> Supervisor<'a> {
             if let Some(exit) = self.reap() {
                 self.status.last_exit = Some(exit);
             }
-            tokio::time::sleep(Duration::from_millis(5)).await;
+            tokio::time::sleep(AFTER_KILL).await;
         }
         self.reap();
         self.forwards.close().await;

@@ -38,6 +38,9 @@ pub struct Spec {
     /// Whether the service is restarted when it ends by itself.
     #[serde(default)]
     pub restart: Restart,
+    /// Whether the processes that the service has started are killed when it ends, as in a container.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_as_a_whole: bool,
     /// Incomplete files that the service may leave on a full disk. They are removed before each start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stubs: Vec<super::Stubs>,

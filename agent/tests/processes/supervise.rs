@@ -37,6 +37,7 @@ impl Node {
             user: None,
             network: None,
             restart: Restart::Always,
+            ends_as_a_whole: false,
             stubs: Vec::new(),
             publish: Vec::new(),
             stop_signal: "TERM".into(),
@@ -124,6 +125,21 @@ fn a_killed_service_is_restarted_and_a_stop_leaves_no_processes() {
     assert_eq!(pidfile::read(&pid_path).unwrap(), pidfile::Pidfile::NotExist);
     let status = node.status().unwrap();
     assert_eq!((status.state, status.service_pid), (State::Stopped, None));
+}
+
+#[test]
+fn the_children_of_an_ended_service_are_killed_only_if_it_ends_as_a_whole() {
+    for ends_as_a_whole in [true, false] {
+        let mut node = Node::new();
+        let script = "[ -e child ] || { (cd / && exec setsid sleep 1000) & echo $! >child; exit 1; }; \
+                      kill -0 $(cat child) && echo 'it lives' || echo 'it is gone'; exec sleep 1000";
+        node.start(&Spec { ends_as_a_whole, ..node.shell(script) });
+
+        let log = wait("the service starts again", || Some(node.log()).filter(|log| log.contains("it ")));
+        assert_eq!(log.contains("it is gone"), ends_as_a_whole, "{log}");
+        node.signal(Signal::SIGTERM);
+        node.end();
+    }
 }
 
 #[test]

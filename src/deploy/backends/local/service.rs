@@ -61,6 +61,8 @@ pub fn spec(
         user: placement.user.clone(),
         network,
         restart: Restart::Always,
+        // PostgreSQL must outlive its agent, which takes it over after the restart.
+        ends_as_a_whole: node.service.member().is_none() || node.service.is_plain(),
         stubs: process.truncated.iter().map(stubs).collect(),
         publish,
         stop_signal: node.stop_signal().to_owned(),
