@@ -70,7 +70,8 @@ pub fn check(request: &Request<'_>) -> Result<u8, CliError> {
     }
 }
 
-/// An edit needs nodes that answer, and the fault of a removed node could never be undone.
+/// A deployment with a fault is not ready, even if all its nodes answer. An edit also needs nodes that answer, and the fault of a
+/// removed node could never be undone.
 pub async fn undo_faults(request: &Request<'_>, progress: &dyn Progress) -> Result<(), DeployError> {
     let dir = state::dir_of(request.output, name_of(request))?;
     let has_faults = Journal::of(&dir).pending().is_ok_and(|faults| !faults.is_empty());
@@ -78,8 +79,8 @@ pub async fn undo_faults(request: &Request<'_>, progress: &dyn Progress) -> Resu
         return Ok(());
     }
     let _lock = Lock::take(&dir, request.command)?;
-    let is_edited = preview(request)?.is_some_and(|edit| !edit.steps.is_empty() && edit.obstacles.is_empty());
-    let Some(deployment) = state::read(&dir)?.filter(|_| is_edited) else { return Ok(()) };
+    let is_accepted = preview(request)?.is_some_and(|edit| edit.obstacles.is_empty());
+    let Some(deployment) = state::read(&dir)?.filter(|_| is_accepted) else { return Ok(()) };
     labrun_deploy::consent::check_deployment(&deployment)?;
     for healed in heal(&Live::new(&*deployment.backend())).await.into_iter().flatten() {
         let fault = healed.entry.spec.words();

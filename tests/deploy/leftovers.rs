@@ -36,6 +36,12 @@ fn a_fault_is_named_until_it_ends() {
     let status = sandbox.status_when("mine", "ready again", |status| status["ready"] == true);
     assert_eq!(status["faults"], json!([]));
 
+    // `deploy` calls it ready, so it has to end the fault even if the lab is unchanged.
+    sandbox.labrun(&["fault", "freeze", "db"]).ends(0);
+    let said = sandbox.labrun(&["deploy", "."]).ends(0).all();
+    assert!(said.contains("undone: freeze db"), "{said}");
+    assert_eq!(sandbox.labrun(&["status", "--json"]).ends(0).json()["faults"], json!([]));
+
     // The journal does not learn that the agent has started PostgreSQL again.
     sandbox.labrun(&["fault", "crash", "db"]).ends(0);
     let status = sandbox.status_when("mine", "recovered", |status| status["ready"] == true);
