@@ -337,12 +337,6 @@ steps:
     capture:
       new_leader: cluster.leader
 
-  - id: clients
-    title:
-      ru: Вернулись ли клиенты прежнего лидера
-      en: Whether the clients of the former leader have returned
-    clients: {before: "{{ sessions_before }}"}
-
   - id: judge
     title:
       ru: Запись всегда принимал только один узел

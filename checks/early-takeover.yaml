@@ -50,6 +50,11 @@ params:
       ru: сколько подтверждённых записей нужно на каждом пути до и после
       en: how many acknowledged writes are needed on each path before and after
     default: 20
+  max_lost_writes:
+    about:
+      ru: сколько подтверждённых записей может пропасть при асинхронной репликации; по умолчанию ни одной
+      en: how many acknowledged writes asynchronous replication may lose; by default, none
+    default: "{{ none }}"
 
 steps:
   - id: config

@@ -32,8 +32,8 @@ params:
     default: "{{ topology.proxy }}"
   synchronous:
     about:
-      ru: должны ли сохраниться все подтверждённые записи; иначе потерянные только подсчитываются
-      en: whether every acknowledged write must be kept; otherwise lost writes are only counted
+      ru: должны ли сохраниться все подтверждённые записи; иначе действует `max_lost_writes`
+      en: whether every acknowledged write must be kept; otherwise `max_lost_writes` applies
     default: "{{ topology.mode != 'asynchronous' }}"
   table:
     about:
@@ -45,6 +45,11 @@ params:
       ru: сколько подтверждённых записей нужно на каждом пути до и после
       en: how many acknowledged writes are needed on each path before and after
     default: 20
+  max_lost_writes:
+    about:
+      ru: сколько подтверждённых записей может пропасть при асинхронной репликации; по умолчанию ни одной
+      en: how many acknowledged writes asynchronous replication may lose; by default, none
+    default: "{{ none }}"
 
 steps:
   - id: before

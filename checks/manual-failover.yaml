@@ -16,6 +16,12 @@ assumes:
   - holds: topology.standby_count == 1
     ru: в кластере ровно два узла PostgreSQL
     en: the cluster has exactly two PostgreSQL nodes
+params:
+  max_lost_writes:
+    about:
+      ru: сколько подтверждённых записей может пропасть при асинхронной репликации; по умолчанию ни одной
+      en: how many acknowledged writes asynchronous replication may lose; by default, none
+    default: "{{ none }}"
 
 steps:
   - id: before
@@ -106,7 +112,7 @@ steps:
       en: The outage is measured
     workload: {stop: writers}
     within: 10s
-    # Replication is asynchronous, so the last acknowledged writes may be lost.
+    # Replication is asynchronous, so the last acknowledged writes can be lost. `max_lost_writes` has to accept that.
     expect:
       - paths.direct.gap_closed
       - overlap == []

@@ -95,7 +95,7 @@ fn an_asynchronous_cluster_without_a_proxy_counts_the_writes_lost_by_a_kill() {
         ("synchronous_mode: true", "ttl: 20, loop_wait: 2, retry_timeout: 3, synchronous_mode: false"),
         ("    haproxy: {kind: haproxy, publish: {sql: 5000}}\n", ""),
         ("  - {id: routing, needs: [ready], checks: [{use: routing}]}\n", ""),
-        ("fault: stop", "fault: kill"),
+        ("fault: stop", "fault: kill, max_lost_writes: 100"),
     ]);
     assert!(report.contains("Acknowledged writes lost") && report.contains("does not promise"), "{report}");
     assert!(!report.contains("HAProxy") && !report.contains("no acknowledged write is lost"), "{report}");

@@ -151,7 +151,7 @@ parts:
     checks:
       - use: early-takeover
         id: asynchronous-takeover
-        with: {mode: asynchronous}
+        with: {mode: asynchronous, max_lost_writes: 100}
         points: 3
         figures:
           - title:

@@ -8,13 +8,13 @@ use super::verbosity::Verbosity;
 use super::verify::{cancel_on_request, code};
 use super::{CliError, Globals, exit, output, report};
 use labrun_attach::Attachment;
-use labrun_drill::{Drill, DrillError, Ending, Request, discover, plan, prepare, remove_refused_outages};
+use labrun_drill::{Drill, DrillError, Ending, Request, conclude, discover, plan, prepare, remove_refused_outages};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_observe::table::table;
 use labrun_record::drill::{ClusterFacts, history, losses, misplaced_clients};
 use labrun_record::outage::words;
-use labrun_record::{Run, Verdict, texts};
+use labrun_record::{Run, Verdict, clients, texts};
 use labrun_report::{Templates, Written, outputs};
 use labrun_verify::summary::failures;
 use labrun_verify::{Options, Verified, VerifyError, cancellation, store, verify};
@@ -98,12 +98,11 @@ impl Args {
         // It listens until the cluster is restored, so that the first Ctrl-C does not interrupt that.
         let listening = cancel_on_request(canceller.clone());
         let progress = self.verbosity.checks(globals, lang);
-        let notes = notes.iter().chain(&drill.caveats).cloned().collect();
-        let options = Options { notes, drill: Some(drill.facts.clone()), ..Options::default() };
+        let options = Options { notes: notes.clone(), drill: Some(drill.facts.clone()), ..Options::default() };
         let backend = deployment.backend();
         let mut running = Box::pin(verify(loaded, &*backend, &options, vec![progress], cancel));
         // No error may end the command before the cluster is restored.
-        let (verified, Ending { problem, differences }) = tokio::select! {
+        let (mut verified, Ending { problem, differences }) = tokio::select! {
             verified = &mut running => {
                 let facts = verified.as_ref().map(|verified| verified.run.facts.as_slice()).unwrap_or_default();
                 let ending = tokio::select! {
@@ -123,16 +122,24 @@ impl Args {
         let not_restored =
             problem.as_ref().map(DrillError::to_string).or(damage.map(|it| it.text.get(lang).to_owned()));
         let is_displaced = matches!(problem, Some(DrillError::Busy { .. }));
+        let mut have_faults_passed = false;
+        if let Ok(verified) = &mut verified {
+            have_faults_passed = code(verified) == exit::OK;
+            verified.run.drill = Some(facts.clone());
+            remove_refused_outages(&mut verified.run);
+            conclude(drill, problem.as_ref(), &mut verified.run);
+        }
         if let Some(error) = problem {
             output::message!("{:?}", globals.shown(error));
         }
         if globals.json || verified.is_err() {
             changes(&facts, lang).iter().for_each(|line| output::message!("{line}"));
         }
+        if verified.is_err() {
+            facts.assess_differences().reason().iter().for_each(|damage| output::message!("{}", damage.get(lang)));
+        }
 
-        let mut verified = verified?;
-        verified.run.drill = Some(facts);
-        remove_refused_outages(&mut verified.run);
+        let verified = verified?;
         store::amend(&verified.dir, &verified.run).map_err(VerifyError::from)?;
         let written = self.write(&verified, lang)?;
         let printed = match globals.json {
@@ -148,7 +155,11 @@ impl Args {
         if let Some(error) = printed.err().filter(|error| error.exit_code() != exit::OK) {
             return Err(error);
         }
-        Ok(if is_displaced { exit::LOCKED } else { exit_code(code(&verified), not_restored.is_none()) })
+        Ok(if is_displaced {
+            exit::LOCKED
+        } else {
+            exit_code(code(&verified), have_faults_passed, not_restored.is_none())
+        })
     }
 
     fn write(&self, verified: &Verified, lang: Lang) -> Result<Written, CliError> {
@@ -161,9 +172,9 @@ impl Args {
     }
 }
 
-/// A drill that passed is no success if it left the cluster in another state.
-fn exit_code(of_run: u8, is_restored: bool) -> u8 {
-    if of_run == exit::OK && !is_restored { exit::FAILURE } else { of_run }
+/// A cluster that survived its faults, but was left in another state, has an exit code of its own.
+fn exit_code(of_run: u8, have_faults_passed: bool, is_restored: bool) -> u8 {
+    if have_faults_passed && !is_restored { exit::FAILURE } else { of_run }
 }
 
 /// Asks only a person who can see the plan.
@@ -209,14 +220,15 @@ fn result_as_json(drill: &Drill, verified: &Verified, written: &Written, not_res
     all
 }
 
-/// What is different after the drill.
+/// What is different after the drill, and needs no action.
 fn changes(facts: &ClusterFacts, lang: Lang) -> Vec<String> {
-    let Some(all) = facts.differences.as_ref().filter(|all| !all.is_empty()) else { return Vec::new() };
-    let lines = all.iter().map(|difference| match (difference.needs_action, difference.text.get(lang)) {
-        (true, text) => localized!("  нужно вмешаться: {text}", "  needs action: {text}"),
-        (false, text) => format!("  {text}"),
-    });
-    std::iter::once(localized!("изменилось после учений:", "different after the drill:")).chain(lines).collect()
+    let notes = facts.assess_differences().notes();
+    if notes.is_empty() {
+        return Vec::new();
+    }
+    let mut lines = vec![localized!("изменилось после учений:", "different after the drill:")];
+    lines.extend(notes.iter().map(|note| format!("  {}", note.get(lang))));
+    lines
 }
 
 /// The result of each fault, the outages, the failures, and the verdict. A drill has no points.
@@ -236,7 +248,10 @@ fn summary(run: &Run, is_restored: bool, lang: Lang, colours: bool) -> String {
             }
         }
     }
-    lines.extend(misplaced_clients(run).iter().map(|(part, finding)| format!("{part}: {}", finding.get(lang))));
+    for fact in &run.facts {
+        let part = fact.scope.split('/').next().unwrap_or_default();
+        lines.extend(clients::notes(run, fact).iter().map(|note| format!("{part}: {}", note.get(lang))));
+    }
     let counted = run.parts.iter().filter_map(|part| losses(history(run, &part.id)?));
     if let Some((lost, acked)) = counted.reduce(|sum, one| (sum.0 + one.0, sum.1 + one.1)) {
         lines.push(localized!(
@@ -247,20 +262,15 @@ fn summary(run: &Run, is_restored: bool, lang: Lang, colours: bool) -> String {
     lines.extend(run.notes.iter().map(|note| note.get(lang).to_owned()));
     lines.extend(run.drill.iter().flat_map(|facts| changes(facts, lang)));
     lines.extend(failures(run, lang, colours).lines().map(str::to_owned));
-    lines.push(last_line(run.verdict, word(run.verdict), is_restored));
+    lines.push(last_line(word(run.verdict), is_restored));
     lines.join("\n")
 }
 
-/// A script or a hurried reader sees only this line, so it says "pass" only if there is nothing to do.
-fn last_line(verdict: Verdict, word: &str, is_restored: bool) -> String {
+/// A script or a hurried reader sees only this line, so it also says if there is something to do.
+fn last_line(word: &str, is_restored: bool) -> String {
     if is_restored {
         return localized!("итог: {word}", "verdict: {word}");
     }
-    let word = if verdict == Verdict::Pass {
-        localized!("нужно вмешаться", "needs action")
-    } else {
-        word.to_owned()
-    };
     localized!(
         "итог: {word}; кластер не вернулся в исходное состояние",
         "verdict: {word}; the cluster was not restored"
@@ -272,10 +282,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_line_does_not_say_pass_about_a_cluster_that_was_not_restored() {
-        assert_eq!(last_line(Verdict::Pass, "pass", true), "verdict: pass");
-        assert_eq!(last_line(Verdict::Pass, "pass", false), "verdict: needs action; the cluster was not restored");
-        assert_eq!(last_line(Verdict::Fail, "fail", false), "verdict: fail; the cluster was not restored");
+    fn the_last_line_says_that_a_cluster_was_not_restored() {
+        assert_eq!(last_line("pass", true), "verdict: pass");
+        assert_eq!(last_line("fail", false), "verdict: fail; the cluster was not restored");
     }
 
     #[test]
@@ -286,8 +295,8 @@ mod tests {
 
     #[test]
     fn a_leader_that_is_not_restored_is_a_failure_but_hides_no_verdict() {
-        assert_eq!(exit_code(exit::OK, true), exit::OK);
-        assert_eq!(exit_code(exit::OK, false), exit::FAILURE);
-        assert_eq!(exit_code(exit::CHECK_FAILED, false), exit::CHECK_FAILED);
+        assert_eq!(exit_code(exit::OK, true, true), exit::OK);
+        assert_eq!(exit_code(exit::CHECK_FAILED, true, false), exit::FAILURE);
+        assert_eq!(exit_code(exit::CHECK_FAILED, false, false), exit::CHECK_FAILED);
     }
 }

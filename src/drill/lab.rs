@@ -1,4 +1,4 @@
-//! The lab of a drill: one part for each fault, made of the checks `drill-fault` and `drill-limits`.
+//! The lab of a drill: one part for each fault, made of the checks `drill-fault`, `drill-clients` and `drill-limits`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +75,7 @@ impl DrillFault {
         }
     }
 
-    fn title(self) -> (&'static str, &'static str) {
+    pub(crate) fn title(self) -> (&'static str, &'static str) {
         match self {
             DrillFault::Switchover => ("Плановое переключение", "Switchover"),
             DrillFault::Restart => ("Перезапуск PostgreSQL на лидере", "The leader's PostgreSQL is restarted"),
@@ -88,13 +88,33 @@ impl DrillFault {
     }
 }
 
-/// What each fault may cost. Without a limit, the cost is only measured.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+/// What `--tolerate` accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Tolerated {
+    Crash,
+    Hang,
+    Clients,
+}
+
+/// What each fault may cost.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Limits {
-    /// The longest time without an acknowledged write, on any entry point or directly.
+    /// The longest time without an acknowledged write, on any entry point or directly. Without it, outages are only measured.
     pub max_outage: Option<Duration>,
-    /// The number of acknowledged writes that may be lost.
+    /// The number of acknowledged writes that may be lost. Without it, none may.
     pub max_lost: Option<u64>,
+    pub tolerated: Vec<Tolerated>,
+}
+
+impl Limits {
+    /// Whether writes must resume before labrun undoes the fault. For the faults that need a failover, `drill-fault` requires that.
+    fn demands_writes_during(&self, fault: DrillFault) -> bool {
+        match fault {
+            DrillFault::Crash => !self.tolerated.contains(&Tolerated::Crash),
+            DrillFault::Hang => !self.tolerated.contains(&Tolerated::Hang),
+            _ => false,
+        }
+    }
 }
 
 /// The nodes that a drill treats differently from the others.
@@ -122,7 +142,7 @@ struct Round {
 pub fn lab(faults: &[DrillFault], limits: Limits, nodes: &SpecialNodes) -> Result<Loaded, LabError> {
     let rounds = rounds(faults);
     let earlier = std::iter::once(None).chain(rounds.iter().map(|round| Some(round.id)));
-    let parts = rounds.iter().zip(earlier).map(|(round, earlier)| format!("  - {}\n", part(round, earlier, limits)));
+    let parts = rounds.iter().zip(earlier).map(|(round, earlier)| format!("  - {}\n", part(round, earlier, &limits)));
     // As values, the names are never read as templates.
     let vars = json!(nodes);
     let mut loaded = load_text("drill", &format!("{HEAD}vars: {vars}\nparts:\n{}", parts.collect::<String>()))?;
@@ -154,7 +174,7 @@ fn rounds(faults: &[DrillFault]) -> Vec<Round> {
 
 /// A check is skipped if it uses a value of one that did not pass. So the next fault depends on this fault's check, but not
 /// on its limits, as it would with `needs`.
-fn part(round: &Round, earlier: Option<&str>, limits: Limits) -> Value {
+fn part(round: &Round, earlier: Option<&str>, limits: &Limits) -> Value {
     let Round { id, fault, title: (ru, en), to } = round;
     let captured = |check: &str, name: &str| format!("{{{{ checks.{check}.{name} }}}}");
     let after = earlier.map(|earlier| captured(earlier, "new_leader")).unwrap_or_default();
@@ -163,11 +183,23 @@ fn part(round: &Round, earlier: Option<&str>, limits: Limits) -> Value {
         "delayed": "{{ vars.delayed }}", "never_promoted": "{{ vars.never_promoted }}",
     });
     let mut checks = vec![json!({ "use": "drill-fault", "id": id, "with": with })];
+
+    let tolerate = limits.tolerated.contains(&Tolerated::Clients);
+    let with = json!({ "before": captured(id, "sessions_before"), "tolerate": tolerate });
+    checks.push(json!({ "use": "drill-clients", "id": format!("{id}_clients"), "with": with }));
+
     let max_outage_ms = limits.max_outage.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-    let all = [("outage", "outage_ms", max_outage_ms), ("lost", "lost_count", limits.max_lost)];
+    let all = [
+        ("resumed", "resumed", limits.demands_writes_during(*fault).then_some(0)),
+        ("outage", "outage_ms", max_outage_ms),
+        ("lost", "lost_count", Some(limits.max_lost.unwrap_or(0))),
+    ];
     for (what, value, limit) in all {
         checks.extend(limit.map(|limit| {
-            let with = json!({ "what": what, "measured": captured(id, value), "limit": limit });
+            let with = json!({
+                "what": what, "measured": captured(id, value), "limit": limit,
+                "fault": fault.word(), "synchronous": captured(id, "synchronous"),
+            });
             json!({ "use": "drill-limits", "id": format!("{id}_{what}"), "with": with })
         }));
     }
@@ -223,12 +255,25 @@ mod tests {
 
     #[test]
     fn the_next_fault_depends_on_the_recovery_but_not_on_the_limits() {
-        let limits = Limits { max_outage: Some(Duration::from_secs(30)), max_lost: Some(0) };
+        let limits = Limits { max_outage: Some(Duration::from_secs(30)), max_lost: Some(7), ..Limits::default() };
         let loaded = lab(&[DrillFault::Stop, DrillFault::Kill], limits, &SpecialNodes::default()).unwrap();
         let kill = loaded.lab.part("kill").unwrap();
         assert!(kill.needs.is_empty());
         assert_eq!(kill.checks[0].params["after"], "{{ checks.stop.new_leader }}");
-        assert_eq!((&kill.checks[1].params["limit"], &kill.checks[2].params["limit"]), (&json!(30_000), &json!(0)));
+        assert_eq!((&kill.checks[2].params["limit"], &kill.checks[3].params["limit"]), (&json!(30_000), &json!(7)));
+    }
+
+    #[test]
+    fn by_default_no_write_may_be_lost_and_writes_must_resume_during_a_hang() {
+        let strict = lab(&[DrillFault::Hang], Limits::default(), &SpecialNodes::default()).unwrap();
+        let checks = &strict.lab.parts[0].checks;
+        let ids: Vec<&str> = checks.iter().map(|check| check.id.as_str()).collect();
+        assert_eq!(ids, ["hang", "hang_clients", "hang_resumed", "hang_lost"]);
+        assert_eq!(checks[3].params["limit"], 0);
+
+        let limits = Limits { tolerated: vec![Tolerated::Hang], ..Limits::default() };
+        let lenient = lab(&[DrillFault::Hang], limits, &SpecialNodes::default()).unwrap();
+        assert!(lenient.lab.parts[0].checks.iter().all(|check| check.id != "hang_resumed"));
     }
 
     #[test]

@@ -21,6 +21,7 @@ mod rest;
 mod restore;
 mod slots;
 mod source;
+mod verdict;
 
 pub use cluster::{Cluster, Member};
 pub use discover::{Discovery, discover};
@@ -29,3 +30,4 @@ pub use finish::{Begun, Ending, remove_refused_outages};
 pub use prepare::{Drill, prepare};
 pub use refusal::Refusal;
 pub use request::Request;
+pub use verdict::conclude;

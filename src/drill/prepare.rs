@@ -41,7 +41,7 @@ pub struct Drill {
     pub store_problem: Option<String>,
     /// What the drill does to other things that were found in this cluster.
     pub effects: Vec<String>,
-    /// Why some figures will not be those of a real failure.
+    /// The entry points that `isolate` does not cut off, in sentences.
     pub caveats: Vec<Text>,
     /// The members that are delayed on purpose, with their delays in seconds.
     pub(crate) delayed: Vec<(String, u64)>,

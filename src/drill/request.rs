@@ -8,7 +8,7 @@ use labrun_lab::model::Span;
 use serde_json::{Value, json};
 
 use super::DrillError;
-use super::lab::{DrillFault, Limits};
+use super::lab::{DrillFault, Limits, Tolerated};
 
 /// What to rehearse, and how to reach the cluster.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -27,9 +27,12 @@ pub struct Request {
     /// Fail if clients cannot write for longer than this, such as 30s.
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub max_outage: Option<Span>,
-    /// Fail if a fault loses more acknowledged writes than this.
+    /// Fail if a fault loses more acknowledged writes than this [default: 0]
     #[arg(long, value_name = "N")]
     pub max_lost: Option<u64>,
+    /// Accept that writes stop until labrun undoes a crash or a hang, or that standbys refuse the writes of clients.
+    #[arg(long, value_name = "LIST", value_delimiter = ',')]
+    pub tolerate: Vec<Tolerated>,
     /// Go on even if the faults destroy a replication slot that is in use.
     #[arg(long)]
     pub allow_slot_loss: bool,
@@ -93,7 +96,11 @@ fn span(text: &str) -> Result<Span, String> {
 impl Request {
     /// The limits that decide the verdict.
     pub fn limits(&self) -> Limits {
-        Limits { max_outage: self.max_outage.map(|span| span.0), max_lost: self.max_lost }
+        Limits {
+            max_outage: self.max_outage.map(|span| span.0),
+            max_lost: self.max_lost,
+            tolerated: self.tolerate.clone(),
+        }
     }
 
     /// The faults in the order in which they run, each with whether the user named it. The others come from `all`.

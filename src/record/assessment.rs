@@ -3,9 +3,14 @@
 //! A finding fails the claim, and a gap makes it inconclusive, unless the lab waives it by name. Only an [`Assessment`] can
 //! make a [`Note`], so bad news cannot stand beside a pass in any other way.
 
+use std::ops::Deref;
+
 use labrun_lab::{Text, text};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::Verdict;
+use crate::secrets::{Mask, mask_text};
 
 /// Whether the lab can accept a finding, or leave out an untested part. The strings are lines of a lab, such as
 /// `max_lost_writes: 300`.
@@ -43,8 +48,17 @@ pub struct Gap {
 }
 
 /// A sentence that may stand beside a pass.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Note(Text);
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(transparent)]
+pub struct Note(#[serde(serialize_with = "labrun_lab::bilingual")] Text);
+
+impl Deref for Note {
+    type Target = Text;
+
+    fn deref(&self) -> &Text {
+        &self.0
+    }
+}
 
 impl Note {
     pub fn text(&self) -> &Text {
@@ -54,6 +68,10 @@ impl Note {
     pub fn into_text(self) -> Text {
         self.0
     }
+
+    pub(crate) fn mask(&mut self, mask: Mask<'_>) {
+        mask_text(&mut self.0, mask);
+    }
 }
 
 /// All that is known about a claim.
@@ -62,9 +80,28 @@ pub struct Assessment {
     findings: Vec<Finding>,
     gaps: Vec<Gap>,
     outside_claim: Vec<Text>,
+    /// Failures of labrun or of the machine.
+    troubles: Vec<Text>,
 }
 
 impl Assessment {
+    /// One with nothing but such limits. See [`Assessment::add_outside_claim`].
+    pub fn outside_claim(limits: impl IntoIterator<Item = Text>) -> Assessment {
+        Assessment { outside_claim: limits.into_iter().collect(), ..Assessment::default() }
+    }
+
+    /// Adds a part of the claim that already has its verdict, such as a step. No lab can waive that.
+    pub fn add_result(&mut self, verdict: Verdict, reason: Text) {
+        match verdict {
+            Verdict::Pass => {}
+            Verdict::Fail => self.add_finding(Finding { seen: reason, repair: None, waiver: Waiver::Impossible }),
+            Verdict::InfraError => self.troubles.push(reason),
+            Verdict::Inconclusive | Verdict::Skipped => {
+                self.add_gap(Gap { untested: reason, waiver: Waiver::Impossible });
+            }
+        }
+    }
+
     pub fn add_finding(&mut self, finding: Finding) {
         self.findings.push(finding);
     }
@@ -84,12 +121,15 @@ impl Assessment {
         self.findings.extend(part.findings);
         self.gaps.extend(part.gaps);
         self.outside_claim.extend(part.outside_claim);
+        self.troubles.extend(part.troubles);
     }
 
     /// What was seen to fail counts even if other parts could not be tested.
     pub fn verdict(&self) -> Verdict {
         if self.findings.iter().any(|finding| !finding.waiver.is_given()) {
             Verdict::Fail
+        } else if !self.troubles.is_empty() {
+            Verdict::InfraError
         } else if self.gaps.iter().any(|gap| !gap.waiver.is_given()) {
             Verdict::Inconclusive
         } else {
@@ -100,6 +140,9 @@ impl Assessment {
     /// Why it is no pass, with the repairs and the lines that would waive each point.
     pub fn reason(&self) -> Option<Text> {
         let mut reasons: Vec<Text> = self.findings.iter().filter_map(Finding::reason).collect();
+        if reasons.is_empty() {
+            reasons.clone_from(&self.troubles);
+        }
         if reasons.is_empty() {
             reasons = self.gaps.iter().filter_map(Gap::reason).collect();
         }
@@ -193,6 +236,22 @@ mod tests {
         let assessment = assessed(Some(Waiver::Given("a: 1".into())), Some(Waiver::Possible("faults: [kill]".into())));
         assert_eq!(assessment.verdict(), Verdict::Inconclusive);
         assert_eq!(assessment.reason().unwrap().en(), "no isolation (to leave this out: `faults: [kill]`)");
+    }
+
+    #[test]
+    fn results_combine_like_their_verdicts() {
+        let all = [Verdict::Pass, Verdict::Inconclusive, Verdict::InfraError, Verdict::Fail];
+        for first in all {
+            for second in all {
+                let mut assessment = Assessment::default();
+                assessment.add_result(first, first.word().into());
+                assessment.add_result(second, second.word().into());
+
+                let worst = Verdict::all([first, second]);
+                assert_eq!(assessment.verdict(), worst);
+                assert!(assessment.reason().is_none_or(|reason| reason.en().starts_with(worst.word())));
+            }
+        }
     }
 
     #[test]

@@ -4,6 +4,8 @@
 pub mod application;
 pub mod assessment;
 pub mod caveats;
+pub mod clients;
+mod conclusion;
 pub mod definition;
 pub mod drill;
 pub mod event;

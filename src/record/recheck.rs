@@ -263,8 +263,16 @@ fn evaluate(step: &Step, recorded: &StepResult, values: &Map<String, Value>) -> 
         None if values["result"].get("stored") == Some(&Value::Null) => {
             (Verdict::all([recorded.verdict, Verdict::Inconclusive]), None)
         }
+        // Lost writes that the lab does not accept fail a step whose conditions hold.
+        None if recorded.verdict == Verdict::Fail && recorded.violated.is_empty() && has_lost_writes(values) => {
+            (Verdict::Fail, None)
+        }
         None => (Verdict::Pass, None),
     }
+}
+
+fn has_lost_writes(values: &Map<String, Value>) -> bool {
+    StoppedWorkload::deserialize(&values["result"]).is_ok_and(|result| result.lost_count() > Some(0))
 }
 
 /// The verdict of all histories together. One that no step has evaluated counts only if the run did not pass, because no

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
+use super::assessment::Note;
 use super::drill::ClusterFacts;
 use super::outage::{NoElection, Phase};
 use super::{Fact, Verdict};
@@ -81,8 +82,8 @@ pub struct Run {
     pub checks_from: Option<String>,
     /// Notes about the run as a whole: for example that only one part was run, that the run was interrupted, or that
     /// nodes were started that an earlier run had left stopped.
-    #[serde(default, serialize_with = "labrun_lab::bilingual")]
-    pub notes: Vec<Text>,
+    #[serde(default)]
+    pub notes: Vec<Note>,
     /// What labrun changed in the copy of a project that the checks ran on, in whole sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty", serialize_with = "labrun_lab::bilingual")]
     pub changes_in_copy: Vec<Text>,
@@ -252,6 +253,9 @@ pub struct CheckResult {
     /// What the nodes showed when it did not pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
+    /// What the lab has accepted or left out, and what lies outside the claim. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notes: Option<Vec<Note>>,
 }
 
 /// The result of a step.

@@ -107,7 +107,7 @@ impl Secrets {
 /// Masks the facts, reasons and notes of a run.
 pub fn mask_results(run: &mut Run, mask: Mask<'_>) {
     run.facts.iter_mut().for_each(|fact| mask_fact(fact, mask));
-    run.notes.iter_mut().for_each(|note| mask_text(note, mask));
+    run.notes.iter_mut().for_each(|note| note.mask(mask));
     run.warnings.iter_mut().for_each(|warning| mask_text(&mut warning.message, mask));
     for mistake in &mut run.mistakes {
         mistake.help.iter_mut().chain([&mut mistake.message]).for_each(|text| mask_text(text, mask));
@@ -147,6 +147,7 @@ fn mask_check(check: &mut CheckResult, mask: Mask<'_>) {
         earlier.chain([&mut step.title]).chain(&mut step.reason).chain(&mut step.hint).chain(&mut step.condition)
     });
     steps.chain(&mut check.reason).chain([&mut check.title, &mut check.proves]).for_each(|text| mask_text(text, mask));
+    check.notes.iter_mut().flatten().for_each(|note| note.mask(mask));
     check.diagnosis.iter_mut().for_each(|diagnosis| diagnosis.mask(mask));
     check.params.values_mut().chain(check.captures.values_mut()).for_each(|value| mask_value(value, mask));
 }

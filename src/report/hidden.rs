@@ -24,6 +24,7 @@ pub fn for_students(run: &Run) -> Cow<'_, Run> {
             check.params.clear();
             check.captures.clear();
             check.steps.clear();
+            check.notes.iter_mut().for_each(Vec::clear);
             scopes.push(format!("{}/{}/", part.id, check.id));
         }
     }

@@ -23,6 +23,7 @@ use labrun_lab::model::{LabFile, Node, Text};
 use labrun_lab::patroni_keys::without_effect;
 use labrun_lab::{Loaded, answers, settings};
 use labrun_operation::file_error::FileAct;
+use labrun_record::assessment::Assessment;
 use labrun_record::drill::ClusterFacts;
 use labrun_record::run::{LabWarning, OwnTemplates, RUN_FORMAT};
 use labrun_record::{NodeFacts, Run, Verdict, texts};
@@ -34,7 +35,7 @@ pub struct Options {
     pub only: Option<String>,
     /// The folder of runs; `runs` in the deployment's folder by default.
     pub runs: Option<PathBuf>,
-    /// Notes from the time before the first check.
+    /// How the cluster was found and is observed. These are limits of all checks.
     pub notes: Vec<Text>,
     /// What labrun has changed, if the checks run on a copy of a project.
     pub changes_in_copy: Vec<Text>,
@@ -197,10 +198,9 @@ pub(crate) async fn verify_with(
         wanted_standbys: &options.wanted_standbys,
     };
     let mut run = empty_run(loaded, deployment, store.id(), started);
-    run.notes.clone_from(&options.notes);
+    run.notes = Assessment::outside_claim(options.notes.iter().cloned().chain(unread(&run.lab))).notes();
     run.changes_in_copy.clone_from(&options.changes_in_copy);
     run.drill.clone_from(&options.drill);
-    run.notes.extend(unread(&run.lab));
     let mut kept = loaded.sha256.clone();
     let mut save = |run: &Run| {
         let now = lab.get();
@@ -229,7 +229,7 @@ pub(crate) async fn verify_with(
     }
     watcher.end().await;
     if let Some(before) = before {
-        run.notes.extend(before.restore(deployment).await);
+        run.notes.extend(Assessment::outside_claim(before.restore(deployment).await).notes());
         active_run.save(&run, &mut save);
     }
     let notes = control.notes(&run);
@@ -256,8 +256,9 @@ pub(crate) fn unread(lab: &LabFile) -> Vec<Text> {
     texts
 }
 
+/// What the user of a stepping session has done is no part of a claim.
 fn noted(mut run: Run, notes: Vec<Text>) -> Run {
-    run.notes.extend(notes);
+    run.notes.extend(Assessment::outside_claim(notes).notes());
     run
 }
 

@@ -6,6 +6,7 @@ mod alone;
 mod consent;
 mod described;
 mod drill_plan;
+mod drill_verdicts;
 mod errors;
 mod existing;
 mod interrupted;

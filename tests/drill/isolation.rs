@@ -19,7 +19,7 @@ pub fn complete() {
     let is_named = |name: &str| plan.contains(&format!("does not cut off the entry point {name}"));
     assert_eq!(["vip", "jump", "list"].map(is_named), [false, false, true]);
 
-    let mut labrun = cluster.spawn_drill(&format!("{drill} {entries} --faults isolate --yes"));
+    let mut labrun = cluster.spawn_drill(&format!("{drill} {entries} --faults isolate --max-lost 100000 --yes"));
     eventually("keepalived on db1 takes the address, too", || {
         assert!(labrun.try_wait().unwrap().is_none(), "{}{}", cluster.read("stdout"), cluster.read("stderr"));
         has_address("db1")
@@ -42,7 +42,7 @@ pub fn complete() {
 
     // iptables cannot stop keepalived's announcements, but it is enough without them.
     cluster.on("db1", "mv /usr/sbin/nft /usr/sbin/nft.hidden");
-    let words = format!("{drill} --entry jump={{proxy}}:5000 --faults isolate --json --yes");
+    let words = format!("{drill} --entry jump={{proxy}}:5000 --faults isolate --max-lost 100000 --json --yes");
     assert_says(&cluster.drill(&words).ends(4).err, &["LR0887", "db1 runs keepalived"]);
     assert_says(&cluster.drill(&format!("{drill} --faults all")).ends(0).out, &["not possible: isolate: db1 runs"]);
     for host in ["db1", "db2", "db3"] {

@@ -44,7 +44,7 @@ pub fn announced() {
     let plan = cluster.drill(&format!("{drill} --allow-slot-loss")).ends(0).out;
     assert_says(&plan, &["avoids that): changes.", "positions: changes."]);
     let result = cluster.drill(&format!("{drill} --faults restart --json --yes")).ends(4).json();
-    assert!(result["verdict"] == "pass" && result["not_restored"].is_string(), "{result:#}");
+    assert!(result["verdict"] == "fail" && result["not_restored"].is_string(), "{result:#}");
     let (page, differences) = cluster.last_result();
     assert_says(
         &page,

@@ -1,6 +1,6 @@
 //! What stands beside the verdict.
 
-use labrun::lab::model::{Lang, Text};
+use labrun::lab::model::Lang;
 use labrun::record::run::LabWarning;
 use labrun::record::{Fact, Run, Source, caveats};
 use labrun::verify::summary::summary;
@@ -10,7 +10,7 @@ use super::read::section;
 use super::{fixture, report};
 
 fn said(run: &Run) -> String {
-    Text::join(&caveats::of(run), "\n").en().to_owned()
+    Vec::from_iter(caveats::of(run).iter().map(|note| note.en())).join("\n")
 }
 
 fn with_fact(mut run: Run, source: Source, value: Value) -> Run {
@@ -101,6 +101,19 @@ fn an_isolated_node_still_reaches_the_archive() {
     run.lab.topology.backups = serde_json::from_value(json!({"stanza": "shop"})).unwrap();
     assert!(isolated(&run, "pg-slave").contains("pg-slave could still reach the WAL archive"));
     assert!(!isolated(&run, "zoo").contains("archive"));
+}
+
+#[test]
+fn the_run_of_an_earlier_version_keeps_the_notes_that_would_now_fail_it() {
+    let ended = Source::Step { action: "ended".to_owned(), command: None };
+    let run = with_fact(fixture::passed(), ended, json!({"node": "app", "times": 1, "last_error": null}));
+    let workload = Source::Workload { name: "w".to_owned() };
+    let run = with_fact(run, workload, json!({"table": "t", "acked": 9, "lost": [1], "lost_count": 1}));
+
+    let terminal = summary(&run, Lang::En, false);
+    for words in ["app ended once by itself", "were lost: 1 of 9", "verdict: pass"] {
+        assert!(terminal.contains(words), "{terminal}");
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Runs that did not pass: the fixture's run, ended at a step.
 
 use labrun::lab::model::Text;
+use labrun::record::assessment::Assessment;
 use labrun::record::{Fact, Run, Source, Verdict};
 use serde_json::json;
 
@@ -85,7 +86,7 @@ pub fn infra_error() -> Run {
 pub fn interrupted() -> Run {
     let reason = text("проверка прервана", "the verification was interrupted");
     let mut run = at("failover", "proxy", Verdict::Inconclusive, reason.clone());
-    run.notes.push(reason);
+    run.notes.extend(Assessment::outside_claim([reason]).notes());
     run
 }
 
@@ -100,7 +101,8 @@ pub fn not_begun() -> Run {
     run.facts.clear();
     run.timeline.clear();
     run.ready_after_ms = None;
-    run.notes.push(text("проверка прервана", "the verification was interrupted"));
+    run.notes
+        .extend(Assessment::outside_claim([text("проверка прервана", "the verification was interrupted")]).notes());
     run
 }
 

@@ -2,6 +2,7 @@
 //! passwords are part of what the lab teaches.
 
 use labrun::lab::model::Text;
+use labrun::record::assessment::Assessment;
 use labrun::record::{Run, Source};
 use labrun::report::{Templates, hand_in};
 use serde_json::{Value, json};
@@ -34,7 +35,7 @@ fn leaking() -> Run {
             _ => {}
         }
     }
-    run.notes.push(Text::Same(message.clone()));
+    run.notes.extend(Assessment::outside_claim([Text::Same(message.clone())]).notes());
     let check = &mut run.parts[1].checks[0];
     check.reason = Some(Text::Same(message.clone()));
     check.steps[0].reason = Some(Text::Same(message.clone()));

@@ -52,7 +52,7 @@ fn lost_writes_fail_unless_a_condition_reads_them() {
     assert_verdicts(
         &format!("{{nodes: {{a: {IDLE}}}}}"),
         &[
-            (&steps("expect: [acked >= 3], capture: {gone: lost_count}}"), Verdict::Fail, "acknowledged writes lost"),
+            (&steps("expect: [acked >= 3], capture: {gone: lost_count}}"), Verdict::Fail, "`expect: [lost_count <= "),
             (&steps("expect: [lost_count > 0]}"), Verdict::Pass, ""),
             (&steps(later), Verdict::Pass, ""),
         ],
@@ -192,4 +192,36 @@ fn the_lab_for_grading_is_that_of_its_page_and_says_what_it_lacks() {
         assert!(output.contains("LR0205") && output.contains("`web2`"), "{output}");
     }
     assert!(!export.exists() && !sandbox.output.join("grading").exists());
+}
+
+#[test]
+fn a_service_that_crashes_under_a_check_fails_it_unless_the_lab_accepts_that() {
+    let sandbox = Sandbox::new();
+    let script = "import http.server as h, os, sys\nclass A(h.BaseHTTPRequestHandler):\n def do_GET(s):\n  \
+        if not os.path.exists('crashed'): open('crashed', 'w'); os._exit(1)\n  \
+        os.remove('crashed'); s.send_response(200); s.end_headers()\nh.HTTPServer((sys.argv[1], 8000), A).serve_forever()";
+    let mut lab = serde_json::json!({
+        "lab": "labrun/v1", "name": "crash", "title": "A server that crashes at every second request",
+        "topology": {"nodes": {"web": {
+            "kind": "service",
+            "program": {"command": ["/usr/bin/python3", "a.py", "{{ node.listen }}"]},
+            "ports": {"http": 8000},
+            "files": {"a.py": {"text": script}},
+        }}},
+        "parts": [{"id": "up", "title": "Up", "steps": [{"http": {"on": "web", "path": "/", "expect_status": 200}, "within": "60s"}]}],
+    });
+    let file = sandbox.dir().join("lab.yaml");
+    std::fs::write(&file, lab.to_string()).unwrap();
+    let out = sandbox.labrun(&["run", "."]).ends(1).out;
+    assert!(out.contains("web ended once by itself") && out.contains("risk: `accept_ends: [web]`"), "{out}");
+
+    lab["accept_ends"] = serde_json::json!(["wep"]);
+    std::fs::write(&file, lab.to_string()).unwrap();
+    let said = sandbox.labrun(&["validate", "."]).all();
+    assert!(said.contains("there is no service `wep`"), "{said}");
+
+    lab["accept_ends"] = serde_json::json!(["web"]);
+    std::fs::write(&file, lab.to_string()).unwrap();
+    let out = sandbox.labrun(&["run", "."]).ends(0).out;
+    assert!(out.contains("accepted by `accept_ends: [web]`: during the check `up`, web ended"), "{out}");
 }

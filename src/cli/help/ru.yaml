@@ -523,8 +523,10 @@
   "Узел, который станет лидером при плановом переключении [по умолчанию: с наибольшим failover_priority]"
 "Fail if clients cannot write for longer than this, such as 30s":
   "Самый долгий допустимый перерыв в записи, например 30s"
-"Fail if a fault loses more acknowledged writes than this":
-  "Сколько подтверждённых записей можно потерять при одном сбое"
+"Fail if a fault loses more acknowledged writes than this [default: 0]":
+  "Сколько подтверждённых записей можно потерять при одном сбое [по умолчанию: 0]"
+"Accept that writes stop until labrun undoes a crash or a hang, or that standbys refuse the writes of clients":
+  "Допустить, что при crash или hang запись стоит до отмены сбоя или что реплики отклоняют записи клиентов"
 "Go on even if the faults destroy a replication slot that is in use":
   "Продолжать, даже если сбои уничтожат используемый слот репликации"
 "Refuse any cluster with another scope":

@@ -111,6 +111,9 @@ pub fn lab(
     if has_own_topology && !lab.topology.is_plain() {
         meaning.connections(lab, &used);
     }
+    if has_own_topology {
+        meaning.accept_ends(lab);
+    }
     meaning.accept_warnings(lab, has_own_topology);
 }
 

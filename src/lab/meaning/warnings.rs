@@ -1,4 +1,4 @@
-//! Removes the warnings that the lab's author accepts.
+//! What the lab's author accepts: warnings, and the ends of services.
 
 use super::Meaning;
 use crate::diagnostic::{Code, did_you_mean, nearest};
@@ -6,6 +6,22 @@ use crate::model::LabFile;
 use crate::text;
 
 impl Meaning<'_> {
+    /// Each name must be that of a service.
+    pub(super) fn accept_ends(&mut self, lab: &LabFile) {
+        let services: Vec<&str> = lab.topology.service_nodes().map(|(name, _)| name).collect();
+        for (index, name) in lab.accept_ends.iter().enumerate() {
+            if services.contains(&name.as_str()) {
+                continue;
+            }
+            let place = self.value(&["accept_ends", &index.to_string()]);
+            let help = nearest(name, services.iter().copied()).map(did_you_mean);
+            let help =
+                help.unwrap_or_else(|| text!("назовите узел с `kind: service`", "name a node with `kind: service`"));
+            self.error(Code::UnknownValue, text!("сервиса `{name}` нет", "there is no service `{name}`"), place)
+                .with_help(help);
+        }
+    }
+
     /// Removes the accepted warnings that were found so far. An error cannot be accepted. If the whole lab was validated,
     /// each accepted warning must exist.
     pub(super) fn accept_warnings(&mut self, lab: &LabFile, is_whole: bool) {

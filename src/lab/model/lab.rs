@@ -36,6 +36,9 @@ pub struct LabFile {
     /// Codes of warnings about this lab that are intended and not shown, such as `LR0131` for a read-only entry point.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept_warnings: Vec<String>,
+    /// Services that may end by themselves and be restarted. Otherwise that fails a check whose requests depend on them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accept_ends: Vec<String>,
     /// Another lab file in the same folder, with which compose projects are checked. It is for a lab whose steps would do the
     /// student's work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -161,7 +164,7 @@ pub struct About {
 }
 
 /// One part of the assignment: a section of the report with its checks.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Part {
     /// The part's name, for `--only` and for `needs` of other parts.

@@ -23,7 +23,8 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    fn has_same_client(&self, other: &Sessions) -> bool {
+    /// Whether both have the same user, database and name.
+    pub fn has_same_client(&self, other: &Sessions) -> bool {
         (&self.user, &self.database, &self.application) == (&other.user, &other.database, &other.application)
     }
 
@@ -34,6 +35,42 @@ impl Sessions {
             text!("без имени ({login})", "without a name ({login})")
         } else {
             text!("{application} ({login})")
+        }
+    }
+
+    /// The sentence about a client of the former leader that has these sessions on a standby.
+    pub fn stays_on_standby(&self) -> Text {
+        text!(
+            "клиент {} работал с лидером, а теперь подключён к реплике {} (сеансов: {}) и не может там писать",
+            "the client {} used the leader, and is now connected to the standby {} (sessions: {}), where it cannot write",
+            self.client(),
+            self.node,
+            self.count
+        )
+    }
+}
+
+/// A standby that has refused the writes of clients after the recovery.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RefusingStandby {
+    /// The node.
+    pub node: String,
+    /// The error in its log; `none` if the last statement of a session there is the proof.
+    pub error: Option<String>,
+}
+
+impl RefusingStandby {
+    pub fn text(&self) -> Text {
+        let node = &self.node;
+        match &self.error {
+            Some(error) => text!(
+                "после восстановления реплика {node} отклоняет записи клиентов: «{error}»",
+                "after the recovery, the standby {node} refuses the writes of clients: “{error}”"
+            ),
+            None => text!(
+                "после восстановления реплика {node} отклоняет записи клиентов: последний оператор одного из сеансов — запись",
+                "after the recovery, the standby {node} refuses the writes of clients: the last statement of a session there is a write"
+            ),
         }
     }
 }
@@ -49,6 +86,18 @@ pub struct Clients {
     pub on_standby: Vec<Sessions>,
     /// The former sessions of clients that have none now.
     pub not_returned: Vec<Sessions>,
+    /// Whether labrun has looked for refused writes, as it does with `before`.
+    #[serde(default)]
+    pub is_watched: bool,
+    /// The standbys that have refused writes.
+    #[serde(default)]
+    pub refusing: Vec<RefusingStandby>,
+    /// The standbys that may have: transactions were rolled back there, and their log is not available.
+    #[serde(default)]
+    pub doubtful: Vec<String>,
+    /// The step's `tolerate`.
+    #[serde(default)]
+    pub is_tolerated: bool,
 }
 
 impl Clients {
@@ -69,33 +118,29 @@ impl Clients {
         }
     }
 
-    /// A sentence for each such client.
+    /// A sentence for each such client, and for each standby that has refused writes.
     pub fn findings(&self) -> Vec<Text> {
-        let mut all = Vec::new();
-        for sessions in &self.on_standby {
-            all.push(text!(
-                "клиент {} работал с лидером, а теперь подключён к реплике {} (сеансов: {}) и не может там писать",
-                "the client {} used the leader, and is now connected to the standby {} (sessions: {}), where it cannot write",
-                sessions.client(),
-                sessions.node,
-                sessions.count
-            ));
-        }
-        for sessions in &self.not_returned {
-            all.push(match self.unread.join(", ") {
-                nodes if nodes.is_empty() => text!(
-                    "клиент {} работал с лидером и не вернулся; возможно, он подключается только по необходимости",
-                    "the client {} used the leader, and has not returned; it may connect only when it has work",
-                    sessions.client()
-                ),
-                nodes => text!(
-                    "клиент {} работал с лидером; вернулся ли он, неизвестно: нет ответа от {nodes}",
-                    "the client {} used the leader; it is unknown whether it has returned, because {nodes} gave no answer",
-                    sessions.client()
-                ),
-            });
-        }
+        let mut all: Vec<Text> = self.on_standby.iter().map(Sessions::stays_on_standby).collect();
+        all.extend(self.not_returned.iter().map(|sessions| self.has_not_returned(sessions)));
+        all.extend(self.refusing.iter().map(RefusingStandby::text));
         all
+    }
+
+    /// The sentence about one of `not_returned`.
+    pub fn has_not_returned(&self, former: &Sessions) -> Text {
+        if self.unread.is_empty() {
+            return text!(
+                "клиент {} работал с лидером и не вернулся; возможно, он подключается только по необходимости",
+                "the client {} used the leader, and has not returned; it may connect only when it has work",
+                former.client()
+            );
+        }
+        let nodes = self.unread.join(", ");
+        text!(
+            "клиент {} работал с лидером; вернулся ли он, неизвестно: нет ответа от {nodes}",
+            "the client {} used the leader; it is unknown whether it has returned, because {nodes} gave no answer",
+            former.client()
+        )
     }
 }
 

@@ -3,15 +3,18 @@
 use super::prelude::*;
 use crate::text;
 
-/// List the clients of each PostgreSQL node of the first cluster, by user, database and `application_name`. It reads no query
-/// texts, and it does not fail because of a client.
+/// List the clients of each PostgreSQL node of the first cluster, by user, database and `application_name`. No query text
+/// leaves the servers.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClientsStep {
     /// The `sessions` of an earlier step of this kind. labrun then gives the clients of that leader 10 s to return, and
-    /// names those that are on a standby or have no session.
+    /// names those that are on a standby or have no session. The step fails if a standby refuses the writes of a client.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub before: Value,
+    /// Accept refused writes, and pass if labrun cannot find out whether there were any.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tolerate: bool,
 }
 
 impl ClientsStep {
@@ -31,6 +34,13 @@ impl Action for ClientsStep {
             is_long: true,
             ..default()
         }
+    }
+
+    fn expectations(&self) -> Vec<String> {
+        if self.before.is_null() {
+            return Vec::new();
+        }
+        vec!["is_tolerated or refusing == []".to_owned()]
     }
 
     fn preview(&self, _: Fill<'_>) -> Preview {

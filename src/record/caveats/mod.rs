@@ -2,30 +2,34 @@
 
 mod entry_points;
 mod losses;
-mod lost_writes;
+pub mod lost_writes;
+mod of_cases;
+mod released;
 
-use crate::application::Ending;
-use crate::{CheckResult, Fact, Run, Source, StepResult, Verdict};
-use labrun_lab::model::LossFault;
-use labrun_lab::results::survival::Survival;
+use crate::assessment::{Assessment, Note};
+use crate::{CheckResult, Fact, Run, StepResult, Verdict, clients};
 use labrun_lab::{Text, text};
 
-/// The lab's warnings, what a fault has left intact, what no check has tested, and all lost writes.
-pub fn of(run: &Run) -> Vec<Text> {
-    let warnings = run.warnings.iter().map(|it| text!("предупреждение {}: {}", "warning {}: {}", it.code, it.message));
-    let tables = Vec::from_iter(run.facts.iter().filter_map(Fact::survival));
+/// The limits of all checks, and then the notes of each one.
+pub fn of(run: &Run) -> Vec<Note> {
+    let mut all = limits(run).notes();
+    all.extend(released::notes(run));
 
-    let mut all = Vec::from_iter(warnings.chain(reachable_archive(run)).chain(untested(run)));
-    all.extend(run.facts.iter().find_map(forced_stop));
-    all.extend(run.facts.iter().filter_map(ended_service));
-    all.extend(run.facts.iter().filter_map(Fact::clients).flat_map(|clients| clients.findings()));
-    all.extend(run.facts.iter().filter_map(Fact::application).flat_map(|application| application.limits));
-    all.extend(tables.iter().filter_map(left_without_writes));
-    all.extend(tables.iter().flat_map(crate::survival::client_needs));
-    all.extend(tables.iter().filter_map(left_out));
-    all.extend(tables.iter().find_map(only_kills));
-    all.extend(lost_writes::lines(run, &tables));
+    let checks = run.parts.iter().flat_map(|part| &part.checks);
+    all.extend(checks.flat_map(|check| check.notes.iter().flatten().cloned()));
+    all.extend(run.facts.iter().flat_map(|fact| clients::notes(run, fact)));
+    all.extend(of_cases::notes(run));
     all
+}
+
+/// What no check claims.
+fn limits(run: &Run) -> Assessment {
+    // A warning is about the lab's text. If it matters for a claim, the check of that claim observes it.
+    let warnings = run.warnings.iter().map(|it| text!("предупреждение {}: {}", "warning {}: {}", it.code, it.message));
+
+    // Like `docker stop`, the fault `stop` includes the kill. Checks make their claims about what follows it.
+    let forced_stop = run.facts.iter().find_map(forced_stop);
+    Assessment::outside_claim(warnings.chain(reachable_archive(run)).chain(untested(run)).chain(forced_stop))
 }
 
 fn forced_stop(fact: &Fact) -> Option<Text> {
@@ -41,50 +45,6 @@ fn forced_stop(fact: &Fact) -> Option<Text> {
          иначе сигнал до него не дойдёт",
         "{event}; its `command` is `{command}`; if a shell or a script starts the server, put `exec` before it, or the \
          signal does not reach it"
-    ))
-}
-
-fn ended_service(fact: &Fact) -> Option<Text> {
-    if !matches!(&fact.source, Source::Step { action, .. } if action == Ending::ACTION) {
-        return None;
-    }
-    let ending = fact.result::<Ending>()?.text();
-    let check = fact.scope.split('/').nth(1)?;
-    Some(text!("во время проверки `{check}` {ending}", "during the check `{check}`, {ending}"))
-}
-
-fn left_without_writes(table: &Survival) -> Option<Text> {
-    let why = table.left_without_writes.as_ref()?;
-    Some(text!(
-        "после проверки `survival` кластер не принимал записи, и вернуть их labrun не удалось: {why}",
-        "the cluster accepted no writes when `survival` ended, and labrun could not restore them: {why}"
-    ))
-}
-
-fn left_out(table: &Survival) -> Option<Text> {
-    let names = table.left_out.join(", ");
-    (!names.is_empty()).then(|| {
-        text!("из-за `only` в таблице потерь нет {names}", "because of `only`, the table of losses leaves out {names}")
-    })
-}
-
-/// A leader that is killed has usually sent all its WAL, because its standbys are on the same machine.
-fn only_kills(table: &Survival) -> Option<Text> {
-    let has_isolation = table.cases.iter().any(|case| case.fault == LossFault::Isolate && case.is_complete());
-    if let Some(why) = &table.no_isolation {
-        return Some(text!(
-            "потерю записей проверяли только после `kill`, потому что отрезать лидера не удалось: {why}",
-            "lost writes were tested only with kills, because the leader could not be isolated: {why}"
-        ));
-    }
-    if table.synchronous != Some(false) || has_isolation {
-        return None;
-    }
-    Some(text!(
-        "без `synchronous_mode` при смене лидера могут пропасть подтверждённые записи, и 0 после `kill` ничего не гарантирует; \
-         такие потери выявляет `faults: [kill, isolate]`",
-        "without `synchronous_mode`, a failover can lose acknowledged writes, and a 0 after kills promises nothing; \
-         `faults: [kill, isolate]` reveals such losses"
     ))
 }
 

@@ -9,7 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::{Fact, Run, Source};
+use crate::assessment::Assessment;
+use crate::{Fact, Run, Source, Verdict};
 use labrun_lab::model::Text;
 
 pub use risks::{Risk, risks};
@@ -152,6 +153,24 @@ impl ClusterFacts {
     /// Whether the drill left something that somebody has to repair.
     pub fn needs_action(&self) -> bool {
         self.differences.iter().flatten().any(|difference| difference.needs_action)
+    }
+
+    /// A drill claims that it leaves a working cluster with the same leader. It does not claim that nothing else changes, and
+    /// its plan says what will.
+    pub fn assess_differences(&self) -> Assessment {
+        let mut assessment = Assessment::default();
+        let mut damage = Vec::new();
+        for difference in self.differences.iter().flatten() {
+            if difference.needs_action {
+                damage.push(difference.text.clone());
+            } else {
+                assessment.add_outside_claim(difference.text.clone());
+            }
+        }
+        if !damage.is_empty() {
+            assessment.add_result(Verdict::Fail, Text::join(&damage, " "));
+        }
+        assessment
     }
 
     /// The part of an answer to `GET /config` that belongs in [`ClusterFacts::config`].

@@ -12,10 +12,10 @@ use super::draw::Artist;
 use super::evidence::reference;
 use super::format;
 use faults::Rehearsal;
-use labrun_record::Verdict;
 use labrun_record::drill::{ClusterFacts, risks};
 use labrun_record::outage::phases;
 use labrun_record::run::Outage;
+use labrun_record::{CheckResult, Verdict, clients};
 
 /// The values of `report/drill.md.j2`.
 pub fn values(layout: &Layout<'_>, cluster: &ClusterFacts, artist: &Artist) -> Value {
@@ -110,7 +110,7 @@ fn part(layout: &Layout<'_>, cluster: &ClusterFacts, part: &Rehearsal<'_>, paths
         "verdict": layout.verdict(part.verdict()),
         "reason": reason.map(|reason| reason.get(lang).trim()),
         "is_only_over_limit": part.verdict() == Verdict::Fail
-            && checks.clone().next().is_some_and(|of_fault| of_fault.verdict == Verdict::Pass),
+            && checks.clone().all(|check| check.verdict == Verdict::Pass || is_marked_in_table(check, cluster)),
         "cells": paths.iter().map(cell).collect::<Vec<_>>(),
         "lost": lost,
         "clients": misplaced(layout, part.id),
@@ -120,12 +120,21 @@ fn part(layout: &Layout<'_>, cluster: &ClusterFacts, part: &Rehearsal<'_>, paths
     })
 }
 
-/// The clients that have not followed the leader after the fault of this part, each with its evidence.
+/// Whether the check is that of a limit which the user has set. The table marks what exceeds such a limit.
+fn is_marked_in_table(check: &CheckResult, cluster: &ClusterFacts) -> bool {
+    match check.params.get("what").and_then(|what| what.as_str()) {
+        Some("outage") => true,
+        Some("lost") => cluster.max_lost.is_some(),
+        _ => false,
+    }
+}
+
+/// The notes about the clients that have not followed the leader after the fault of this part, each with its evidence.
 fn misplaced(layout: &Layout<'_>, part: &str) -> Vec<serde_json::Value> {
     let mut all = Vec::new();
     for fact in layout.evidence.run().facts.iter().filter(|fact| fact.scope.split('/').next() == Some(part)) {
-        for finding in fact.clients().map(|clients| clients.findings()).unwrap_or_default() {
-            all.push(json!({"text": finding.get(layout.lang), "reference": reference(&fact.id)}));
+        for note in clients::notes(layout.evidence.run(), fact) {
+            all.push(json!({"text": note.get(layout.lang), "reference": reference(&fact.id)}));
         }
     }
     all

@@ -83,6 +83,7 @@ pub(crate) mod example {
             span_ms: (1_000, 3_500),
             hidden: false,
             diagnosis: None,
+            notes: None,
         };
         PartResult { id: "part".to_owned(), title: Text::Same("Part".to_owned()), verdict, reason, checks: vec![check] }
     }

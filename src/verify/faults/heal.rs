@@ -5,7 +5,8 @@ use super::journal::{Entry, Journal, State};
 use crate::world::World;
 use labrun_lab::model::Text;
 use labrun_lab::text;
-use labrun_record::texts;
+use labrun_record::assessment::{Assessment, Note};
+use labrun_record::{Verdict, texts};
 
 /// A fault that was undone, or that could not be undone.
 #[derive(Debug)]
@@ -43,17 +44,26 @@ pub async fn heal(world: &dyn World) -> Result<Vec<Healed>, Text> {
     Ok(healed)
 }
 
-/// The notes for a verification about the faults that an earlier one left behind.
+/// What a command prints about the faults that it has undone, or could not.
 pub fn notes(healed: Result<Vec<Healed>, Text>) -> Vec<Text> {
+    let assessment = assess(healed);
+    assessment.notes().into_iter().map(Note::into_text).chain(assessment.reason()).collect()
+}
+
+/// What the faults that an earlier verification left behind mean for this one.
+pub fn assess(healed: Result<Vec<Healed>, Text>) -> Assessment {
+    let mut assessment = Assessment::default();
     let healed = match healed {
         Ok(healed) => healed,
-        Err(why) => return vec![texts::infra(&why)],
+        Err(why) => {
+            assessment.add_result(Verdict::InfraError, texts::infra(&why));
+            return assessment;
+        }
     };
-    let mut notes = Vec::new();
     let (whole, troubles): (Vec<_>, Vec<_>) = healed.into_iter().partition(|healed| healed.trouble.is_none());
     if !whole.is_empty() {
         let words: Vec<_> = whole.iter().map(|healed| healed.entry.spec.words()).collect();
-        notes.push(text!(
+        assessment.add_outside_claim(text!(
             "прошлая проверка была убита и оставила сбои; отменены: {}",
             "an earlier verification was killed and left faults behind; undone: {}",
             words.join("; ")
@@ -61,11 +71,14 @@ pub fn notes(healed: Result<Vec<Healed>, Text>) -> Vec<Text> {
     }
     for healed in troubles {
         let why = healed.trouble.unwrap_or_default();
-        notes.push(texts::infra(text!(
-            "сбой `{}` не удаётся отменить: {why}",
-            "fault `{}` cannot be undone: {why}",
-            healed.entry.spec.words()
-        )));
+        assessment.add_result(
+            Verdict::InfraError,
+            texts::infra(text!(
+                "сбой `{}` не удаётся отменить: {why}",
+                "fault `{}` cannot be undone: {why}",
+                healed.entry.spec.words()
+            )),
+        );
     }
-    notes
+    assessment
 }

@@ -66,6 +66,11 @@ impl Injected {
     pub fn spec(&self) -> &FaultSpec {
         &self.entry.spec
     }
+
+    /// The step that injected it, as `part/check/step`.
+    pub fn step(&self) -> &str {
+        &self.step
+    }
 }
 
 impl Faults {

@@ -23,6 +23,7 @@ use labrun_lab::Check;
 use labrun_lab::expr;
 use labrun_lab::model::{Step, StepAction, Text, WorkloadStep, named_steps};
 use labrun_lab::text;
+use labrun_record::assessment::Assessment;
 use labrun_record::run::Earlier;
 use labrun_record::{CheckResult, Event, Verdict, texts};
 
@@ -57,6 +58,7 @@ pub(super) fn unrun(check: &Check, reason: Text) -> CheckResult {
         span_ms: (0, 0),
         hidden: check.hidden,
         diagnosis: None,
+        notes: Some(Vec::new()),
     }
 }
 
@@ -141,7 +143,7 @@ fn uses_proxy(step: &Step) -> bool {
 }
 
 /// Whether the check can change roles: it injects faults or sends requests to agents.
-fn injects_faults(check: &Check) -> bool {
+pub(super) fn injects_faults(check: &Check) -> bool {
     let mut all = check.check.steps.iter().chain(&check.check.finally);
     all.any(|step| step.action.properties().changes_roles)
 }
@@ -234,25 +236,24 @@ impl CheckRun<'_> {
             self.next(step, &id, &mut progress, result, keep).await;
             services.look(self.run.world, &self.run.faults).await;
         }
-        side_notes::record_endings(&services, &self.name, self.run).await;
+        progress.assessment.include(self.assess_endings(&services).await);
         // Before `finally`, whose end of a transaction would let them take effect.
         sql::abandon(&self.sessions, &self.run.recorder, &self.name).await;
         if progress.back.is_none() {
             let vacuous = (Verdict::Inconclusive, texts::vacuous());
             let decided = progress.decided.take().or_else(|| (!progress.proves).then_some(vacuous));
-            if decided.is_some() && !self.run.cancel.is_cancelled() {
+            if (decided.is_some() || progress.assessment.verdict() != Verdict::Pass) && !self.run.cancel.is_cancelled()
+            {
                 self.collect_evidence(&running_before).await;
                 result.diagnosis = self.diagnose(result).await;
             }
-            (result.verdict, result.reason) = match decided {
-                Some((verdict, reason)) => {
-                    let reason = side_notes::with_workload_errors(reason, &self.name, self.run);
-                    (verdict, Some(self.with_mistake(verdict, reason)))
-                }
-                None => (Verdict::Pass, None),
-            };
+            if let Some((verdict, reason)) = decided {
+                let reason = side_notes::with_workload_errors(reason, &self.name, self.run);
+                progress.assessment.add_result(verdict, self.with_mistake(verdict, reason));
+            }
+            result.conclude(&progress.assessment);
         }
-        let back = self.finally(progress.back.take(), result, keep).await;
+        let back = self.finally(progress, result, keep).await;
         sql::abandon(&self.sessions, &self.run.recorder, &self.name).await;
         self.sessions.close(&*self.run.world.dial()).await;
         back
@@ -332,6 +333,7 @@ impl CheckRun<'_> {
             return;
         }
         progress.proves |= step.expects_something();
+        progress.assessment.include(self.assess_passed(step, &done));
         self.add_proved(step, result);
         progress.at += 1;
     }
@@ -414,10 +416,11 @@ impl CheckRun<'_> {
     /// check's verdict worse.
     async fn finally(
         &mut self,
-        mut back: Option<String>,
+        progress: CheckProgress,
         result: &mut CheckResult,
         keep: &mut Keep<'_>,
     ) -> Option<String> {
+        let CheckProgress { mut back, mut assessment, .. } = progress;
         let text = Arc::clone(&self.check.check);
         for ((step, id), at) in named_steps(&text.finally, "finally-").zip(text.steps.len()..) {
             let asks = back.is_none() && !self.run.cancel.is_cancelled() && !matches!(self.when(step), Ok(false));
@@ -425,12 +428,14 @@ impl CheckRun<'_> {
                 back = Some(to);
             }
             let Some(done) = self.step(step, &id, &Cancel::never()).await else { continue };
-            let whole = Verdict::all([result.verdict, done.verdict]);
-            if whole != result.verdict {
-                (result.verdict, result.reason) = (whole, done.reason.clone());
+            assessment.include(self.assess_passed(step, &done));
+            // Cleaning up often fails because of the failure before it, whose reason it would only lengthen.
+            if Verdict::all([assessment.verdict(), done.verdict]) != assessment.verdict() {
+                assessment.add_result(done.verdict, done.reason.clone().unwrap_or_default());
             }
             result.steps.push(done);
             if back.is_none() {
+                result.conclude(&assessment);
                 let mut so_far = result.clone();
                 self.keep(result.verdict, result.reason.as_ref(), &mut so_far, keep);
             }
@@ -452,6 +457,8 @@ struct CheckProgress {
     back: Option<String>,
     /// Earlier attempts of the next step, which do not count.
     earlier: Vec<Earlier>,
+    /// All that is known about the check's claim. Its verdict and its notes come from this.
+    assessment: Assessment,
 }
 
 /// Why no further step may run, if so.
@@ -460,29 +467,4 @@ pub(super) fn stopped(recorder: &Recorder, cancel: &Cancel) -> Option<(Verdict, 
         return Some((Verdict::InfraError, why));
     }
     cancel.is_cancelled().then(|| (Verdict::Inconclusive, texts::interrupted()))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn only_checks_that_can_change_roles_use_the_higher_sampling_rate() {
-        let loaded = labrun_lab::load("builtin:ha-postgres").unwrap();
-        let checks = loaded.lab.parts.iter().flat_map(|part| &part.checks);
-        let close: Vec<&str> = checks.filter(|check| injects_faults(check)).map(|check| check.id.as_str()).collect();
-        assert_eq!(close, ["failover", "rejoin"]);
-    }
-
-    #[test]
-    fn checks_used_in_nested_parameters_are_found() {
-        let params = IndexMap::from([
-            ("node".to_owned(), json!("{{ checks.failover.old_leader }}")),
-            ("more".to_owned(), json!({"list": ["a {{ checks.routing.x }} b", 1], "plain": "checks.none.x"})),
-            ("dash".to_owned(), json!("{{ checks['leader-killed'].old_leader }}")),
-        ]);
-        assert_eq!(checks_read(&params), ["failover", "routing", "leader-killed"]);
-    }
 }

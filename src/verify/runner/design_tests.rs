@@ -70,12 +70,3 @@ async fn a_failover_is_held_to_its_targets() {
     assert_eq!(missed.verdict, Verdict::Fail);
     assert!(texts(&missed).contains("`max_outage` allows"), "{}", texts(&missed));
 }
-
-#[tokio::test(start_paused = true)]
-async fn lost_writes_stand_beside_the_verdict() {
-    let summary = async |quirks: &[Quirk]| {
-        crate::summary::summary(&run(&reference(), Some("failover"), quirks).await, labrun_lab::model::Lang::En, false)
-    };
-    assert!(summary(&[Quirk::LosesWrites]).await.contains("in the check `failover`"));
-    assert!(!summary(&[]).await.contains("were lost"));
-}

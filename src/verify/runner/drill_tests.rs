@@ -54,3 +54,19 @@ async fn a_surprise_skips_the_later_faults() {
         assert_eq!(verdicts(&run), [Verdict::Fail, Verdict::Skipped], "{quirk:?}: {}", texts(&run));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_limit_that_is_missed_names_the_option_that_would_accept_it() {
+    for (with, option) in [
+        (
+            json!({"what": "lost", "measured": 3, "limit": 0}),
+            "`synchronous_mode: true` (to accept this risk: `--max-lost 3`)",
+        ),
+        (json!({"what": "resumed", "measured": false, "limit": 0, "fault": "hang"}), "`--tolerate hang`"),
+    ] {
+        let run =
+            drill(json!([{"id": "p", "title": "P", "checks": [{"use": "drill-limits", "with": with}]}]), &[]).await;
+        assert_eq!(run.verdict, Verdict::Fail);
+        assert!(texts(&run).contains(option), "{}", texts(&run));
+    }
+}

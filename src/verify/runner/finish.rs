@@ -10,7 +10,7 @@ use crate::world::World;
 use labrun_lab::pooler::CONSOLE;
 use labrun_lab::{Lab, expr};
 use labrun_observe::dcs::server;
-use labrun_record::{Run, Verdict};
+use labrun_record::Run;
 use labrun_topology::Service;
 
 /// The time limit for querying a version.
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(2);
 /// Fills in everything that follows from the parts and the observations so far.
 pub(super) fn complete(active_run: &ActiveRun<'_>, run: &mut Run) {
     run.took_ms = active_run.recorder.now_ms();
-    run.verdict = Verdict::all(run.parts.iter().map(|part| part.verdict));
+    run.conclude();
     let of_checks = run.parts.iter().flat_map(|part| &part.checks).map(|check| check.points);
     let graded = run.answers.iter().filter(|answer| answer.is_automatic());
     let points = of_checks.chain(graded.map(|answer| answer.points));

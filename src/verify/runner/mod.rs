@@ -3,6 +3,8 @@
 
 mod blocked;
 mod check;
+#[cfg(test)]
+mod check_tests;
 mod collect;
 #[cfg(test)]
 mod control_tests;
@@ -13,7 +15,10 @@ mod drill_tests;
 mod explain;
 pub(crate) mod finish;
 mod judge;
+mod lost_writes;
 mod needs;
+#[cfg(test)]
+mod note_tests;
 #[cfg(test)]
 mod operate_tests;
 mod outcome;
@@ -33,6 +38,7 @@ mod tests;
 mod time;
 #[cfg(test)]
 mod types_tests;
+mod undo;
 mod unobserved;
 mod unread;
 
@@ -56,6 +62,7 @@ use labrun_compose::project::facts;
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_lab::{Lab, Part, answers};
+use labrun_record::assessment::{Assessment, Gap, Waiver};
 use labrun_record::{CheckResult, Event, PartResult, Run, Verdict, texts};
 
 /// The environment and the state of a run.
@@ -97,9 +104,10 @@ impl ActiveRun<'_> {
     pub async fn run(&self, run: &mut Run, only: Option<usize>, save: &mut Save<'_>) {
         self.recorder.publish(Event::RunStarted { run: self.id.clone(), deployment: run.deployment.clone() });
         // Undo faults that a killed labrun left behind.
-        run.notes.extend(heal::notes(heal::heal(self.world).await));
+        let leftovers = heal::assess(heal::heal(self.world).await);
+        run.notes.extend(leftovers.notes());
         run.versions = finish::versions(self.world).await;
-        run.notes.extend(only.and_then(|place| self.unverified_needs(place)));
+        run.notes.extend(only.map_or_default(|place| self.unverified_needs(place).notes()));
         let mut done = Vec::new();
         self.update_parts(only, &done, run);
         self.recorder.hide(self.world.deployment().plan.secrets.clone());
@@ -134,7 +142,8 @@ impl ActiveRun<'_> {
                 }
             };
         }
-        self.undo(run).await;
+        self.undo(&leftovers, &mut done, run).await;
+        self.update_parts(only, &done, run);
         if only.is_none() && self.blocked.is_none() && stopped(&self.recorder, &self.cancel).is_none() {
             let experiments = Experiments { world: self.world, recorder: &self.recorder, cancel: &self.cancel };
             let loaded = self.lab.get();
@@ -217,7 +226,7 @@ impl ActiveRun<'_> {
                 slot.clone_from(check);
             }
             if begun {
-                conclude(&mut result);
+                result.conclude();
             }
             parts.push(result);
         }
@@ -240,21 +249,12 @@ impl ActiveRun<'_> {
         for name in self.workloads.running().into_iter().chain(judged.map(|judged| judged.name)) {
             self.workloads.forget(&name).await;
         }
-        self.undo_faults(run).await;
-        run.notes.extend(taken.iter().map(|check| texts::restarted(&check.id, check.verdict, check.reason.as_ref())));
-        self.recorder.publish(Event::CheckRestarted { check: to.to_owned() });
-    }
+        self.note_failures(self.faults.undo_all(self.world).await, run);
 
-    /// Stops all clients and undoes all active faults.
-    async fn undo(&self, run: &mut Run) {
-        for name in self.workloads.running() {
-            self.end_workload(&name, &format!("run/workload/{name}")).await;
-        }
-        self.undo_faults(run).await;
-        if self.cancel.is_cancelled() {
-            run.notes.push(texts::interrupted());
-        }
-        run.notes.extend(self.recorder.broken());
+        // The user has asked that these results no longer count.
+        let earlier = taken.iter().map(|check| texts::restarted(&check.id, check.verdict, check.reason.as_ref()));
+        run.notes.extend(Assessment::outside_claim(earlier).notes());
+        self.recorder.publish(Event::CheckRestarted { check: to.to_owned() });
     }
 
     /// The reason why a failed step proves nothing about the lab, if a disk is full.
@@ -263,23 +263,6 @@ impl ActiveRun<'_> {
             self.recorder.abort(full);
         }
         self.recorder.broken()
-    }
-
-    /// Undoes all active faults of this run.
-    async fn undo_faults(&self, run: &mut Run) {
-        self.note_failures(self.faults.undo_all(self.world).await, run);
-    }
-
-    fn note_failures(&self, undone: Vec<(crate::faults::Injected, Result<(), Text>)>, run: &mut Run) {
-        for (fault, undone) in undone {
-            if let Err(why) = undone {
-                let words = fault.spec().words();
-                run.notes.push(text!(
-                    "сбой `{words}` не удалось отменить: {why}",
-                    "fault `{words}` could not be undone: {why}"
-                ));
-            }
-        }
     }
 
     /// Stops a workload outside its own step, and records its results.
@@ -310,19 +293,21 @@ impl ActiveRun<'_> {
         }
     }
 
-    /// A note that the part ran without the parts that it depends on.
-    fn unverified_needs(&self, place: usize) -> Option<Text> {
+    /// The parts that this one depends on, which `--only` leaves out.
+    fn unverified_needs(&self, place: usize) -> Assessment {
+        let mut assessment = Assessment::default();
         let loaded = self.lab.get();
         let parts = &loaded.lab.parts;
-        let part = parts.get(place)?;
-        let needs: Vec<&str> = part.needs.iter().map(|need| parts[*need].id.as_str()).collect();
-        let (id, needs) = (&part.id, needs.join("`, `"));
-        (!needs.is_empty()).then(|| {
-            text!(
-                "проверена только часть `{id}`; части, от которых она зависит, не проверялись: `{needs}`",
-                "only part `{id}` was verified, without the parts that it depends on: `{needs}`"
-            )
-        })
+        let Some(part) = parts.get(place).filter(|part| !part.needs.is_empty()) else { return assessment };
+
+        let id = &part.id;
+        let needs = Vec::from_iter(part.needs.iter().map(|need| parts[*need].id.as_str())).join("`, `");
+        let untested = text!(
+            "проверена только часть `{id}`; части, от которых она зависит, не проверялись: `{needs}`",
+            "only part `{id}` was verified, without the parts that it depends on: `{needs}`"
+        );
+        assessment.add_gap(Gap { untested, waiver: Waiver::Given(format!("--only {id}")) });
+        assessment
     }
 
     /// Saves the run. An error ends the run.
@@ -370,10 +355,4 @@ fn next_check(lab: &Lab, only: Option<usize>, done: usize) -> Option<At<'_>> {
 fn chosen(lab: &Lab, only: Option<usize>) -> impl Iterator<Item = &Part> {
     let parts = lab.parts.iter().enumerate();
     parts.filter(move |(place, _)| only.is_none_or(|only| only == *place)).map(|(_, part)| part)
-}
-
-fn conclude(part: &mut PartResult) {
-    part.verdict = Verdict::all(part.checks.iter().map(|check| check.verdict));
-    let worst = part.checks.iter().find(|check| check.verdict == part.verdict && check.verdict != Verdict::Pass);
-    part.reason = worst.and_then(|check| check.reason.clone());
 }

@@ -1,6 +1,7 @@
 //! Reviews an attempt whose conditions are met. It does not pass if its result has an error that nobody reads, or if the
 //! conditions hold only because something was not observed.
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::check::CheckRun;
@@ -11,7 +12,10 @@ use crate::scope::Scope;
 use crate::steps::ActionResult;
 use crate::steps::evidence::{conditions, has_word};
 use labrun_lab::model::{Step, StepAction, Text};
-use labrun_record::Verdict;
+use labrun_lab::results::ChaosResult;
+use labrun_lab::text;
+use labrun_record::assessment::{Assessment, Gap, Waiver};
+use labrun_record::{StepResult, Verdict};
 
 /// Why such an attempt does not pass.
 pub(super) enum Flaw {
@@ -23,8 +27,13 @@ impl CheckRun<'_> {
     /// `counts` are those of the workloads.
     pub(super) fn flaw(&self, step: &Step, seen: &ActionResult, counts: &Value) -> Option<Flaw> {
         let (result, mut whole) = (&seen.observation.value, step.clone());
+        let assessment = self.assess(step, result);
+        if let Some(reason) = assessment.reason() {
+            let has_failed = assessment.verdict() == Verdict::Fail;
+            return Some(if has_failed { Flaw::UnreadError(reason) } else { Flaw::Unobserved(reason) });
+        }
         if judged_workload(step).is_some() {
-            if let Some(error) = unread::error(result, |field| self.is_read(step, field)) {
+            if let Some(error) = unread::error(result, |field| self.reader(step, field).is_some()) {
                 return Some(Flaw::UnreadError(error));
             }
             // A later step can put a limit on a value that this one captures.
@@ -42,21 +51,72 @@ impl CheckRun<'_> {
         unobserved::why(&whole, seen, has_store, passes).map(Flaw::Unobserved)
     }
 
-    /// Whether a condition reads this field of the step's result: one of the step, or a later one through a captured value.
-    fn is_read(&self, step: &Step, field: &str) -> bool {
-        let has = |step: &Step, name: &str| conditions(step).any(|text| has_word(text, name));
-        let is_read_elsewhere = |name: &str| {
-            let (lab, path) = (self.run.lab.get(), format!("checks.{}.{name}", self.check.id));
-            lab.lab.parts.iter().flat_map(|part| &part.checks).any(|check| {
-                check.params.values().any(|value| value.to_string().contains(&path))
-                    || check.check.steps.iter().flat_map(conditions).any(|text| text.contains(&path))
-            })
-        };
-        let mut captured = step.capture.iter().filter(|(_, expression)| has_word(expression, field));
-        has(step, field)
-            || captured
-                .any(|(name, _)| self.check.check.steps.iter().any(|it| has(it, name)) || is_read_elsewhere(name))
+    /// What the result of a step says about the check's claim, whatever the step's conditions are.
+    fn assess(&self, step: &Step, result: &Value) -> Assessment {
+        match (&step.action, judged_workload(step)) {
+            (_, Some(workload)) => self.assess_lost_writes(step, workload, result),
+            (StepAction::Chaos(_), _) => self.assess_skipped_faults(step, result),
+            _ => Assessment::default(),
+        }
     }
+
+    /// The same after the step: what the lab has accepted or left out. A step that did not pass has it in its reason.
+    pub(super) fn assess_passed(&self, step: &Step, done: &StepResult) -> Assessment {
+        let can_have_notes = judged_workload(step).is_some() || matches!(step.action, StepAction::Chaos(_));
+        if done.verdict != Verdict::Pass || !can_have_notes {
+            return Assessment::default();
+        }
+        let fact = self.run.recorder.facts().into_iter().find(|fact| done.facts.contains(&fact.id));
+        fact.map_or_default(|fact| self.assess(step, &fact.value))
+    }
+
+    fn assess_skipped_faults(&self, step: &Step, result: &Value) -> Assessment {
+        let mut assessment = Assessment::default();
+        let skipped = ChaosResult::deserialize(result).unwrap_or_default().skipped;
+        let Some(first) = skipped.first() else { return assessment };
+
+        let count = skipped.len();
+        let example = format!("{} {}: {}", first.kind.word(), first.on, first.why);
+        let untested = text!(
+            "`chaos` пропустил сбоев: {count}, например {example}",
+            "`chaos` has skipped {count} of its faults, such as {example}"
+        );
+        let waiver = match self.reader(step, "skipped") {
+            Some(condition) => Waiver::Given(condition),
+            None => Waiver::Possible(format!("require: [skipped | length <= {count}]")),
+        };
+        assessment.add_gap(Gap { untested, waiver });
+        assessment
+    }
+
+    /// The condition that reads this field of the step's result: one of the step, or a later one through a captured value.
+    pub(super) fn reader(&self, step: &Step, field: &str) -> Option<String> {
+        if let Some(condition) = condition_about(step, field) {
+            return Some(condition);
+        }
+        for (name, _) in step.capture.iter().filter(|(_, expression)| has_word(expression, field)) {
+            if let Some(condition) = self.check.check.steps.iter().find_map(|other| condition_about(other, name)) {
+                return Some(condition);
+            }
+            let path = format!("checks.{}.{name}", self.check.id);
+            if self.is_read_by_other_check(&path) {
+                return Some(path);
+            }
+        }
+        None
+    }
+
+    fn is_read_by_other_check(&self, path: &str) -> bool {
+        let lab = self.run.lab.get();
+        lab.lab.parts.iter().flat_map(|part| &part.checks).any(|check| {
+            check.params.values().any(|value| value.to_string().contains(path))
+                || check.check.steps.iter().flat_map(conditions).any(|text| text.contains(path))
+        })
+    }
+}
+
+fn condition_about(step: &Step, name: &str) -> Option<String> {
+    conditions(step).find(|text| has_word(text, name)).map(|text| text.trim().to_owned())
 }
 
 /// Whether the step would pass with another result.

@@ -1,4 +1,5 @@
 //! Finds an error in a workload's history that no condition reads. Like an exit code or an HTTP status, it fails the step.
+//! Lost writes have their own rule, because parameters can accept them too.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -8,8 +9,6 @@ use labrun_lab::results::StoppedWorkload;
 use labrun_lab::text;
 use labrun_record::history::judge::WRONG_BODY;
 
-const LOSS: [&str; 3] = ["lost", "lost_count", "stored"];
-
 /// The first such error in the result of a stopped workload. `reads` returns whether a condition reads a field.
 pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text> {
     let result = StoppedWorkload::deserialize(result).ok()?;
@@ -18,10 +17,8 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
     }
     let writes = result.writes().cloned().unwrap_or_default();
     let reads_any = |fields: &[&str]| fields.iter().any(|field| reads(field));
-    let (lost, acked) = (writes.lost_count.unwrap_or(0), writes.acked);
+    let lost = writes.lost_count.unwrap_or(0);
     let expects_split_brain = result.has_two_writers() && reads("overlap");
-    // A step that tests the stored rows for all other errors allows the loss of some, as asynchronous replication does.
-    let allows_loss = lost < acked && (expects_split_brain || (reads("unexpected") && reads("duplicated")));
     let unread = |field: &str, words: Text| {
         Some(text!(
             "{}; если это ожидаемо, добавьте условие на `{field}`",
@@ -29,12 +26,6 @@ pub(super) fn error(result: &Value, reads: impl Fn(&str) -> bool) -> Option<Text
             words
         ))
     };
-    if lost > 0 && !allows_loss && !reads_any(&LOSS) {
-        return unread(
-            "lost_count",
-            text!("потеряно подтверждённых записей: {lost} из {acked}", "acknowledged writes lost: {lost} of {acked}"),
-        );
-    }
     if result.has_two_writers() && !reads("overlap") {
         return unread(
             "overlap",
@@ -90,16 +81,11 @@ mod tests {
 
     #[test]
     fn each_error_fails_unless_a_condition_reads_it() {
-        let some_lost = json!({"acked": 9, "lost_count": 2, "stale_reads": [1], "linearizable": false});
-        let others = ["unexpected", "duplicated"];
         let overlap = json!({"older": {"node": "a"}, "newer": {"node": "b"}, "ids": [1], "from_ms": 0, "to_ms": 9});
         let mut wrong_bodies = json!(StoppedRequests::default());
         wrong_bodies["paths"] = json!({"http": {"rejected_by": {"body": 3}}});
         for (mut result, failing, passing, field) in [
-            (json!({"acked": 9, "lost_count": 9}), &others[..], &["stored"][..], "lost_count"),
-            (some_lost.clone(), &["acked", "duplicated"], &others, "lost_count"),
-            (some_lost, &["overlap"], &["lost"], "lost_count"),
-            (json!({"acked": 9, "lost_count": 2, "overlap": [overlap]}), &["lost"], &["overlap"], "overlap"),
+            (json!({"acked": 9, "lost_count": 2, "overlap": [overlap]}), &["lost"][..], &["overlap"][..], "overlap"),
             (json!({"unexpected": [1]}), &["lost"], &["unexpected"], "unexpected"),
             (json!({"duplicated": [1]}), &["lost"], &["verdict"], "duplicated"),
             (json!({"phantom_reads": [1]}), &["stale_reads"], &["phantom_reads"], "phantom_reads"),

@@ -244,6 +244,7 @@ mod tests {
             span_ms: (0, 1),
             hidden: false,
             diagnosis: None,
+            notes: None,
         };
         let parts = lab.parts.iter().enumerate().map(|(at, part)| {
             let check = &part.checks[0];

@@ -7,7 +7,8 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble};
+use super::standby_writes::StandbyWatch;
+use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::world::World;
 use labrun_lab::model::ClientsStep;
@@ -15,10 +16,13 @@ use labrun_lab::results::clients::{ACTION, Clients, Sessions};
 use labrun_lab::{expr, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::table;
-use labrun_record::Source;
+use labrun_record::clients::assess;
+use labrun_record::{Source, Verdict};
 
 /// How long clients get to return to the leader.
 const RETURN_LIMIT: Duration = Duration::from_secs(10);
+/// How long the standbys are watched even if all clients are back. A client that connects for each write has no lasting session.
+const SHORTEST_WATCH: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(step: &ClientsStep, env: &StepEnv<'_>) -> Attempt {
@@ -29,17 +33,47 @@ pub(super) async fn run(step: &ClientsStep, env: &StepEnv<'_>) -> Attempt {
         ))
     })?;
 
+    let mut clients = match before {
+        Some(before) => follow(&before, env.world).await,
+        None => read(env.world).await,
+    };
+    clients.is_tolerated = step.tolerate;
+
+    let assessment = assess(&clients, env.world.deployment().is_drill());
+    let is_undefined = assessment.verdict() == Verdict::Inconclusive;
+    let unmet = assessment.reason().map(|reason| Unmet { is_undefined, ..reason.into() });
+    let observation = observation(&clients, env.world);
+    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet })
+}
+
+/// The clients after a fault, and what the standbys refuse.
+async fn follow(before: &[Sessions], world: &dyn World) -> Clients {
+    let clients = watch(before, SHORTEST_WATCH, world).await;
+    let has_errors = !clients.refusing.is_empty() || !clients.doubtful.is_empty();
+    if !has_errors || !clients.on_standby.is_empty() {
+        return clients;
+    }
+
+    // Nobody has stayed on a standby. A sound client gets one error there and then moves, so only further errors count.
+    watch(before, RETURN_LIMIT, world).await
+}
+
+/// Watches until all clients are back, for at least the time `least`.
+async fn watch(before: &[Sessions], least: Duration, world: &dyn World) -> Clients {
+    let mut standbys = StandbyWatch::begin(&members(world), world).await;
     let began = Instant::now();
-    let clients = loop {
-        let mut clients = read(env.world).await;
-        clients.compare_with(before.as_deref().unwrap_or_default());
-        if clients.findings().is_empty() || began.elapsed() >= RETURN_LIMIT {
-            break clients;
+    loop {
+        let mut clients = read(world).await;
+        clients.compare_with(before);
+        standbys.look(&clients.on_standby, world).await;
+
+        let limit = if clients.findings().is_empty() { least } else { RETURN_LIMIT };
+        if began.elapsed() >= limit {
+            standbys.end(&mut clients, before, world).await;
+            return clients;
         }
         tokio::time::sleep(LOOK_EVERY).await;
-    };
-    let observation = observation(&clients, env.world);
-    Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, observation, unmet: None })
+    }
 }
 
 /// The sessions on the nodes of the first cluster.
@@ -89,6 +123,7 @@ pub(super) fn observation(clients: &Clients, world: &dyn World) -> Observation {
     }
     let mut output = table::table(&["node", "role", "user", "database", "application", "sessions"], &rows);
     output.extend(clients.unread.iter().map(|node| format!("{node}: no answer\n")));
+    output.extend(clients.refusing.iter().map(|standby| format!("{}\n", standby.text().en())));
 
     let command = super::evidence::query_on_each(members(world).into_iter(), ClientsStep::QUERY);
     let source = Source::Step { action: ACTION.to_owned(), command: Some(command) };

@@ -23,6 +23,7 @@ pub mod sessions;
 mod setting;
 pub(crate) mod sql;
 mod stage;
+mod standby_writes;
 mod survival;
 pub mod target;
 mod targets;
