@@ -41,6 +41,9 @@ impl<R: Rules> Controller<R> {
             Action::ReadLeaderTimeline(from) => self.ask_leader(from),
             Action::Forget(request) => {
                 match request {
+                    Request::Restart => {
+                        self.restarted(Err(format!("restart failed: {} is not accessible", self.view.dcs.name)));
+                    }
                     Request::ScheduledRestart => self.view.requests.scheduled_restart = None,
                     Request::Reinitialize => self.view.requests.reinitialize = None,
                 }

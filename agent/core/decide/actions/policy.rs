@@ -60,6 +60,7 @@ fn policy(view: &View, now: Moment) -> Decision {
         if let Some(decision) = failsafe_mode::ask(view, now)
             .or_else(|| failsafe_mode::follow(view, now))
             .or_else(|| recover::without_dcs(view, now))
+            .or_else(|| restart::without_dcs(view, now))
         {
             return decision;
         }

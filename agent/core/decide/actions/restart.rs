@@ -24,6 +24,20 @@ pub fn requested(view: &View, cluster: &Cluster, now: Moment) -> Option<Decision
     scheduled(view)
 }
 
+/// A restart needs the store in order to choose the role. If that stays away, the request fails. Otherwise its sender would get
+/// no answer, and PostgreSQL would restart at some later moment, when nobody expects it.
+pub fn without_dcs(view: &View, now: Moment) -> Option<Decision> {
+    if view.requests.restart.is_none() || view.job.is_some() {
+        return None;
+    }
+    let waited = now.since(view.facts.leaving_since?);
+    if waited < view.settings.retry_timeout {
+        return None;
+    }
+    let status = format!("not restarting: {} is not accessible", view.dcs.name);
+    Some(Decision::act(status, Action::Forget(Request::Restart)))
+}
+
 /// The time until a scheduled request is due.
 pub fn due_within(view: &View) -> Option<Duration> {
     let plan = view.requests.scheduled_restart.as_ref().filter(|_| !view.settings.pause)?;
@@ -112,6 +126,15 @@ mod tests {
         view.pg.server.as_mut().unwrap().upstream = None;
         view.me.tags.insert("nostream".into(), true.into());
         assert_eq!(first(&view), Job::Restart(StartAs::Standby(None)).into());
+    }
+
+    #[test]
+    fn a_restart_fails_if_the_store_stays_away() {
+        let mut view = asked_to_restart(replica());
+        view.dcs.reachable = false;
+        assert!(!wanted(&view).contains(&Action::Forget(Request::Restart)));
+        view.facts.leaving_since = Some(Moment(NOW.0 - 10_000));
+        assert_eq!(first(&view), Action::Forget(Request::Restart));
     }
 
     #[test]

@@ -18,6 +18,7 @@ pub struct UserRequests {
 /// Identifies one of the requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Request {
+    Restart,
     ScheduledRestart,
     Reinitialize,
 }

@@ -50,8 +50,14 @@ pub async fn store_is_lost_during_a_restart(stage: &Stage) {
         Ok(())
     })
     .await;
-    let answer = node.call("POST", "/restart", &json!({})).await;
-    assert!(node.is_primary().await.is_err(), "another restart has made it a primary: {}", answer.body);
+    // Until the agent has seen the end of that start, it answers that the start is in progress.
+    until("another restart is refused for lack of the store", async || {
+        let answer = node.call("POST", "/restart", &json!({})).await;
+        assert_eq!(answer.status, 503, "{}", answer.body);
+        ensure(answer.body.to_string().contains("is not accessible"), || answer.body.to_string())
+    })
+    .await;
+    assert!(node.is_primary().await.is_err(), "another restart has made it a primary");
 
     stage.store.start().await;
     cluster.leads(0).await;
