@@ -67,7 +67,9 @@ impl Observations<'_> {
             }
             _ => (errors.iter().map(|error| quote(&error.lines, error.times)).collect(), self.origin(&errors, &log)),
         };
-        if let Some(line) = failed_rewind(node, &log)
+        let rewind_error = failed_rewind(node, &log);
+        let fork = if rewind_error.is_none() { unrepaired_fork(node, &log) } else { None };
+        if let Some(line) = rewind_error.or(fork)
             && !errors.iter().any(|error| error.lines.contains(line))
         {
             if origin == Origin::Unknown {
@@ -81,6 +83,13 @@ impl Observations<'_> {
             Process::Exited(0) if errors.is_empty() => text!(
                 "главный процесс {} завершился с кодом 0; так бывает, например, если сервер уходит в фоновый режим",
                 "the main process of {} has ended with exit code 0, as it does if a server goes into the background",
+                node.title()
+            ),
+            _ if fork.is_some() => text!(
+                "данные {} разошлись с данными лидера, и pg_rewind их не откатил; задайте `use_pg_rewind: true`, для чего нужен \
+                 `wal_log_hints` или контрольные суммы",
+                "{} has diverged from the leader, and was not rewound; set `use_pg_rewind: true`, which needs `wal_log_hints` or \
+                 data checksums",
                 node.title()
             ),
             _ => node.process_failure().unwrap_or(symptom),
@@ -199,13 +208,23 @@ impl Observations<'_> {
 /// The error of a pg_rewind after which the node has not recovered. It appears once, but leaves the data unusable, so the
 /// errors that repeat after it are only its effects.
 fn failed_rewind<'l>(node: &Node, log: &'l Log) -> Option<&'l String> {
-    let latest = |signs: &[&str]| {
-        let lines = log.messages.values().flat_map(|message| message.lines.iter().map(|line| (message.last, line)));
-        lines.filter(|(_, line)| signs.iter().any(|sign| line.contains(sign))).max_by_key(|(at, _)| *at)
-    };
-    let (failed_at, line) = latest(&["pg_rewind: error", "pg_rewind: fatal"])?;
-    let recovery = latest(&["pg_rewind: Done", "replica has been created", "started streaming WAL"]);
+    let (failed_at, line) = latest(log, &["pg_rewind: error", "pg_rewind: fatal"])?;
+    let recovery = latest(log, &["pg_rewind: Done", "replica has been created", "started streaming WAL"]);
     (failed_at >= node.earlier_messages && recovery.is_none_or(|(at, _)| at < failed_at)).then_some(line)
+}
+
+/// PostgreSQL's line about a timeline that this node cannot follow, unless its agent has begun to repair that. The line has a
+/// low level, so it does not count as an error.
+fn unrepaired_fork<'l>(node: &Node, log: &'l Log) -> Option<&'l String> {
+    let (seen_at, line) = latest(log, &["forked off current database system", "is not in this server's history"])?;
+    let repair = latest(log, &["running pg_rewind", "pg_rewind: Done", "replica has been created"]);
+    (seen_at >= node.earlier_messages && repair.is_none_or(|(at, _)| at < seen_at)).then_some(line)
+}
+
+/// The last line with one of these signs, and the number of messages before it.
+fn latest<'l>(log: &'l Log, signs: &[&str]) -> Option<(u64, &'l String)> {
+    let lines = log.messages.values().flat_map(|message| message.lines.iter().map(|line| (message.last, line)));
+    lines.filter(|(_, line)| signs.iter().any(|sign| line.contains(sign))).max_by_key(|(at, _)| *at)
 }
 
 fn quote<'a>(lines: impl IntoIterator<Item = &'a String>, times: u64) -> Quote {

@@ -228,6 +228,21 @@ fn a_failed_rewind_comes_before_its_effects_unless_the_node_has_recovered() {
 }
 
 #[test]
+fn a_node_that_has_diverged_is_told_to_rewind_unless_it_does() {
+    let brief = |later: &str| {
+        let log =
+            format!("LOG:  new timeline 2 forked off current database system timeline 1 before current\n{later}\n");
+        let seen = Observations { nodes: &[node("a", Running, &log)], follows_fault: true, ..Default::default() };
+        diagnose(&seen).unwrap().brief().en().to_owned()
+    };
+    let stuck = brief("LOG:  waiting for WAL");
+    assert!(stuck.contains("a has diverged") && stuck.contains("`use_pg_rewind: true`"), "{stuck}");
+    assert!(stuck.contains("new timeline 2 forked off"), "{stuck}");
+    assert!(!brief("INFO: running pg_rewind from b").contains("use_pg_rewind"));
+    assert!(!brief("pg_rewind: error: no").contains("use_pg_rewind"));
+}
+
+#[test]
 fn a_missing_program_and_a_letter_that_only_looks_latin_get_advice() {
     let mut found = of(&[node("a", Exited(127), "/start.sh: line 7: exec: patroni: not found\n")]);
     found.places.push(Place { file: "a.yml".into(), line: 1, text: "name: n\u{43e}de".into() });
