@@ -107,6 +107,7 @@ impl Args {
             one_way: self.one_way,
             delay_ms,
             loss: self.loss.unwrap_or(0),
+            former_settings: Default::default(),
         })
     }
 

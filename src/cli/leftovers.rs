@@ -111,7 +111,7 @@ fn has_ended(fault: &FaultSpec, deployment: &Deployment, statuses: &[NodeStatus]
         FaultKind::Crash => fault.nodes.iter().all(|node| has_running_postgres(node, views)),
         // The node runs during these, so only the journal knows them.
         FaultKind::Hang | FaultKind::Freeze | FaultKind::Isolate | FaultKind::Cut | FaultKind::Slow => false,
-        FaultKind::Heal => true,
+        FaultKind::Heal => fault.former_settings.is_empty(),
     }
 }
 

@@ -209,6 +209,15 @@ async fn set_network_rules<'a>(specs: impl Iterator<Item = &'a FaultSpec>, world
 
 /// Undoes a fault and verifies this. `others` are the faults that stay active. Undoing a fault twice has no effect.
 pub async fn undo(spec: &FaultSpec, others: &[Entry], world: &dyn World) -> Result<(), Text> {
+    if !spec.former_settings.is_empty() {
+        return seen(|| async {
+            match super::settings::configure(&spec.former_settings, world).await {
+                Ok(()) => Answer::Done(()),
+                Err(why) => Answer::NotYet(why),
+            }
+        })
+        .await;
+    }
     if spec.kind.is_of_network() {
         return set_network_rules(others.iter().map(|entry| &entry.spec), world).await.map_err(Failed::words);
     }

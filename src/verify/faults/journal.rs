@@ -9,6 +9,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use labrun_lab::model::FaultKind;
 
@@ -46,6 +47,9 @@ pub struct FaultSpec {
     /// The packet loss, in percent.
     #[serde(default)]
     pub loss: u8,
+    /// For a change of the dynamic configuration: the values that undo it. It hits no node, so its kind is `heal`.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub former_settings: Map<String, Value>,
 }
 
 /// A line of the journal.
@@ -67,11 +71,23 @@ pub struct Entry {
 impl FaultSpec {
     /// A fault of a single node.
     pub fn to_node(kind: FaultKind, node: &str) -> FaultSpec {
-        FaultSpec { kind, nodes: vec![node.to_owned()], to: Vec::new(), one_way: false, delay_ms: 0, loss: 0 }
+        FaultSpec {
+            kind,
+            nodes: vec![node.to_owned()],
+            to: Vec::new(),
+            one_way: false,
+            delay_ms: 0,
+            loss: 0,
+            former_settings: Map::new(),
+        }
     }
 
     /// `pause pg-master`, `cut zoo -> pg-master`.
     pub fn words(&self) -> String {
+        if !self.former_settings.is_empty() {
+            let names: Vec<&str> = self.former_settings.keys().map(String::as_str).collect();
+            return format!("configure {}", names.join(", "));
+        }
         let nodes = self.nodes.join(", ");
         let arrow = if self.one_way { "->" } else { "<->" };
         let to = if self.to.is_empty() { String::new() } else { format!(" {arrow} {}", self.to.join(", ")) };

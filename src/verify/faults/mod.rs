@@ -9,6 +9,7 @@ mod futile;
 pub mod heal;
 pub mod journal;
 pub mod rules;
+mod settings;
 mod shown;
 pub mod targets;
 
@@ -318,6 +319,7 @@ async fn resolve_targets(step: &FaultStep, env: &StepEnv<'_>) -> Result<(FaultSp
         one_way: step.one_way,
         delay_ms: step.delay.map_or(0, |delay| u64::try_from(delay.0.as_millis()).unwrap_or(u64::MAX)),
         loss: step.loss.unwrap_or(0),
+        former_settings: Default::default(),
     };
     if step.kind.is_of_edge() && spec.nodes == spec.to {
         return Err(Trouble::NotThere(text!(
