@@ -7,12 +7,14 @@ title:
 proves:
   ru: >-
     После каждого сбоя из таблицы приложение само возобновило запись{% if params.max_outage is not none %} не позже чем через
-    {{ params.max_outage }}{% endif %} и ни разу не завершилось. Ни одну запись оно не сохранило дважды. В синхронном режиме
-    сохранена каждая запись, которую оно подтвердило.
+    {{ params.max_outage }}{% endif %} и ни разу не завершилось. Ни одну запись оно не сохранило дважды.
+    {% if params.max_lost_writes %}Кластер потерял не больше {{ params.max_lost_writes }} из подтверждённых им записей.
+    {%- else %}Сохранена каждая запись, которую оно подтвердило.{% endif %}
   en: >-
     After each fault in the table, the application wrote again by itself{% if params.max_outage is not none %} within
-    {{ params.max_outage }}{% endif %}, and it never ended. It stored no write twice. In synchronous mode, every write that it
-    acknowledged is stored.
+    {{ params.max_outage }}{% endif %}, and it never ended. It stored no write twice.
+    {% if params.max_lost_writes %}The cluster lost at most {{ params.max_lost_writes }} of the writes that it acknowledged.
+    {%- else %}Every write that it acknowledged is stored.{% endif %}
 text:
   ru: >-
     Отправлять приложению запросы, пока база данных меняет лидера или прерывает COMMIT, и сравнить его ответы с сохранёнными строками.
@@ -49,13 +51,18 @@ params:
     default: "{{ none }}"
   faults:
     about:
-      ru: "список из `switchover`, `partition`, `commit-kept` и `commit-lost`; по умолчанию все, что возможны в режиме кластера"
-      en: "any of `switchover`, `partition`, `commit-kept` and `commit-lost`; by default, all that the cluster's mode allows"
+      ru: "список из `switchover`, `partition`, `commit-kept` и `commit-lost`; по умолчанию все"
+      en: "any of `switchover`, `partition`, `commit-kept` and `commit-lost`; by default, all"
     default: "{{ none }}"
   max_outage:
     about:
       ru: за какое время после сбоя приложение должно вернуться; по умолчанию за 30 с после кластера
       en: the time after a fault within which the application must be back; by default, 30 s after the cluster
+    default: "{{ none }}"
+  max_lost_writes:
+    about:
+      ru: сколько подтверждённых приложением записей асинхронный кластер может потерять при разрыве сети; по умолчанию ни одной
+      en: how many of the application's acknowledged writes an asynchronous cluster may lose in a partition; by default, none
     default: "{{ none }}"
 
 steps:
@@ -70,3 +77,4 @@ steps:
       probe: "{{ params.probe }}"
       faults: "{{ params.faults }}"
       max_outage: "{{ params.max_outage }}"
+      max_lost_writes: "{{ params.max_lost_writes }}"

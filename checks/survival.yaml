@@ -10,15 +10,15 @@ proves:
     Никакая другая потеря из таблицы запись не остановила.{% else %}Запись продолжалась после каждой потери из таблицы.{% endif %}
     Два узла ни разу не подтверждали запись одновременно.
     {%- if params.max_outage is not none %} Перерыв в записи не превысил {{ params.max_outage }}{{ ', кроме допустимых потерь' if params.tolerate else '' }}.{% endif %}
-    {%- if params.max_lost_writes == 0 %} Требование не терять подтверждённых записей выполнено.
-    {%- elif params.max_lost_writes %} Число записей, потерянных при одном сбое, не превысило {{ params.max_lost_writes }}.{% endif %}
+    {%- if not params.max_lost_writes %} Ни одна подтверждённая запись не потеряна.
+    {%- else %} Число записей, потерянных при одном сбое, не превысило {{ params.max_lost_writes }}.{% endif %}
   en: >-
     {% if params.tolerate %}The lab allows writes to stop after the loss of {{ params.tolerate | join(' or ') }}.
     No other loss in the table stopped them.{% else %}Writes went on after each loss in the table.{% endif %}
     Two nodes never acknowledged writes at the same time.
     {%- if params.max_outage is not none %} No outage exceeded the target of {{ params.max_outage }}{{ ', apart from the tolerated losses' if params.tolerate else '' }}.{% endif %}
-    {%- if params.max_lost_writes == 0 %} The target of no lost writes was met.
-    {%- elif params.max_lost_writes %} No fault lost more acknowledged writes than the target of {{ params.max_lost_writes }}.{% endif %}
+    {%- if not params.max_lost_writes %} No acknowledged write was lost.
+    {%- else %} No fault lost more acknowledged writes than the target of {{ params.max_lost_writes }}.{% endif %}
 text:
   ru: >-
     Пока клиенты пишут, по очереди отключить {{ 'выбранные хосты или зоны' if params.only else 'каждый хост и каждую заданную зону' }}
@@ -36,6 +36,11 @@ params:
       ru: хосты и зоны, потеря которых может остановить запись
       en: the hosts and zones whose loss may stop writes
     default: []
+  tolerate_reads:
+    about:
+      ru: хосты и зоны, потеря которых может остановить чтение, но не запись
+      en: the hosts and zones whose loss may stop reads, but not writes
+    default: []
   only:
     about:
       ru: какие хосты и зоны проверять; если список пуст, все
@@ -43,9 +48,9 @@ params:
     default: []
   faults:
     about:
-      ru: "как их терять: `kill` завершает процессы, `isolate` отрезает сеть"
-      en: "how they are lost: `kill` ends the processes, `isolate` cuts the network"
-    default: [kill]
+      ru: "как их терять: `kill` завершает процессы, `isolate` отрезает сеть; по умолчанию оба"
+      en: "how they are lost: `kill` ends the processes, `isolate` cuts the network; by default, both"
+    default: "{{ none }}"
   max_outage:
     about:
       ru: самый долгий допустимый перерыв в записи, например `30s`
@@ -53,8 +58,8 @@ params:
     default: "{{ none }}"
   max_lost_writes:
     about:
-      ru: сколько подтверждённых записей можно потерять при одном сбое; с этим параметром лидер ещё и отрезается от сети
-      en: how many acknowledged writes one fault may lose; with it, the leader is also isolated
+      ru: сколько подтверждённых записей можно потерять при одном сбое; по умолчанию ни одной
+      en: how many acknowledged writes one fault may lose; by default, none
     default: "{{ none }}"
   client_timeout:
     about:
@@ -74,6 +79,7 @@ steps:
       en: One loss after another, under load
     survival:
       tolerate: "{{ params.tolerate }}"
+      tolerate_reads: "{{ params.tolerate_reads }}"
       only: "{{ params.only }}"
       faults: "{{ params.faults }}"
       max_outage: "{{ params.max_outage }}"

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::answers::Answers;
 use super::diagnostic::Diagnostic;
 use super::library::Library;
-use super::model::{ApplicationFault, CheckFile, FaultKind, LabFile, StepAction, Text};
+use super::model::{ApplicationFault, CheckFile, FaultKind, LabFile, LossFault, StepAction, Text};
 use super::types::Type;
 
 /// A loaded, valid lab.
@@ -109,11 +109,13 @@ impl Check {
         steps.filter(|step| !step.is_optional_fault()).flat_map(|step| match &step.action {
             StepAction::Fault(fault) => vec![fault.kind],
             StepAction::Survival(survival) => {
-                let losses = survival.faults(&self.known_values()).unwrap_or_default();
+                // The default's isolation is no requirement: without it, the check runs, and is inconclusive.
+                let losses =
+                    survival.chosen_faults(&self.known_values()).ok().flatten().unwrap_or(vec![LossFault::Kill]);
                 losses.iter().map(|fault| fault.kind()).chain([FaultKind::Stop, FaultKind::Start]).collect()
             }
             StepAction::Application(step) => {
-                let faults = step.faults(&self.known_values()).ok().flatten().unwrap_or(ApplicationFault::ALL.to_vec());
+                let faults = step.faults(&self.known_values()).unwrap_or(ApplicationFault::ALL.to_vec());
                 faults.iter().flat_map(|fault| fault.kinds()).copied().collect()
             }
             StepAction::Chaos(chaos) => chaos.faults().into_iter().flatten().map(|(kind, _)| kind).collect(),
@@ -128,7 +130,7 @@ impl Lab {
         self.parts.iter().flat_map(|part| &part.checks).flat_map(Check::faults)
     }
 
-    /// Whether `survival` isolates the leader by itself. Where that is impossible, the lab still runs.
+    /// Whether `survival` isolates although the lab does not name that fault. Where that is impossible, the lab still runs.
     pub fn adds_isolation(&self) -> bool {
         let mut checks = self.parts.iter().flat_map(|part| &part.checks);
         checks.any(Check::adds_isolation)

@@ -183,14 +183,19 @@ fn survival_case(run: &Run, id: &str, result: &Value) -> Option<RecheckedCheck> 
     run.facts.iter().find_map(|fact| {
         let survival = fact.survival()?;
         let case = survival.case_with(id)?;
-        let (part, check, _) = step_of(run, &fact.id)?;
+        let (part, check, place) = step_of(run, &fact.id)?;
 
         let declared = || Design::new(&run.lab.topology, None).settings.sync_mode.is_on();
         let is_synchronous = survival.synchronous.unwrap_or_else(declared);
+        // A run has only the verdict of the whole step, and may be of a version with a milder rule.
+        let then = match check.steps[place].verdict {
+            Verdict::Pass => Verdict::Pass,
+            _ => verdict_with(&survival, case, &old, is_synchronous),
+        };
         Some(RecheckedCheck {
             name: format!("{part}/{}", check.id),
             verdict: verdict_with(&survival, case, &new, is_synchronous),
-            then: verdict_with(&survival, case, &old, is_synchronous),
+            then,
             condition: None,
         })
     })

@@ -126,7 +126,7 @@ impl CheckFigures<'_> {
             let mut add = |title: Text, value| rows.push(self.row(title.get(self.lang).to_owned(), value, fact));
 
             // A loss that was not tested completely may be fatal, too.
-            if labrun_record::survival::doubt(&survival).is_none() {
+            if !labrun_record::survival::has_gaps(&survival) {
                 let share = self.share(survival.fatal.len() as u64, survival.losses.len() as u64);
                 add(text!("Потери, после которых запись остановилась", "Losses that stopped writes"), share);
             }

@@ -57,6 +57,20 @@ fn a_fault_that_misses_its_commit_is_inconclusive() {
     assert!(out.contains("verdict: inconclusive") && out.contains("does not find the acknowledged write"), "{out}");
 }
 
+#[test]
+#[ignore = "slow"]
+fn a_commit_is_interrupted_in_an_asynchronous_cluster_which_then_stays_asynchronous() {
+    let sandbox = starting_lab("faults: [commit-kept]");
+    edit(&sandbox.dir().join("x/lab.yaml"), "retry_timeout: 5", "retry_timeout: 5, synchronous_mode: false");
+    edit(&sandbox.dir().join("x/files/schema.sql"), " PRIMARY KEY", "");
+    sandbox.labrun(&["deploy", "./x"]).ends(0);
+
+    let out = sandbox.labrun(&["verify"]).ends(1).out;
+    assert!(out.contains("stored twice"), "{out}");
+    let config = sandbox.labrun(&["config"]).ends(0).out;
+    assert!(config.contains("synchronous_mode: false"), "{config}");
+}
+
 /// Go's standard pool is of this kind. Under parallel requests, newer connections replace the one to the standby.
 #[test]
 #[ignore = "slow"]

@@ -101,9 +101,14 @@ fn the_fast_starting_lab_gets_a_page_for_a_decision() {
 fn the_table_has_each_loss_in_its_worst_case() {
     // pg3 starts last, so it is not the synchronous standby at first.
     let nodes = format!("{TWO_HOSTS}, pg3: {{kind: postgres, host: a, needs: [pg2]}}");
-    let sandbox = deployed(&nodes, &survival("tolerate: [store], only: [store, a]"));
+    let sandbox = deployed(&nodes, &survival("tolerate: [store], only: [store, a], faults: [kill]"));
 
-    let phrases = ["only etcd server is lost", "standby is lost with the leader", "stopped writes: a", "leaves out b"];
+    let phrases = [
+        "only etcd server is lost",
+        "standby is lost with the leader",
+        "stopped writes: a",
+        "`only: [store, a]`: the loss of b",
+    ];
     let result = verified(&sandbox, 1, &phrases);
     assert_eq!(result["fatal"], json!(["store", "a"]));
     assert_eq!(result["cases"].as_array().unwrap().len(), 2);
@@ -128,7 +133,7 @@ fn a_standby_that_commits_wait_for_by_name_is_fatal() {
     let nodes =
         TWO_HOSTS.replace("host: a", "host: a, patroni: {postgresql: {parameters: {synchronous_standby_names: pg2}}}");
     let sandbox = deployed_with("synchronous_mode: 'false'", &nodes, &parts);
-    verified(&sandbox, 1, &["stopped writes: b", "commits on pg1 wait", "a 0 after kills promises nothing"]);
+    verified(&sandbox, 1, &["stopped writes: b", "commits on pg1 wait", "`tolerate: [b]`"]);
     assert!(read(&sandbox, "report.en.md").contains("**pg2** is synchronous through"));
 }
 
@@ -136,10 +141,10 @@ fn a_standby_that_commits_wait_for_by_name_is_fatal() {
 #[ignore = "slow"]
 fn a_partition_reveals_lost_writes_and_missed_targets() {
     let nodes = format!("{TWO_HOSTS}, lb: {{kind: haproxy, ports: {{read: replica}}}}");
-    let options = "only: [a], faults: [isolate], max_outage: 10s, max_lost_writes: 0";
+    let options = "only: [a], faults: [isolate], max_outage: 10s, max_lost_writes: 0, tolerate_reads: [a]";
     let sandbox = deployed_with("synchronous_mode: false", &nodes, &survival(options));
     let phrases = [
-        "in the check `survival`, host a (isolate, leader pg1)",
+        "in the case of host a (isolate, leader pg1)",
         "set `synchronous_mode: true`",
         "the longest phase was waiting for",
         "`takeover_asynchronous: true`",
@@ -166,6 +171,20 @@ fn a_node_that_cannot_rejoin_gives_every_row_its_reason() {
     let dynamic = "synchronous_mode: false, postgresql: {parameters: {full_page_writes: 'off'}}";
     let sandbox = deployed_with(dynamic, TWO_HOSTS, &survival("only: [a], faults: [isolate]"));
     verified(&sandbox, 1, &["must be enabled in the source server", "not ready after the case of host a"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn by_default_lost_writes_fail_and_a_node_that_has_diverged_gets_its_remedy() {
+    let dynamic = "synchronous_mode: false, postgresql: {use_pg_rewind: false}";
+    let sandbox = deployed_with(dynamic, TWO_HOSTS, &survival("only: [a], faults: [isolate]"));
+    let phrases = [
+        "acknowledged writes were lost",
+        "to accept this risk: `max_lost_writes:",
+        "pg1 has diverged",
+        "`use_pg_rewind: true`",
+    ];
+    verified(&sandbox, 1, &phrases);
 }
 
 #[test]

@@ -30,8 +30,9 @@ fn an_open_session_that_hangs_misses_the_target() {
 #[test]
 #[ignore = "slow"]
 fn a_target_for_lost_writes_is_tested_with_a_partition() {
-    let sandbox = deployed_with("synchronous_mode: false", TWO_HOSTS, &survival("only: [a], max_lost_writes: 0"));
-    verified(&sandbox, 1, &["exceeded `max_lost_writes`: a", "clients must find the leader among pg1, pg2"]);
+    let sandbox =
+        deployed_with("synchronous_mode: false", TWO_HOSTS, &survival("only: [a], faults: [kill], max_lost_writes: 0"));
+    verified(&sandbox, 1, &["acknowledged writes were lost", "clients must find the leader among pg1, pg2"]);
 }
 
 #[test]
@@ -57,7 +58,7 @@ fn writes_that_stop_under_another_leader_are_a_failure() {
     let rules = "pg_hba: [local all all trust, host all all all md5]";
     let nodes = TWO_HOSTS.replace("host: b", &format!("host: b, patroni: {{postgresql: {{{rules}}}}}"));
     let nodes = format!("{nodes}, lb1: {{kind: haproxy}}, lb2: {{kind: haproxy}}");
-    let sandbox = deployed_with("synchronous_mode_strict: true", &nodes, &survival("only: [lb1]"));
+    let sandbox = deployed_with("synchronous_mode_strict: true", &nodes, &survival("only: [lb1], faults: [kill]"));
     let phrases =
         ["writes stopped without a loss", "while pg2 leads, no standby can connect", "labrun could not restore them"];
     verified(&sandbox, 1, &phrases);
@@ -70,7 +71,7 @@ fn writes_that_stop_under_another_leader_are_a_failure() {
 #[ignore = "slow"]
 fn a_backup_server_is_blamed_only_for_what_happens_after_a_failover() {
     let lb = "lb: {kind: haproxy, settings: {check: tcp, servers: [{node: pg1}, {node: pg2, backup: true}]}}";
-    let parts = format!("{{id: ready, checks: [{{use: cluster-ready}}]}}, {}", survival("only: [a]"));
+    let parts = format!("{{id: ready, checks: [{{use: cluster-ready}}]}}, {}", survival("only: [a], faults: [kill]"));
     let sandbox = deployed(&format!("{TWO_HOSTS}, {lb}"), &parts);
 
     let result = verified(&sandbox, 1, &["HAProxy sends some writes to pg1", "`check: http`"]);
@@ -97,7 +98,8 @@ const THREE_STORES: &str = "e1: {kind: etcd}, e2: {kind: etcd}, e3: {kind: etcd}
 #[test]
 #[ignore = "slow"]
 fn a_case_does_not_wait_for_a_lease_that_was_renewed() {
-    let sandbox = deployed(&format!("{THREE_STORES}, pg1: {{kind: postgres}}"), &survival("only: [e1]"));
+    let sandbox =
+        deployed(&format!("{THREE_STORES}, pg1: {{kind: postgres}}"), &survival("only: [e1], faults: [kill]"));
     // The test would reach its time limit first.
     repair(&sandbox, "ttl: 20", "ttl: 3600");
     verified(&sandbox, 0, &["went on"]);
@@ -108,7 +110,7 @@ fn a_case_does_not_wait_for_a_lease_that_was_renewed() {
 fn a_case_waits_for_the_lease_of_a_standby_that_has_lost_the_store() {
     let only_e1 = "patroni: {etcd3: {hosts: ['e1:2379'], use_proxies: true}, tags: {nofailover: true}}";
     let nodes = format!("{THREE_STORES}, pg1: {{kind: postgres}}, pg2: {{kind: postgres, {only_e1}}}");
-    let sandbox = deployed_with("synchronous_mode_strict: true", &nodes, &survival("only: [e1]"));
+    let sandbox = deployed_with("synchronous_mode_strict: true", &nodes, &survival("only: [e1], faults: [kill]"));
     let out = sandbox.labrun(&["verify"]).all();
 
     let history = read(&sandbox, "history.jsonl");

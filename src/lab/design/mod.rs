@@ -3,6 +3,7 @@
 
 mod broken_routes;
 mod flaws;
+mod health_checks;
 mod more_servers;
 pub mod routes;
 mod sessions;
@@ -18,6 +19,7 @@ pub use labrun_formats::config::{ClusterSettings, SyncMode};
 use serde_json::Value;
 
 pub use self::flaws::{Flaw, Missing};
+pub use self::health_checks::CheckTimes;
 use self::routes::Routes;
 pub use self::tags::{Tags, never_leads};
 pub use self::targets::UnreachableTarget;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Design;
-use crate::model::{LossFault, SurvivalOptions};
+use crate::model::SurvivalOptions;
 use crate::places::Group;
 use crate::settings::haproxy_ms;
 use crate::{Text, text};
@@ -48,6 +48,11 @@ impl Design {
     /// Whether the settings make commits wait for a standby under each possible leader.
     pub fn commits_wait(&self) -> bool {
         self.settings.sync_mode.is_on() || self.possible_leaders().all(|member| member.named_standbys.is_some())
+    }
+
+    /// Whether `synchronous_mode` is on, or would find a standby under each leader.
+    pub fn can_be_synchronous(&self) -> bool {
+        self.settings.sync_mode.is_on() || self.members.iter().filter(|member| member.tags.may_confirm()).count() > 1
     }
 
     /// Whether a standby can replace a lost leader before its lease ends.
@@ -135,8 +140,7 @@ impl Design {
         options: &SurvivalOptions,
         groups: &[&Group],
     ) -> Option<UnreachableTarget> {
-        let isolates = options.faults.contains(&LossFault::Isolate) || options.adds_isolation();
-        if !isolates || options.client_timeout.is_some_and(|timeout| timeout < limit) {
+        if !options.isolates() || options.client_timeout.is_some_and(|timeout| timeout < limit) {
             return None;
         }
 

@@ -39,7 +39,7 @@ impl Meaning<'_> {
             return;
         }
 
-        let ApplicationRequest::Http(request) = request else { return };
+        let ApplicationRequest::Http { step: request, .. } = request else { return };
         for mistake in request.mistakes().into_iter().chain(request.mistakes_in(topology)) {
             let keys: Vec<&str> = mistake.keys.iter().map(String::as_str).collect();
             let place = self.value(&[path, &keys].concat());

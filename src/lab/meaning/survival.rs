@@ -30,19 +30,12 @@ impl Meaning<'_> {
     fn survival(&mut self, options: &SurvivalOptions, topology: &Topology, path: &[&str]) -> Result<(), OptionError> {
         let groups = topology.groups();
         options.check_names(&groups)?;
-        if options.faults.contains(&LossFault::Isolate) {
+        if options.faults().contains(&LossFault::Isolate) {
             self.require_access_rules(topology);
         }
 
-        for name in options.tolerated.iter().filter(|name| groups.iter().all(|group| group.name != **name)) {
-            let message = text!(
-                "в `tolerate` указано `{name}`, но такого хоста или зоны нет",
-                "`tolerate` lists `{name}`, which is no host or zone"
-            );
-            let known = listed(groups.iter().map(|group| group.name.as_str()));
-            let place = self.value(&[path, &["use"]].concat());
-            self.warning(Code::UnknownName, message, place).with_help(text!("есть: {known}", "there are {known}"));
-        }
+        self.unknown_groups("tolerate", &options.tolerated, &groups, path);
+        self.unknown_groups("tolerate_reads", &options.tolerated_for_reads, &groups, path);
 
         let design = Design::new(topology, None);
         for group in groups.iter().filter(|group| options.selects(group) && !options.tolerated.contains(&group.name)) {
@@ -65,6 +58,18 @@ impl Meaning<'_> {
             self.warning(Code::CannotPass, reason, place).with_help(remedy);
         }
         Ok(())
+    }
+
+    fn unknown_groups(&mut self, option: &str, names: &[String], groups: &[Group], path: &[&str]) {
+        for name in names.iter().filter(|name| groups.iter().all(|group| group.name != **name)) {
+            let message = text!(
+                "в `{option}` указано `{name}`, но такого хоста или зоны нет",
+                "`{option}` lists `{name}`, which is no host or zone"
+            );
+            let known = listed(groups.iter().map(|group| group.name.as_str()));
+            let place = self.value(&[path, &["use"]].concat());
+            self.warning(Code::UnknownName, message, place).with_help(text!("есть: {known}", "there are {known}"));
+        }
     }
 
     fn fatal_loss(&mut self, design: &Design, group: &Group) {

@@ -7,38 +7,24 @@ use crate::steps::ApplicationFault;
 pub const ACTION: &str = "application";
 
 /// The result of the step.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Application {
     /// The faults in their order.
     pub cases: Vec<Case>,
     /// `max_outage` in ms.
     pub max_outage_ms: Option<u64>,
-    /// The mistakes that this run could not reveal.
+    /// `max_lost_writes`.
+    #[serde(default)]
+    pub max_lost_writes: Option<u64>,
+    /// The faults that `faults` leaves out.
+    #[serde(default)]
+    pub left_out: Vec<ApplicationFault>,
+    /// What lies outside the claim, such as the mistakes that the route to the database hides.
     #[serde(serialize_with = "crate::bilingual")]
     pub limits: Vec<Text>,
-}
-
-impl Application {
-    /// Why the step fails: the first finding of each kind.
-    pub fn failure(&self) -> Option<Text> {
-        let mut kinds = Vec::new();
-        let mut failures = Vec::new();
-        for case in &self.cases {
-            for finding in &case.findings {
-                if !kinds.contains(&finding.kind) {
-                    kinds.push(finding.kind);
-                    failures.push(text!("{}: {}", case.fault.title(), finding.seen));
-                }
-            }
-        }
-        (!failures.is_empty()).then(|| Text::join(&failures, "; "))
-    }
-
-    /// Why the step cannot pass, even if nothing has failed.
-    pub fn doubt(&self) -> Option<Text> {
-        let (case, why) = self.cases.iter().find_map(|case| Some((case, case.doubt.as_ref()?)))?;
-        Some(text!("{}: {why}", case.fault.title()))
-    }
+    /// The time from the last fault until labrun compared all rows once more.
+    #[serde(default)]
+    pub watched_ms: Option<u64>,
 }
 
 /// One fault.
@@ -60,7 +46,10 @@ pub struct Case {
     pub twice: Option<Vec<u64>>,
     /// What fails the step.
     pub findings: Vec<Finding>,
-    /// What does not fail it.
+    /// The findings that the lab accepts.
+    #[serde(default)]
+    pub accepted: Vec<Finding>,
+    /// What labrun did after a finding.
     #[serde(serialize_with = "crate::bilingual")]
     pub remarks: Vec<Text>,
     /// Why the fault proves nothing.
@@ -82,6 +71,7 @@ impl Case {
             lost: None,
             twice: None,
             findings: Vec::new(),
+            accepted: Vec::new(),
             remarks: Vec::new(),
             doubt: None,
             facts: Vec::new(),
@@ -91,6 +81,7 @@ impl Case {
     /// Its findings, or why it proves nothing, in one line.
     pub fn brief(&self) -> Text {
         let mut all: Vec<Text> = self.findings.iter().map(|finding| finding.seen.clone()).collect();
+        all.extend(self.accepted.iter().map(|finding| text!("риск принят: {}", "accepted: {}", finding.seen)));
         all.extend(self.doubt.iter().map(|why| text!("не проверено: {why}", "not tested: {why}")));
         if all.is_empty() { text!("ошибок не найдено", "nothing wrong") } else { Text::join(&all, "; ") }
     }
@@ -107,11 +98,14 @@ pub struct Finding {
     /// The general remedy.
     #[serde(serialize_with = "crate::bilingual")]
     pub remedy: Text,
+    /// The line of a lab that accepts it, if there is one.
+    #[serde(default)]
+    pub accepted_by: Option<String>,
 }
 
 impl Finding {
     pub fn new(kind: FindingKind, seen: Text) -> Finding {
-        Finding { kind, seen, remedy: kind.remedy() }
+        Finding { kind, seen, remedy: kind.remedy(), accepted_by: None }
     }
 }
 
@@ -126,6 +120,10 @@ pub enum FindingKind {
     Ends,
     WritesTwice,
     AcknowledgesLostWrite,
+    /// A request got a status from 400 to 499, but its row is stored.
+    RejectsStoredWrite,
+    /// Requests succeed, but their rows no longer arrive, as when the consumer of a queue has stopped.
+    StopsStoring,
     /// The second request no longer succeeds.
     ProbeFails,
     /// The application came back, but after `max_outage`.
@@ -143,6 +141,8 @@ impl FindingKind {
             Self::Ends => text!("завершается", "ends"),
             Self::WritesTwice => text!("пишет дважды", "writes twice"),
             Self::AcknowledgesLostWrite => text!("подтверждает потерянную запись", "acknowledges a lost write"),
+            Self::RejectsStoredWrite => text!("отклоняет сохранённую запись", "rejects a stored write"),
+            Self::StopsStoring => text!("перестаёт сохранять", "stops storing"),
             Self::ProbeFails => text!("второй запрос не работает", "the second request fails"),
             Self::TooSlow => text!("возвращается слишком поздно", "too slow"),
             Self::Cluster => text!("сбой кластера", "the cluster fails"),
@@ -176,6 +176,14 @@ impl FindingKind {
             Self::AcknowledgesLostWrite => text!(
                 "сообщайте об успехе только после успешного COMMIT и не выключайте `synchronous_commit`",
                 "report success only after COMMIT has succeeded, and leave `synchronous_commit` on"
+            ),
+            Self::RejectsStoredWrite => text!(
+                "если повтор после ошибки в COMMIT находит собственную первую попытку, сообщайте об успехе",
+                "if a retry after an error in COMMIT finds its own first attempt, report success"
+            ),
+            Self::StopsStoring => text!(
+                "часть приложения, которая сохраняет записи, должна после ошибки подключаться снова",
+                "the part of the application that stores the writes must connect again after an error"
             ),
             Self::ProbeFails => text!(
                 "LISTEN, блокировки и настройки пропадают вместе с сеансом, поэтому восстанавливайте их в каждом новом",

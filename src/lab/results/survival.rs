@@ -74,7 +74,7 @@ pub struct Case {
     pub stopped_before: bool,
     /// The number of acknowledged writes.
     pub acked: u64,
-    /// How many of them were missing after the nodes had returned.
+    /// How many of them were missing after the nodes had returned, or at the end of the step.
     pub lost_count: Option<u64>,
     /// Why it was fatal, each with its remedy, or why it was not tested.
     #[serde(serialize_with = "crate::bilingual")]
@@ -183,6 +183,8 @@ pub struct Survival {
     pub fatal: Vec<String>,
     /// The names in `tolerate`.
     pub tolerated: Vec<String>,
+    /// The names in `tolerate_reads`.
+    pub tolerated_for_reads: Vec<String>,
     /// All cases in their order.
     pub cases: Vec<Case>,
     /// The hosts and zones that `only` has left out.
@@ -195,12 +197,17 @@ pub struct Survival {
     pub client_timeout_ms: Option<u64>,
     /// How labrun's clients have reached the cluster.
     pub clients: Option<Clients>,
-    /// Why the leader could not be isolated for `max_lost_writes`.
+    /// The faults that the lab names in `faults`, if it does.
+    pub chosen_faults: Option<Vec<LossFault>>,
+    /// Why no node could be isolated.
     #[serde(serialize_with = "crate::bilingual")]
     pub no_isolation: Option<Text>,
     /// Why the cluster accepted no writes after the last case.
     #[serde(serialize_with = "crate::bilingual")]
     pub left_without_writes: Option<Text>,
+    /// Why the rows of all cases could not be compared once more at the end.
+    #[serde(serialize_with = "crate::bilingual")]
+    pub unread_at_end: Option<Text>,
 }
 
 impl Survival {
@@ -234,6 +241,12 @@ impl Survival {
     pub fn tolerates(&self, group: &Group) -> bool {
         let mut same = self.losses.iter().map(|loss| &loss.group).filter(|other| other.nodes == group.nodes);
         same.all(|other| self.tolerated.contains(&other.name))
+    }
+
+    /// Whether reads may stop without these nodes.
+    pub fn tolerates_for_reads(&self, group: &Group) -> bool {
+        let mut same = self.losses.iter().map(|loss| &loss.group).filter(|other| other.nodes == group.nodes);
+        same.all(|other| self.tolerated.contains(&other.name) || self.tolerated_for_reads.contains(&other.name))
     }
 
     /// The case that has this fact among its evidence.

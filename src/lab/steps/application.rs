@@ -10,7 +10,8 @@ use crate::{Text, expr, text};
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApplicationStep {
-    /// The request that stores the number `id`: the options of an `http` step, or `on` and `argv` of a command.
+    /// The request that stores the number `id`: the options of an `http` step, or `on` and `argv` of a command. A redirect
+    /// acknowledges it only if it leads to its `expect_location`, in which `*` stands for any text.
     pub write: Value,
     /// The query whose first column has the stored ids, once for each row.
     pub stored: String,
@@ -20,12 +21,15 @@ pub struct ApplicationStep {
     /// A second request, which succeeds only while a function such as `LISTEN` or a lock works.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub probe: Value,
-    /// Any of `switchover`, `partition`, `commit-kept` and `commit-lost` [default: all that the cluster's mode allows].
+    /// Any of `switchover`, `partition`, `commit-kept` and `commit-lost` [default: all].
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub faults: Value,
     /// The longest allowed time from a fault until the application is back [default: 30 s after the cluster].
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub max_outage: Value,
+    /// The most acknowledged writes of the application that an asynchronous cluster may lose in a partition [default: 0].
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub max_lost_writes: Value,
 }
 
 /// What happens to the sessions of an application.
@@ -44,6 +48,16 @@ pub enum ApplicationFault {
 
 impl ApplicationFault {
     pub const ALL: [ApplicationFault; 4] = [Self::Switchover, Self::Partition, Self::CommitKept, Self::CommitLost];
+
+    /// Its name in labs.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Switchover => "switchover",
+            Self::Partition => "partition",
+            Self::CommitKept => "commit-kept",
+            Self::CommitLost => "commit-lost",
+        }
+    }
 
     pub fn title(self) -> Text {
         match self {
@@ -73,7 +87,11 @@ impl ApplicationFault {
 /// A request to an application, whose templates are filled for each id.
 #[derive(Debug, Clone)]
 pub enum ApplicationRequest {
-    Http(Box<HttpStep>),
+    Http {
+        step: Box<HttpStep>,
+        /// The `Location` of the redirect that means success; a template.
+        expect_location: Option<String>,
+    },
     Command(ApplicationCommand),
 }
 
@@ -89,7 +107,7 @@ impl ApplicationRequest {
     /// The node that gets the request, or runs the command.
     pub fn on(&self) -> &str {
         match self {
-            ApplicationRequest::Http(request) => &request.on,
+            ApplicationRequest::Http { step, .. } => &step.on,
             ApplicationRequest::Command(command) => &command.on,
         }
     }
@@ -100,7 +118,7 @@ impl ApplicationRequest {
         let request = match &given {
             Value::Null => return Ok(None),
             Value::Object(keys) if keys.contains_key("argv") => Deserialize::deserialize(&given).map(Self::Command),
-            _ => Deserialize::deserialize(&given).map(Self::Http),
+            _ => Self::read_http(given.clone()),
         };
         match request {
             Ok(request) => Ok(Some((request, given))),
@@ -113,6 +131,12 @@ impl ApplicationRequest {
             }
         }
     }
+
+    fn read_http(mut given: Value) -> Result<Self, serde_json::Error> {
+        let location = given.as_object_mut().and_then(|keys| keys.remove("expect_location"));
+        let expect_location = location.map(serde_json::from_value).transpose()?;
+        Ok(Self::Http { step: serde_json::from_value(given)?, expect_location })
+    }
 }
 
 /// The options of the step, with the values of their templates.
@@ -122,9 +146,8 @@ pub struct ApplicationOptions {
     pub probe: Option<ApplicationRequest>,
     pub stored: String,
     pub database: Option<String>,
-    /// `None` if the lab does not choose.
-    pub faults: Option<Vec<ApplicationFault>>,
-    pub max_outage_ms: Option<u64>,
+    pub faults: Vec<ApplicationFault>,
+    pub targets: Targets,
 }
 
 impl ApplicationStep {
@@ -141,19 +164,19 @@ impl ApplicationStep {
             write,
             probe: ApplicationRequest::read("probe", &self.probe, context)?.map(|(request, _)| request),
             faults: self.faults(context)?,
-            max_outage_ms: Targets::read(&self.max_outage, &Value::Null, context)?.max_outage_ms,
+            targets: Targets::read(&self.max_outage, &self.max_lost_writes, context)?,
             database: names(&expr::eval_all(&self.database, context)?).pop(),
             stored: expr::render(&self.stored, context)?,
         })
     }
 
-    pub fn faults(&self, context: &Value) -> Result<Option<Vec<ApplicationFault>>, OptionError> {
+    pub fn faults(&self, context: &Value) -> Result<Vec<ApplicationFault>, OptionError> {
         let given = expr::eval_all(&self.faults, context)?;
         if given.is_null() {
-            return Ok(None);
+            return Ok(ApplicationFault::ALL.to_vec());
         }
         match Vec::<ApplicationFault>::deserialize(json!(names(&given))) {
-            Ok(faults) if !faults.is_empty() => Ok(Some(faults)),
+            Ok(faults) if !faults.is_empty() => Ok(faults),
             _ => {
                 let expected = text!(
                     "список из `switchover`, `partition`, `commit-kept` и `commit-lost`",
@@ -177,7 +200,7 @@ fn uses_id(value: &Value) -> bool {
 impl Action for ApplicationStep {
     fn properties(&self) -> Properties {
         Properties {
-            templates: &["write", "stored", "database", "probe", "faults", "max_outage"],
+            templates: &["write", "stored", "database", "probe", "faults", "max_outage", "max_lost_writes"],
             needs: Needs::cluster(2),
             runs_once: true,
             is_long: true,

@@ -10,24 +10,27 @@ use crate::places::Group;
 use crate::{expr, text};
 
 /// Take each host and each zone away under each node that may lead, while clients write, and bring it back. The step fails if
-/// writes stop after a loss that is not tolerated, if a target is missed, if two nodes accept writes, or if writes are lost
-/// in synchronous mode.
+/// writes or reads stop, an open session hangs, or acknowledged writes are lost, unless an option accepts that. It also fails if
+/// two nodes accept writes.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SurvivalStep {
     /// The hosts and zones whose loss may stop writes.
     #[serde(default)]
     pub tolerate: Value,
+    /// The hosts and zones whose loss may stop reads, but not writes.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub tolerate_reads: Value,
     /// The hosts and zones to test [default: all].
     #[serde(default)]
     pub only: Value,
-    /// How they are lost: `kill`, `isolate`, or both [default: kill].
+    /// How they are lost: `kill`, `isolate`, or both [default: both].
     #[serde(default)]
     pub faults: Value,
     /// The longest allowed time without writes, such as `30s` [default: no limit].
     #[serde(default)]
     pub max_outage: Value,
-    /// The most acknowledged writes that one case may lose [default: no limit]. With it, the leader is also isolated.
+    /// The most acknowledged writes that one case may lose [default: 0]. With it, the leader is also isolated.
     #[serde(default)]
     pub max_lost_writes: Value,
     /// The time after which your clients give up and connect again, such as `5s` [default: they wait for an answer or an error].
@@ -69,18 +72,33 @@ impl LossFault {
 #[derive(Debug, Default)]
 pub struct SurvivalOptions {
     pub tolerated: Vec<String>,
+    pub tolerated_for_reads: Vec<String>,
     only: Vec<String>,
-    pub faults: Vec<LossFault>,
+    /// `None` if the lab does not choose.
+    pub chosen_faults: Option<Vec<LossFault>>,
     pub targets: Targets,
     pub client_timeout: Option<Duration>,
     pub full_wait: bool,
 }
 
 impl SurvivalOptions {
-    /// Whether the leader is isolated although `faults` does not ask for that. A leader that is killed has usually sent all
-    /// its WAL, so a kill cannot refute a target for lost writes.
+    /// The faults that each host and zone gets.
+    pub fn faults(&self) -> Vec<LossFault> {
+        self.chosen_faults.clone().unwrap_or_else(|| vec![LossFault::Kill, LossFault::Isolate])
+    }
+
+    /// Whether labrun isolates although the lab does not name that fault: by default, and for `max_lost_writes`. A leader that
+    /// is killed has usually sent all its WAL, so a kill cannot refute a target for lost writes.
     pub fn adds_isolation(&self) -> bool {
-        self.targets.max_lost_writes.is_some() && !self.faults.contains(&LossFault::Isolate)
+        match &self.chosen_faults {
+            Some(chosen) => self.targets.max_lost_writes.is_some() && !chosen.contains(&LossFault::Isolate),
+            None => true,
+        }
+    }
+
+    /// Whether any case is an isolation.
+    pub fn isolates(&self) -> bool {
+        self.adds_isolation() || self.faults().contains(&LossFault::Isolate)
     }
 
     /// Whether this host or zone is to be tested.
@@ -101,8 +119,9 @@ impl SurvivalStep {
     pub fn options(&self, context: &Value) -> Result<SurvivalOptions, OptionError> {
         Ok(SurvivalOptions {
             tolerated: names(&expr::eval_all(&self.tolerate, context)?),
+            tolerated_for_reads: names(&expr::eval_all(&self.tolerate_reads, context)?),
             only: names(&expr::eval_all(&self.only, context)?),
-            faults: self.faults(context)?,
+            chosen_faults: self.chosen_faults(context)?,
             targets: Targets::read(&self.max_outage, &self.max_lost_writes, context)?,
             client_timeout: self.client_timeout(context)?,
             full_wait: self.full_wait(context)?,
@@ -129,15 +148,15 @@ impl SurvivalStep {
         }
     }
 
-    /// The faults in the order in which they are tried.
-    pub fn faults(&self, context: &Value) -> Result<Vec<LossFault>, OptionError> {
+    /// The faults that the lab names, in the order in which they are tried.
+    pub fn chosen_faults(&self, context: &Value) -> Result<Option<Vec<LossFault>>, OptionError> {
         let given = expr::eval_all(&self.faults, context)?;
         if given.is_null() {
-            return Ok(vec![LossFault::Kill]);
+            return Ok(None);
         }
 
         match BTreeSet::<LossFault>::deserialize(json!(names(&given))) {
-            Ok(faults) if !faults.is_empty() => Ok(faults.into_iter().collect()),
+            Ok(faults) if !faults.is_empty() => Ok(Some(faults.into_iter().collect())),
             _ => {
                 let expected = text!("список из `kill` и `isolate`", "a list of `kill` and `isolate`");
                 Err(OptionError::expected("faults", &expected, &given))
@@ -158,7 +177,16 @@ pub(super) fn names(given: &Value) -> Vec<String> {
 
 impl Action for SurvivalStep {
     fn properties(&self) -> Properties {
-        let templates = &["tolerate", "only", "faults", "max_outage", "max_lost_writes", "client_timeout", "full_wait"];
+        let templates = &[
+            "tolerate",
+            "tolerate_reads",
+            "only",
+            "faults",
+            "max_outage",
+            "max_lost_writes",
+            "client_timeout",
+            "full_wait",
+        ];
         Properties {
             templates,
             needs: Needs::cluster(1),

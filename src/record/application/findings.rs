@@ -1,14 +1,15 @@
 //! The mistakes of an application, from what was seen during one fault. These are pure functions.
 
-use labrun_lab::model::ApplicationFault;
+use labrun_lab::model::{ApplicationFault, Targets};
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
-use super::{Case, Finding, FindingKind, time};
+use super::recovery::longest_relapse_ms;
+use super::{Case, Finding, FindingKind, Rows, USUAL_PATIENCE, time};
 use crate::history::losses::losses;
 use crate::history::{Op, most_frequent_error};
 use crate::outage::clients::NO_ANSWER;
-use crate::outage::targets::time_beside_limit;
+use crate::outage::targets::{line_for_lost_writes, line_for_outage, time_beside_limit};
 
 /// The ids that a message names.
 const MOST_IDS: usize = 4;
@@ -39,20 +40,38 @@ impl Ending {
     }
 }
 
-/// What labrun saw of an application during one fault.
+/// A standby that kept refusing the writes of other clients than labrun.
+#[derive(Debug, Clone)]
+pub struct RefusedOnStandby {
+    pub node: String,
+    /// The `application_name` of each client that has a session there.
+    pub clients: Vec<String>,
+    /// The error in its log.
+    pub error: String,
+}
+
+/// What labrun saw of an application from one fault until the next one. The times are in µs since the start of the run.
 #[derive(Debug, Default)]
 pub struct Observed {
     /// The node that got the requests.
     pub node: String,
     pub requests: Vec<Op>,
+    /// When the fault was first felt.
+    pub began_us: u64,
     /// When labrun saw that the cluster accepted writes again.
     pub cluster_back_us: Option<u64>,
-    /// The ids of these requests in the database; `None` if they could not be read.
-    pub stored: Option<Vec<u64>>,
+    /// When requests succeeded again.
+    pub back_us: Option<u64>,
+    /// Since when labrun has waited in vain for requests to succeed, although they had done so after the fault.
+    pub relapse_us: Option<u64>,
+    pub rows: Rows,
+    /// Whether no rows arrived any more when labrun gave up waiting. They can come later, after it has restarted the services.
+    pub has_stalled: bool,
     /// The standbys that had sessions of other clients than labrun in the end, with their numbers.
     pub on_standbys: Vec<(String, u64)>,
     /// Whether some had such sessions before the fault. These may be meant for reading.
     pub had_readers: bool,
+    pub refused: Option<RefusedOnStandby>,
     pub endings: Vec<Ending>,
     /// The last error of the second request, if that did not succeed again.
     pub probe_error: Option<String>,
@@ -61,8 +80,9 @@ pub struct Observed {
     pub is_synchronous: bool,
 }
 
-/// Adds the counts and the findings. The times must be set.
-pub fn judge(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
+/// The case with its counts and its findings. It must have the times of the cluster and of the requests.
+pub fn judge(measured: &Case, observed: &Observed, targets: Targets) -> Case {
+    let mut case = measured.clone();
     case.acked = observed.requests.iter().filter(|request| request.acked_by().is_some()).count() as u64;
 
     if let Some(back_us) = observed.cluster_back_us
@@ -70,10 +90,16 @@ pub fn judge(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
     {
         case.findings.push(not_back(case.fault, observed, back_us));
     }
-    case.findings.extend(observed.endings.iter().map(|ending| Finding::new(FindingKind::Ends, ending.text())));
-    if let Some(stored) = &observed.stored {
-        judge_rows(case, observed, stored);
+    if let Some(since_us) = observed.relapse_us {
+        let again = not_back(case.fault, observed, since_us);
+        let seen =
+            text!("сначала запись возобновилась, но затем {}", "writes worked again at first, but then {}", again.seen);
+        case.findings.push(Finding { seen, ..again });
     }
+    case.findings.extend(observed.refused.as_ref().map(stays_on_standby));
+    case.findings.extend(observed.endings.iter().map(|ending| Finding::new(FindingKind::Ends, ending.text())));
+
+    judge_rows(&mut case, observed, targets);
     if let Some(error) = &observed.probe_error {
         let seen = text!(
             "запись снова работает, а второй запрос — нет: «{error}»",
@@ -81,41 +107,69 @@ pub fn judge(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
         );
         case.findings.push(Finding::new(FindingKind::ProbeFails, seen));
     }
-    case.findings.extend(max_outage_ms.and_then(|limit_ms| too_slow(case, &observed.node, limit_ms)));
+    judge_times(&mut case, observed, targets.max_outage_ms);
+    case
 }
 
-fn judge_rows(case: &mut Case, observed: &Observed, stored: &[u64]) {
+fn stays_on_standby(refused: &RefusedOnStandby) -> Finding {
+    let RefusedOnStandby { node, clients, error } = refused;
+    let mut seen = text!(
+        "запросы выполняются, но реплика {node} продолжает отклонять записи с ошибкой «{error}»",
+        "requests succeed, but the standby {node} keeps refusing writes with “{error}”"
+    );
+    if !clients.is_empty() {
+        seen = text!("{seen}; её клиенты: {}", "{seen}; its clients: {}", clients.join(", "));
+    }
+    Finding::new(FindingKind::StaysOnStandby, seen)
+}
+
+fn judge_rows(case: &mut Case, observed: &Observed, targets: Targets) {
+    let Some(stored) = &observed.rows.stored else { return };
     let found = losses(&observed.requests, stored);
+
     if !found.duplicated.is_empty() {
         let ids = some_of(&found.duplicated);
         let seen = text!("сохранены дважды: {ids}", "stored twice: {ids}");
         case.findings.push(Finding::new(FindingKind::WritesTwice, seen));
     }
-    if !found.lost.is_empty() {
-        blame_loss(case, observed, &some_of(&found.lost));
-    }
     if !found.unexpected.is_empty() {
         let ids = some_of(&found.unexpected);
-        case.remarks.push(text!(
+        let seen = text!(
             "сохранены, хотя приложение отклонило запрос: {ids}",
             "stored although the application rejected the request: {ids}"
-        ));
+        );
+        case.findings.push(Finding::new(FindingKind::RejectsStoredWrite, seen));
+    }
+
+    if observed.has_stalled {
+        let seen = text!(
+            "приложение {} подтверждало записи, но их строки перестали появляться",
+            "{} acknowledged writes, but their rows stopped arriving",
+            observed.node
+        );
+        case.findings.push(Finding::new(FindingKind::StopsStoring, seen));
+    } else if !found.lost.is_empty() {
+        blame_loss(case, observed, &found.lost, targets);
+    } else if let Some(own) = observed.lost_by_labrun.filter(|own| *own > 0 && observed.is_synchronous) {
+        let seen = text!(
+            "в синхронном режиме кластер потерял подтверждённые записи клиентов labrun ({own})",
+            "in synchronous mode, the cluster lost acknowledged writes of labrun's own clients ({own})"
+        );
+        case.findings.push(Finding::new(FindingKind::Cluster, seen));
     }
     case.lost = Some(found.lost);
     case.twice = Some(found.duplicated);
 }
 
 /// labrun's own clients wrote at the same time. If they lost nothing in synchronous mode, PostgreSQL kept its promises.
-fn blame_loss(case: &mut Case, observed: &Observed, ids: &Text) {
+fn blame_loss(case: &mut Case, observed: &Observed, lost: &[u64], targets: Targets) {
     let node = &observed.node;
-    let can_cluster_lose = case.fault == ApplicationFault::Partition && !observed.is_synchronous;
+    let ids = some_of(lost);
+    if case.fault == ApplicationFault::Partition && !observed.is_synchronous {
+        return blame_asynchronous_cluster(case, lost, targets);
+    }
+
     match observed.lost_by_labrun {
-        _ if can_cluster_lose => case.remarks.push(text!(
-            "потеряны {ids}; без `synchronous_mode` кластер сам может терять подтверждённые записи, поэтому приложению \
-             это не засчитано",
-            "lost: {ids}; without `synchronous_mode`, the cluster itself can lose acknowledged writes, so this does not \
-             count against the application"
-        )),
         Some(0) => {
             let seen = text!(
                 "приложение {node} подтвердило записи, которых нет в базе ({ids}), а клиенты labrun не потеряли ни одной",
@@ -131,35 +185,75 @@ fn blame_loss(case: &mut Case, observed: &Observed, ids: &Text) {
             case.findings.push(Finding::new(FindingKind::Cluster, seen));
         }
         None => {
-            case.doubt = Some(text!(
-                "потеряны {ids}, но неизвестно, терял ли записи сам кластер",
-                "lost: {ids}, but it is unknown whether the cluster itself lost writes"
-            ));
+            let seen = text!(
+                "потеряны {ids}; неизвестно, терял ли записи сам кластер",
+                "lost: {ids}; it is unknown whether the cluster itself lost writes"
+            );
+            case.findings.push(Finding::new(FindingKind::Cluster, seen));
         }
     }
 }
 
-fn too_slow(case: &Case, node: &str, limit_ms: u64) -> Option<Finding> {
-    let back_ms = case.application_back_ms.filter(|ms| case.is_back && *ms > limit_ms)?;
+fn blame_asynchronous_cluster(case: &mut Case, lost: &[u64], targets: Targets) {
+    let seen = text!(
+        "асинхронный кластер потерял подтверждённые записи: {}",
+        "the asynchronous cluster lost acknowledged writes: {}",
+        some_of(lost)
+    );
+    let remedy = text!("задайте `synchronous_mode: true`", "set `synchronous_mode: true`");
+    let finding = Finding { remedy, ..Finding::new(FindingKind::Cluster, seen) };
+
+    let count = lost.len() as u64;
+    match targets.max_lost_writes {
+        Some(limit) if count <= limit => {
+            case.accepted.push(Finding { accepted_by: Some(format!("max_lost_writes: {limit}")), ..finding });
+        }
+        _ => case.findings.push(Finding { accepted_by: Some(line_for_lost_writes(count)), ..finding }),
+    }
+}
+
+/// The outage is the longest of three: that of the requests, that of rows which came late, and one after the recovery.
+fn judge_times(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
+    let (Some(back_us), Some(cluster_back_us)) = (observed.back_us, observed.cluster_back_us) else { return };
+    if observed.relapse_us.is_some() || observed.has_stalled {
+        return;
+    }
+    let node = &observed.node;
+    let of_requests = case.application_back_ms;
+    let of_rows = observed.rows.outage_ms(&observed.requests, observed.began_us, back_us.max(cluster_back_us));
+    let of_relapse = longest_relapse_ms(&observed.requests, back_us.max(cluster_back_us));
+    case.application_back_ms = of_requests.max(of_rows).max(of_relapse);
+
+    let usual_ms = case.cluster_back_ms.unwrap_or(0) + USUAL_PATIENCE.as_secs() * 1000;
+    let limit_ms = max_outage_ms.unwrap_or(usual_ms);
+    let Some(outage_ms) = case.application_back_ms.filter(|ms| *ms > limit_ms) else { return };
+
+    let outage = time_beside_limit(outage_ms, limit_ms);
+    let mut kind = FindingKind::TooSlow;
+    let seen = if let Some(cluster_ms) = case.cluster_back_ms.filter(|ms| *ms > limit_ms) {
+        kind = FindingKind::Cluster;
+        let cluster = time_beside_limit(cluster_ms, limit_ms);
+        text!("сам кластер вернулся только через {cluster}", "the cluster itself was back only after {cluster}")
+    } else if of_requests == Some(outage_ms) {
+        text!("приложение {node} вернулось через {outage}", "{node} was back after {outage}")
+    } else if of_rows == Some(outage_ms) {
+        text!(
+            "подтверждённые записи не потеряны, но сохранены только через {outage}",
+            "acknowledged writes were not lost, but stored only after {outage}"
+        )
+    } else {
+        text!(
+            "позже запросы к {node} снова не выполнялись {outage}",
+            "later, requests to {node} failed again for {outage}"
+        )
+    };
+
     let limit = time(limit_ms);
-    Some(match case.cluster_back_ms.filter(|ms| *ms > limit_ms) {
-        Some(cluster_ms) => Finding::new(
-            FindingKind::Cluster,
-            text!(
-                "сам кластер вернулся только через {}, а `max_outage` допускает {limit}",
-                "the cluster itself was back only after {}, and `max_outage` allows {limit}",
-                time_beside_limit(cluster_ms, limit_ms)
-            ),
-        ),
-        None => Finding::new(
-            FindingKind::TooSlow,
-            text!(
-                "приложение {node} вернулось через {}, а `max_outage` допускает {limit}",
-                "{node} was back after {}, and `max_outage` allows {limit}",
-                time_beside_limit(back_ms, limit_ms)
-            ),
-        ),
-    })
+    let seen = match max_outage_ms {
+        Some(_) => text!("{seen}, а `max_outage` допускает {limit}", "{seen}, and `max_outage` allows {limit}"),
+        None => text!("{seen}, а по умолчанию допускается {limit}", "{seen}, and the default allows {limit}"),
+    };
+    case.findings.push(Finding { accepted_by: Some(line_for_outage(outage_ms)), ..Finding::new(kind, seen) });
 }
 
 /// Why requests still failed after the cluster was back at `back_us`.

@@ -2,15 +2,19 @@
 
 mod findings;
 mod recovery;
+mod rows;
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 use labrun_lab::model::Lang;
 use labrun_lab::results::application::{Application, Case, Finding, FindingKind};
 use labrun_lab::{Text, text};
 
-pub use self::findings::{Ending, Observed, judge};
-pub use self::recovery::{back_at_us, is_steady, outage_start_us};
+pub use self::findings::{Ending, Observed, RefusedOnStandby, judge};
+pub use self::recovery::{USUAL_PATIENCE, back_at_us, is_steady, outage_start_us};
+pub use self::rows::{Rows, USUAL_DELAY};
+pub use self::verdict::assess;
 use crate::survival::{Row, Table};
 use crate::texts;
 
@@ -37,6 +41,7 @@ fn row(case: &Case) -> Row {
     };
     let count = |ids: &Option<Vec<u64>>| ids.as_ref().map(|ids| Text::of(ids.len())).unwrap_or_default();
     let mut kinds: Vec<Text> = case.findings.iter().map(|finding| finding.kind.title()).collect();
+    kinds.extend(case.accepted.iter().map(|finding| text!("{} (риск принят)", "{} (accepted)", finding.kind.title())));
     kinds.extend(case.doubt.iter().map(|_| text!("не проверено", "not tested")));
 
     let findings = case.findings.iter().map(|finding| text!("{}; {}", finding.seen, finding.remedy));

@@ -1,9 +1,12 @@
 //! When an application is back. One success proves little, because only a part of its pool may work.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use crate::history::Op;
 
+/// How long an application gets after the cluster is back, unless the lab has a target. Common pools wait 30 s themselves.
+pub const USUAL_PATIENCE: Duration = Duration::from_secs(30);
 /// The successes in a row that show that all connections of a pool work, and the least time that they must cover.
 const STEADY_REQUESTS: usize = 40;
 const STEADY_US: u64 = 2_000_000;
@@ -32,6 +35,18 @@ pub fn back_at_us(requests: &[Op], fault_us: u64, cluster_back_us: u64) -> u64 {
     let waited =
         successes().filter(|request| request.sent_us < cluster_back_us && request.done_us - request.sent_us > SLOW_US);
     waited.map(|request| request.done_us).chain(after_failures).fold(fault_us, u64::max)
+}
+
+/// The longest time after `since_us` in which requests kept failing. Failures with less than a steady time between them count
+/// as one outage.
+pub(super) fn longest_relapse_ms(requests: &[Op], since_us: u64) -> Option<u64> {
+    let mut failures: Vec<&Op> =
+        requests.iter().filter(|request| request.sent_us > since_us && request.acked_by().is_none()).collect();
+    failures.sort_by_key(|request| request.sent_us);
+
+    let outages = failures.chunk_by(|one, next| next.sent_us < one.done_us + STEADY_US);
+    let lengths_us = outages.filter_map(|outage| Some(outage.last()?.done_us - outage.first()?.sent_us));
+    lengths_us.max().map(|us| us / 1000)
 }
 
 /// When a fault was first felt, by the application or by labrun's own client, whose longest pause began at `pause_us`. The

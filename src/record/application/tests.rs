@@ -1,6 +1,6 @@
 //! Findings and times for given observations.
 
-use labrun_lab::model::ApplicationFault;
+use labrun_lab::model::{ApplicationFault, Targets};
 
 use super::*;
 use crate::history::hand::{acked, unknown};
@@ -16,11 +16,14 @@ fn failure(id: u64, sent_ms: u64, why: &str) -> Op {
 
 /// The cluster is back after one second, and loses nothing.
 fn observed(requests: Vec<Op>, stored: &[u64]) -> Observed {
+    let mut rows = Rows::default();
+    rows.add_look(&requests, stored.to_vec(), 0);
     Observed {
         node: "app".to_owned(),
         requests,
         cluster_back_us: Some(1_000_000),
-        stored: Some(stored.to_vec()),
+        back_us: Some(9_000_000),
+        rows,
         lost_by_labrun: Some(0),
         is_synchronous: true,
         ..Observed::default()
@@ -29,9 +32,8 @@ fn observed(requests: Vec<Op>, stored: &[u64]) -> Observed {
 
 fn judged(is_back: bool, observed: &Observed, max_outage_ms: Option<u64>) -> Case {
     let new = Case::new(ApplicationFault::Partition);
-    let mut case = Case { is_back, cluster_back_ms: Some(1_000), application_back_ms: Some(9_000), ..new };
-    judge(&mut case, observed, max_outage_ms);
-    case
+    let case = Case { is_back, cluster_back_ms: Some(1_000), application_back_ms: Some(9_000), ..new };
+    judge(&case, observed, Targets { max_outage_ms, max_lost_writes: None })
 }
 
 fn kinds(case: &Case) -> Vec<FindingKind> {
@@ -59,10 +61,47 @@ fn a_loss_is_the_applications_only_if_the_cluster_kept_its_promises() {
     let losing = || observed(vec![success(1, 0)], &[]);
     assert_eq!(kinds(&judged(true, &losing(), None)), [FindingKind::AcknowledgesLostWrite]);
     assert_eq!(kinds(&judged(true, &Observed { lost_by_labrun: Some(2), ..losing() }, None)), [FindingKind::Cluster]);
-    assert!(judged(true, &Observed { lost_by_labrun: None, ..losing() }, None).doubt.is_some());
+    assert_eq!(kinds(&judged(true, &Observed { lost_by_labrun: None, ..losing() }, None)), [FindingKind::Cluster]);
+}
 
-    let asynchronous = judged(true, &Observed { is_synchronous: false, ..losing() }, None);
-    assert!(asynchronous.findings.is_empty() && asynchronous.remarks[0].en().contains("lost: 1"));
+#[test]
+fn what_an_asynchronous_cluster_loses_must_be_accepted() {
+    let losing = Observed { is_synchronous: false, ..observed(vec![success(1, 0)], &[]) };
+    let assessed = |max_lost_writes| {
+        let case = Case { is_back: true, ..Case::new(ApplicationFault::Partition) };
+        let cases = vec![judge(&case, &losing, Targets { max_outage_ms: None, max_lost_writes })];
+        assess(&Application { cases, max_lost_writes, ..Application::default() })
+    };
+    let reason = assessed(None).reason().unwrap();
+    assert!(
+        reason.en().ends_with("set `synchronous_mode: true` (to accept this risk: `max_lost_writes: 10`)"),
+        "{reason}"
+    );
+    assert_eq!(assessed(Some(10)).reason(), None);
+    assert!(assessed(Some(10)).notes()[0].text().en().starts_with("accepted by `max_lost_writes: 10`"));
+}
+
+#[test]
+fn a_late_row_is_an_outage() {
+    let mut late = observed(vec![success(1, 500), success(2, 60_000)], &[]);
+    late.rows.add_look(&late.requests, vec![], 40_000_000);
+    late.rows.add_look(&late.requests, vec![1], 61_000_000);
+    late.rows.add_look(&late.requests, vec![1, 2], 62_000_000);
+
+    let by_default = judged(true, &late, None);
+    assert_eq!((kinds(&by_default), by_default.lost), (vec![FindingKind::TooSlow], Some(vec![])));
+    assert_eq!(by_default.findings[0].accepted_by.as_deref(), Some("max_outage: 45s"));
+    let allowed = judged(true, &late, Some(45_000));
+    assert_eq!((kinds(&allowed), allowed.application_back_ms), (vec![], Some(40_000)));
+}
+
+#[test]
+fn failures_after_the_recovery_count_as_an_outage_only_while_they_go_on() {
+    let with_failures_every = |step_ms: usize| {
+        let failures = (20_000..40_000).step_by(step_ms).map(|at_ms| failure(at_ms, at_ms, "status 500"));
+        kinds(&judged(true, &observed(failures.collect(), &[]), Some(10_000)))
+    };
+    assert_eq!([with_failures_every(500), with_failures_every(5_000)], [vec![FindingKind::TooSlow], vec![]]);
 }
 
 #[test]

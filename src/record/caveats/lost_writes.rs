@@ -6,15 +6,7 @@ use crate::run::has_own_table;
 use crate::{Fact, Run, Source};
 use labrun_lab::{Text, text};
 
-/// A workload that has lost writes.
-pub(super) struct Loss<'r> {
-    pub fact: &'r Fact,
-    pub text: Text,
-    /// Whether a step `survival` or `application` ran the workload.
-    pub is_of_case: bool,
-}
-
-/// The sentence about such a workload.
+/// The sentence about a workload that has lost writes.
 pub fn sentence(lost: u64, acked: u64, check: &str) -> Text {
     text!(
         "потеряно подтверждённых записей: {lost} из {acked}, в проверке `{check}`",
@@ -22,7 +14,8 @@ pub fn sentence(lost: u64, acked: u64, check: &str) -> Text {
     )
 }
 
-pub(super) fn all(run: &Run) -> Vec<Loss<'_>> {
+/// The same for each workload of a run, except those of `survival` and `application`, which have their own notes.
+pub(super) fn all(run: &Run) -> Vec<Text> {
     // A check can evaluate a workload more than once. Its last result counts.
     let mut results = IndexMap::new();
     for fact in &run.facts {
@@ -36,8 +29,8 @@ pub(super) fn all(run: &Run) -> Vec<Loss<'_>> {
 
     let mut losses = Vec::new();
     for ((check, _), (fact, lost, acked)) in results {
-        if lost > 0 {
-            losses.push(Loss { fact, text: sentence(lost, acked, check), is_of_case: is_of_case(run, fact) });
+        if lost > 0 && !is_of_case(run, fact) {
+            losses.push(sentence(lost, acked, check));
         }
     }
     losses

@@ -12,8 +12,7 @@ pub(super) fn notes(run: &Run) -> Vec<Note> {
         return Vec::new();
     }
     let endings = run.facts.iter().filter_map(ended_service);
-    let losses = lost_writes::all(run).into_iter().filter(|loss| !loss.is_of_case).map(|loss| loss.text);
-    Assessment::outside_claim(endings.chain(losses)).notes()
+    Assessment::outside_claim(endings.chain(lost_writes::all(run))).notes()
 }
 
 fn ended_service(fact: &Fact) -> Option<Text> {

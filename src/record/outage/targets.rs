@@ -32,6 +32,17 @@ pub fn lost_too_much(lost: u64, limit: u64, design: Option<&Design>) -> Text {
     }
 }
 
+/// The line of a lab that allows this loss. It leaves room, because each run loses a different number of writes.
+pub fn line_for_lost_writes(lost: u64) -> String {
+    let step = if lost < 50 { 10 } else { 100 };
+    format!("max_lost_writes: {}", (lost + lost / 2).next_multiple_of(step))
+}
+
+/// The line of a lab that allows this outage, with room for the differences between two runs.
+pub fn line_for_outage(outage_ms: u64) -> String {
+    format!("max_outage: {}s", (outage_ms + REST_MS).next_multiple_of(REST_MS) / 1000)
+}
+
 /// The sentence for too long an outage.
 pub fn took_too_long(outage_ms: u64, limit_ms: u64) -> Text {
     text!(

@@ -1,7 +1,6 @@
 //! For which clients the verdict holds.
 
 use labrun_lab::entry_points;
-use labrun_lab::model::LossFault;
 use labrun_lab::results::StoppedWorkload;
 use labrun_lab::{Text, text};
 
@@ -10,22 +9,22 @@ use super::{Case, Clients, Outcome, SessionOutage, Survival};
 
 /// The start of the name of a path whose client keeps its session.
 const SESSION: &str = "session:";
-/// A shorter time without writes at the end of a history is only the pause between two writes.
-const PAUSE_MS: u64 = 1_000;
+/// A shorter time without writes at the end of a history is only a slow write. A session that hangs is watched for longer.
+const PAUSE_MS: u64 = 4_000;
 
 /// The name of the path of the client that keeps its session at this entry point.
 pub fn session_path(entry: &str) -> String {
     format!("{SESSION}{entry}")
 }
 
-/// The longest outage of an open session in a workload.
+/// The worst outage of an open session in a workload.
 pub fn longest_session_outage(history: &StoppedWorkload) -> Option<SessionOutage> {
     let outages = history.paths().into_iter().filter_map(|(name, path)| {
         let entry = name.strip_prefix(SESSION)?.to_owned();
         let outage_ms = path.gap_ms?;
         Some(SessionOutage { entry, outage_ms, resumed: path.gap_closed || outage_ms < PAUSE_MS })
     });
-    outages.max_by_key(|session| session.outage_ms)
+    outages.max_by_key(|session| (!session.resumed, session.outage_ms))
 }
 
 pub fn session_time(session: &SessionOutage) -> Text {
@@ -34,15 +33,12 @@ pub fn session_time(session: &SessionOutage) -> Text {
 }
 
 /// What the result needs from clients.
-pub fn client_needs(survival: &Survival) -> Vec<Text> {
+pub(super) fn client_needs(survival: &Survival) -> Vec<Text> {
     let Some(clients) = &survival.clients else { return Vec::new() };
     if survived(survival).next().is_none() {
         return Vec::new();
     }
-    [Some(time_limit(survival, clients)), way_to_leader(clients), untested_hang(survival)]
-        .into_iter()
-        .flatten()
-        .collect()
+    [Some(time_limit(survival, clients)), way_to_leader(clients)].into_iter().flatten().collect()
 }
 
 fn survived(survival: &Survival) -> impl Iterator<Item = &Case> {
@@ -58,21 +54,6 @@ fn time_limit(survival: &Survival, clients: &Clients) -> Text {
     }
 
     let give_up = time(clients.give_up_ms);
-    let hanging = survived(survival).filter(|case| case.has_hanging_session());
-    if let Some(case) = hanging.max_by_key(|case| case.session_outage_ms())
-        && let Some(session) = &case.session
-    {
-        return text!(
-            "клиентам нужно ограничить время ожидания: без этого сеанс через {} не мог писать {} в случае «{}»; \
-             перерыв измерен для клиента, который ждёт не дольше {give_up}",
-            "clients need a time limit: without one, a session through {} could not write for {} in the case of {}; \
-             the outage is that of a client that gives up after {give_up}",
-            session.entry,
-            session_time(session),
-            case.title()
-        );
-    }
-
     let was_lost = |address: &&String| survived(survival).any(|case| case.group.has(node_of(address)));
     let lost: Vec<&str> = clients.addresses.iter().filter(was_lost).map(String::as_str).collect();
     if lost.is_empty() {
@@ -85,16 +66,6 @@ fn time_limit(survival: &Survival, clients: &Clients) -> Text {
          error; the outage is that of a client that gives up after {give_up}, and `client_timeout` tests your own limit",
         lost.join(", ")
     )
-}
-
-fn untested_hang(survival: &Survival) -> Option<Text> {
-    if survived(survival).any(|case| case.fault == LossFault::Isolate) {
-        return None;
-    }
-    Some(text!(
-        "после `kill` соединения закрываются сразу, поэтому не проверено, зависают ли открытые сеансы; это выявляет `isolate`",
-        "a kill closes connections at once, so it was not tested whether open sessions hang; `isolate` reveals that"
-    ))
 }
 
 fn way_to_leader(clients: &Clients) -> Option<Text> {

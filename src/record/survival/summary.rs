@@ -3,7 +3,7 @@
 use labrun_lab::{Text, text};
 
 use super::table::{time, write_cells};
-use super::verdict::{doubt, losses_with};
+use super::verdict::{has_gaps, losses_with};
 use super::{Case, Outcome, Row, Survival, Table, session_time};
 use crate::outage::targets::time_beside_limit;
 
@@ -66,7 +66,7 @@ fn outage_row(survival: &Survival) -> Option<Row> {
 fn session_row(survival: &Survival) -> Option<Row> {
     let case = limited_cases(survival).max_by_key(|case| case.session_outage_ms())?;
     let session = case.session.as_ref()?;
-    let is_missed = survival.targets.missed_outage(Some(session.outage_ms)).is_some();
+    let is_missed = !session.resumed || survival.targets.missed_outage(Some(session.outage_ms)).is_some();
     let measure = match survival.client_timeout_ms {
         Some(_) => text!("Самый долгий перерыв в открытом сеансе", "Worst outage of an open session"),
         None => {
@@ -112,7 +112,7 @@ fn target_row(
     let result = match &target {
         None => Text::default(),
         Some(_) if is_missed => text!("✗ не выполнена", "✗ missed"),
-        Some(_) if doubt(survival).is_some() => text!("? не доказана", "? not proved"),
+        Some(_) if has_gaps(survival) => text!("? не доказана", "? not proved"),
         Some(_) => text!("✓ выполнена", "✓ met"),
     };
     let target = match target {

@@ -21,8 +21,9 @@ fn case(leader: &str, outcome: Outcome, outage_ms: u64, lost: u64) -> Case {
 
 fn result(cases: &[Case], tolerated: &str) -> Survival {
     let targets = Targets { max_outage_ms: Some(30_000), max_lost_writes: Some(5) };
-    let mut result =
-        Survival { cases: cases.to_vec(), tolerated: vec![tolerated.into()], targets, ..Survival::default() };
+    let tolerated = tolerated.split_whitespace().map(str::to_owned).collect();
+    let chosen_faults = Some(vec![LossFault::Kill, LossFault::Isolate]);
+    let mut result = Survival { cases: cases.to_vec(), tolerated, targets, chosen_faults, ..Survival::default() };
     result.summarize(&[host()]);
     result
 }
@@ -33,8 +34,15 @@ fn history(mut fields: Value) -> StoppedWorkload {
 }
 
 fn reason(cases: &[Case], tolerated: &str) -> String {
-    let result = result(cases, tolerated);
-    failure(&result).or(doubt(&result)).unwrap_or_default().en().to_owned()
+    reason_of(&result(cases, tolerated))
+}
+
+fn reason_of(result: &Survival) -> String {
+    assess(result).reason().unwrap_or_default().en().to_owned()
+}
+
+fn notes_of(result: &Survival) -> Vec<String> {
+    assess(result).notes().iter().map(|note| note.text().en().to_owned()).collect()
 }
 
 #[test]
@@ -42,9 +50,16 @@ fn one_case_decides_for_its_loss() {
     let good = || case("p1", Outcome::Survived, 30_000, 5);
     assert_eq!(reason(&[good()], ""), "");
     for (bad, expected) in [
-        (case("p2", Outcome::Fatal, 60_000, 0), "losses that stopped writes: a"),
-        (case("p2", Outcome::Survived, 30_001, 5), "losses that exceeded `max_outage`: a"),
-        (case("p2", Outcome::Survived, 100, 6), "losses that exceeded `max_lost_writes`: a"),
+        (case("p2", Outcome::Fatal, 60_000, 0), "losses that stopped writes: a (to accept this risk: `tolerate: [a]`)"),
+        (
+            case("p2", Outcome::Survived, 30_001, 5),
+            "losses that exceeded `max_outage`: a (to accept this risk: `max_outage: 40s`)",
+        ),
+        (
+            case("p2", Outcome::Survived, 100, 6),
+            "acknowledged writes were lost: 6 of 100, in the case of host a (kill, leader p2); set `synchronous_mode: true` \
+             (to accept this risk: `max_lost_writes: 10`)",
+        ),
         (Case::untested(&host(), LossFault::Kill, "p2"), "losses that could not be tested completely: a"),
     ] {
         let cases = [good(), bad, good()];
@@ -113,7 +128,7 @@ fn with_session(outage_ms: u64, resumed: bool) -> Case {
 #[test]
 fn the_outage_of_an_open_session_counts() {
     assert_eq!(reason(&[with_session(26_000, true)], ""), "");
-    assert_eq!(reason(&[with_session(31_000, false)], ""), "losses that exceeded `max_outage`: a");
+    assert!(reason(&[with_session(31_000, true)], "").starts_with("losses that exceeded `max_outage`: a"));
 
     let targets = table_of_targets(&result(&[with_session(31_000, false)], "")).plain_text(Lang::En);
     let row = |measure: &str| targets.lines().find(|line| line.contains(measure)).unwrap();
@@ -129,15 +144,56 @@ fn the_verdict_says_what_it_needs_from_clients() {
     };
     let sound = || with_session(25_000, true);
     assert_eq!(needs(sound(), &["lb"], false), "clients must connect again after an error");
-    assert!(
-        needs(with_session(50_000, false), &["lb"], false).contains("a session through lb could not write for > 50")
-    );
     assert!(needs(sound(), &["lb", "lb2"], false).contains("need a list of addresses (lb, lb2)"));
-    assert!(
-        needs(Case { fault: LossFault::Kill, ..sound() }, &["lb"], false)
-            .contains("not tested whether open sessions hang")
-    );
 
     let direct = needs(sound(), &["p1", "p2"], true);
     assert!(direct.contains("the host of their address (p1)") && direct.contains("must find the leader"), "{direct}");
+}
+
+fn without_targets(case: Case) -> Survival {
+    Survival { targets: Targets::default(), ..result(&[case], "") }
+}
+
+#[test]
+fn lost_writes_and_a_session_that_hangs_fail_without_any_target() {
+    let losing = without_targets(case("p1", Outcome::Survived, 100, 300));
+    assert!(reason_of(&losing).ends_with("`max_lost_writes: 500`)"), "{}", reason_of(&losing));
+    let accepted = Survival { targets: Targets { max_lost_writes: Some(500), ..Targets::default() }, ..losing };
+    assert_eq!(assess(&accepted).verdict(), Verdict::Pass);
+    assert!(
+        notes_of(&accepted)[0].starts_with("accepted by `max_lost_writes: 500`: acknowledged writes were lost: 300")
+    );
+
+    assert_eq!(
+        reason_of(&without_targets(with_session(50_000, false))),
+        "losses after which an open session never wrote again: a (to accept this risk: `client_timeout: 5s`)"
+    );
+}
+
+#[test]
+fn reads_that_stop_fail_unless_the_lab_tolerates_that() {
+    let with_reads = |outcome| {
+        without_targets(Case { reads: Some(Reads { outcome, outage_ms: 9 }), ..case("p1", Outcome::Survived, 100, 0) })
+    };
+    for (outcome, verdict) in [(Outcome::Fatal, Verdict::Fail), (Outcome::Untested, Verdict::Inconclusive)] {
+        assert_eq!(assess(&with_reads(outcome)).verdict(), verdict);
+        assert!(reason_of(&with_reads(outcome)).ends_with("`tolerate_reads: [a]`)"));
+        let tolerated = Survival { tolerated_for_reads: vec!["a".into()], ..with_reads(outcome) };
+        assert_eq!(assess(&tolerated).verdict(), Verdict::Pass);
+    }
+}
+
+#[test]
+fn kills_alone_are_inconclusive_unless_the_lab_asks_only_for_them() {
+    let by_default = Survival {
+        chosen_faults: None,
+        no_isolation: Some("no network".into()),
+        ..without_targets(case("p1", Outcome::Survived, 100, 0))
+    };
+    assert_eq!(assess(&by_default).verdict(), Verdict::Inconclusive);
+    assert!(reason_of(&by_default).ends_with("no network (to leave this out: `faults: [kill]`)"));
+
+    let chosen = Survival { chosen_faults: Some(vec![LossFault::Kill]), no_isolation: None, ..by_default };
+    assert_eq!(assess(&chosen).verdict(), Verdict::Pass);
+    assert!(notes_of(&chosen)[0].starts_with("left out by `faults: [kill]`: no node was isolated"));
 }

@@ -1,5 +1,6 @@
 //! The result of a stopped workload.
 
+use labrun_lab::results::StoppedWorkload;
 use labrun_record::history::Judgement;
 
 /// A workload whose history was evaluated.
@@ -11,6 +12,8 @@ pub struct Judged {
     pub fact: Option<String>,
     /// The evaluated history.
     pub judgement: Judgement,
+    /// The same as the result of a step.
+    pub result: StoppedWorkload,
     /// When the first fault during the workload was injected.
     pub fault_us: Option<u64>,
     /// Whether its clients were stopped because the run was interrupted.

@@ -41,12 +41,13 @@ use labrun_lab::results::{StartedRequests, StartedWorkload};
 use labrun_lab::{Text, text};
 use labrun_record::Source;
 use labrun_record::history::judge::Evidence;
-use labrun_record::history::{Kind, Line, Outcome, most_frequent_error};
+use labrun_record::history::{Kind, Line, Op, Outcome, most_frequent_error};
 
 pub use self::judged::Judged;
 pub use self::kept::KeptSession;
+pub use self::record::PathCounts;
 pub use self::shown::{print, value_of as value};
-pub use self::sql::Outsiders;
+pub use self::sql::{Outsiders, TableUse, stored_ids};
 
 /// The default time limit of an operation.
 pub const GIVE_UP: Duration = Duration::from_secs(2);
@@ -81,6 +82,8 @@ struct Workload {
     commands: Option<commands::Commands>,
     paths: Vec<String>,
     record: Arc<Record>,
+    /// Rows up to this id belong to earlier workloads in the same table.
+    earlier_ids: u64,
     began_us: u64,
     running: Option<Running>,
     ended_us: Option<u64>,
@@ -119,7 +122,7 @@ impl Workloads {
         if let Some(request) = &start.http {
             return self.start_requests(start, request, env).await;
         }
-        self.start_sql(start, Outsiders { dial: env.world.dial(), sessions: Vec::new() }, env).await
+        self.start_sql(start, Outsiders { dial: env.world.dial(), sessions: Vec::new() }, TableUse::new(), env).await
     }
 
     /// Starts clients that send an HTTP request to the current node of its target.
@@ -175,6 +178,7 @@ impl Workloads {
             table,
             paths,
             record,
+            earlier_ids: last_id,
             began_us,
             running,
             commands: None,
@@ -202,7 +206,8 @@ impl Workloads {
             Ok(stored) => self.judge(name, Some(&stored)),
             Err(Trouble::NotThere(words)) => {
                 let seen = self.judge(name, None)?;
-                let detail = self.lock().get(name).and_then(|workload| shown::split_brain(workload.judged.as_ref()?));
+                let detail =
+                    self.lock().get(name).and_then(|workload| shown::split_brain(&workload.judged.as_ref()?.judgement));
                 Ok(ActionResult { unmet: Some(Unmet { detail, ..words.into() }), ..seen })
             }
             Err(trouble) => Err(trouble),
@@ -277,23 +282,11 @@ impl Workloads {
     async fn read_table(&self, name: &str, world: &dyn World) -> Result<(String, Vec<u64>), Trouble> {
         let table = self.lock().get(name).map(|workload| workload.table.clone()).unwrap_or_default();
         let leader = target::resolve(&self.written_cluster(name, world), world).await?;
-        let read =
-            async { world.dial().open(&leader.node, TABLE_LIMIT).await?.run(&statement::read_back(&table)).await };
-        let output = read.await.map_err(|error| {
-            Trouble::NotThere(text!(
-                "{table} не удалось прочитать с {}: {error}",
-                "{table} could not be read on {}: {error}",
-                leader.node
-            ))
-        })?;
-        let ids: Option<Vec<u64>> =
-            output.rows.iter().map(|row| row.first().and_then(Option::as_deref)?.parse().ok()).collect();
-        let ids = ids.ok_or_else(|| {
-            Trouble::NotThere(text!(
-                "в {table} есть строки, записанные не нагрузкой",
-                "{table} contains rows that no workload wrote"
-            ))
-        })?;
+        let mut ids = stored_ids(&table, &leader.node, world).await.map_err(Trouble::NotThere)?;
+        let earlier_ids = self.lock().get(name).map_or(0, |workload| workload.earlier_ids);
+        if earlier_ids > 0 {
+            ids.retain(|id| *id > earlier_ids);
+        }
         Ok((leader.node, ids))
     }
 
@@ -342,7 +335,8 @@ impl Workloads {
             per_second: shown::per_second(ops.len(), span_us),
             stalled_ms: Some(record.stalled_ms()),
         };
-        let value = shown::value(&judgement, &about);
+        let result = shown::result(&judgement, &about);
+        let value = json!(result);
         let output = format!(
             "{}\n{} operations per second, delayed by labrun by at most {} ms",
             shown::print(&judgement, stored),
@@ -350,7 +344,7 @@ impl Workloads {
             record.stalled_ms(),
         );
         let cut_short = workload.cut_short;
-        workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, fault_us, cut_short });
+        workload.judged = Some(Judged { name: name.to_owned(), fact: None, judgement, result, fault_us, cut_short });
         let source = Source::Workload { name: name.to_owned() };
         Ok(ActionResult {
             reply: Reply::Answer,
@@ -407,6 +401,16 @@ impl Workloads {
             // An error of the history file is reported by the next client that writes to it.
             let _ = workload.record.mark_fault(at_us, node);
         }
+    }
+
+    /// The current counts of one path. They are zero if there is no such workload.
+    pub fn path_counts(&self, name: &str, path: &str) -> PathCounts {
+        self.lock().get(name).map_or_default(|workload| workload.record.path_counts(path))
+    }
+
+    /// The operations of a workload that have an outcome.
+    pub fn operations(&self, name: &str) -> Vec<Op> {
+        self.lock().get(name).map_or_default(|workload| workload.record.ops())
     }
 
     /// The current counts for expressions, by workload and path.

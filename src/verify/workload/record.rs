@@ -49,6 +49,18 @@ struct Counts {
     last: Option<(u64, String)>,
 }
 
+/// The writes on one path so far.
+#[derive(Debug, Clone, Default)]
+pub struct PathCounts {
+    pub acked: u64,
+    /// Those that were sent after the first fault.
+    pub acked_after_fault: u64,
+    /// The time since the last acknowledgement; `None` before the first one.
+    pub silence: Option<Duration>,
+    /// The node that gave it.
+    pub last_by: Option<String>,
+}
+
 impl Record {
     /// An empty record of `workload` with these paths. The ids of its operations follow `last_id`.
     pub fn new(
@@ -136,6 +148,17 @@ impl Record {
     /// All operations with an outcome.
     pub fn ops(&self) -> Vec<Op> {
         self.lock().ops.clone()
+    }
+
+    pub fn path_counts(&self, path: &str) -> PathCounts {
+        let state = self.lock();
+        let Some(counts) = state.counts.get(path) else { return PathCounts::default() };
+        PathCounts {
+            acked: counts.acked,
+            acked_after_fault: counts.acked_after_fault,
+            silence: counts.last.as_ref().map(|(at_us, _)| Duration::from_micros(self.now_us().saturating_sub(*at_us))),
+            last_by: counts.last.as_ref().map(|(_, node)| node.clone()),
+        }
     }
 
     /// The counts for expressions, by path.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::paths::WorkloadPath;
-use super::{Judged, requests};
+use super::requests;
 use labrun_lab::model::{Text, WorkloadStart};
 use labrun_lab::results::{PathCounts, StoppedCommands, StoppedSql, StoppedWorkload, TwoWriters, WritePath, Writes};
 use labrun_lab::text;
@@ -56,7 +56,11 @@ pub(super) fn started(
 
 /// The result of stopping a workload.
 pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
-    json!(match judgement.kind {
+    json!(result(judgement, about))
+}
+
+pub(super) fn result(judgement: &Judgement, about: &About<'_>) -> StoppedWorkload {
+    match judgement.kind {
         Kind::Http => StoppedWorkload::Requests(requests::result(judgement, about)),
         Kind::Sql => StoppedWorkload::Sql(Box::new(sql_result(judgement, about))),
         Kind::Commands => StoppedWorkload::Commands(StoppedCommands {
@@ -64,7 +68,7 @@ pub(super) fn value(judgement: &Judgement, about: &About<'_>) -> Value {
             resolution_ms: judgement.resolution.map(|it| it.usual_ms),
             worst_resolution_ms: judgement.resolution.map(|it| it.worst_ms),
         }),
-    })
+    }
 }
 
 fn writes(judgement: &Judgement, about: &About<'_>) -> Writes {
@@ -198,8 +202,8 @@ fn first_ids(ids: &[u64]) -> Vec<u64> {
 }
 
 /// A sentence about two nodes that acknowledged writes at the same time; none if there were none.
-pub(super) fn split_brain(judged: &Judged) -> Option<Text> {
-    let overlaps = &judged.judgement.overlaps;
+pub(super) fn split_brain(judgement: &Judgement) -> Option<Text> {
+    let overlaps = &judgement.overlaps;
     let Overlap { older, newer, from_us, to_us, .. } =
         overlaps.iter().max_by_key(|overlap| overlap.to_us - overlap.from_us)?;
     let ms = (to_us - from_us) / 1000;
@@ -383,8 +387,7 @@ mod tests {
 
     #[test]
     fn a_split_brain_is_reported_even_if_the_stored_rows_are_unknown() {
-        let of = |judgement| Judged { name: "w".into(), fact: None, judgement, fault_us: None, cut_short: false };
-        let reason = split_brain(&of(judged(None))).unwrap();
+        let reason = split_brain(&judged(None)).unwrap();
         let en = reason.get(labrun_lab::model::Lang::En);
         assert_eq!(
             en,
@@ -393,7 +396,7 @@ mod tests {
         let ops = [acked(1, "proxy", 0, 10, "a", 1), acked(2, "proxy", 20, 30, "b", 2)];
         let paths = ["proxy".to_owned()];
         let one = judge(&Evidence { ops: &ops, stored: None, paths: &paths, span_us: (0, 40_000), fault_us: None });
-        assert_eq!(split_brain(&of(one)), None);
+        assert_eq!(split_brain(&one), None);
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::statement::{self, Addresses, Tag};
 use super::{TABLE_LIMIT, Workloads, give_up, shown};
 use crate::steps::target::writable;
 use crate::steps::{ActionResult, Attempt, Reply, StepEnv, Trouble, target};
-use crate::world::Dial;
+use crate::world::{Dial, World};
 use crate::{Cancel, Observation};
 use labrun_lab::model::WorkloadStart;
 use labrun_lab::results::{StartedSql, StartedWorkload};
@@ -33,17 +33,45 @@ pub struct Outsiders {
     pub sessions: Vec<KeptSession>,
 }
 
+/// The workloads that fill one table, one after another.
+#[derive(Debug, Clone)]
+pub struct TableUse {
+    tag: Tag,
+    /// The highest id that they have sent. While it is 0, a workload begins with an empty table.
+    pub last_id: u64,
+}
+
+impl TableUse {
+    /// Before the first workload.
+    pub(crate) fn new() -> TableUse {
+        TableUse { tag: Tag::unique(), last_id: 0 }
+    }
+}
+
 impl Workloads {
-    /// Recreates the table on the leader and starts the clients.
-    pub async fn start_sql(&self, start: &WorkloadStart, outsiders: Outsiders, env: &StepEnv<'_>) -> Attempt {
+    /// Prepares the table on the leader and starts the clients.
+    pub async fn start_sql(
+        &self,
+        start: &WorkloadStart,
+        outsiders: Outsiders,
+        table_use: TableUse,
+        env: &StepEnv<'_>,
+    ) -> Attempt {
         let table = expr::render(&start.table, &env.context())?;
         if !statement::is_table_name(&table) {
             let words = "is not a valid table name (at most 53 lower-case letters, digits and `_`)";
             return Err(Trouble::NoValue(text!("`{table}` {words}")));
         }
-        let resolved = resolve(start, env.world.deployment(), env.topology)?;
-        let tag = Tag::unique();
-        create_table(start, &table, &tag, env).await?;
+        let has_only_sessions = start.paths.is_empty() && !outsiders.sessions.is_empty();
+        let resolved =
+            if has_only_sessions { Vec::new() } else { resolve(start, env.world.deployment(), env.topology)? };
+
+        let TableUse { tag, last_id } = table_use;
+        let preparation = match last_id {
+            0 => statement::prepare(&table, &tag, start.registers()),
+            _ => statement::create_if_missing(&table, &tag),
+        };
+        create_table(start, &table, &preparation, env).await?;
 
         let output = shown::started(start, &table, &resolved, (start.interval(), give_up(start)));
         let mut paths: Vec<String> = resolved.iter().map(|path| path.name.clone()).collect();
@@ -53,7 +81,7 @@ impl Workloads {
 
         let planned = planned_clients(start, &resolved);
         let count = u32::try_from(planned.len() + outsiders.sessions.len()).unwrap_or(u32::MAX);
-        self.begin(&start.name, &table, paths, 0, env, |record, cancel| {
+        self.begin(&start.name, &table, paths, last_id, env, |record, cancel| {
             let shared = Shared {
                 table: table.clone(),
                 tag,
@@ -74,7 +102,7 @@ impl Workloads {
     }
 }
 
-async fn create_table(start: &WorkloadStart, table: &str, tag: &Tag, env: &StepEnv<'_>) -> Result<(), Trouble> {
+async fn create_table(start: &WorkloadStart, table: &str, statements: &str, env: &StepEnv<'_>) -> Result<(), Trouble> {
     let leader = match start.clusters.first() {
         Some(cluster) => target::resolve(&format!("leader@{cluster}"), env.world).await?,
         None => writable(env.world).await?,
@@ -82,7 +110,7 @@ async fn create_table(start: &WorkloadStart, table: &str, tag: &Tag, env: &StepE
     let session = env.world.dial().open(&leader.node, TABLE_LIMIT).await;
     let session = session.map_err(|error| Trouble::NotThere(Text::of(error)))?;
 
-    match session.run(&statement::prepare(table, tag, start.registers())).await {
+    match session.run(statements).await {
         Ok(_) => Ok(()),
         Err(error) => Err(Trouble::NotThere(text!(
             "таблицу {table} на {} создать не удалось: {error}",
@@ -90,6 +118,19 @@ async fn create_table(start: &WorkloadStart, table: &str, tag: &Tag, env: &StepE
             leader.node
         ))),
     }
+}
+
+/// The ids in a table of workloads, each as often as it is stored.
+pub async fn stored_ids(table: &str, node: &str, world: &dyn World) -> Result<Vec<u64>, Text> {
+    let read = async { world.dial().open(node, TABLE_LIMIT).await?.run(&statement::read_back(table)).await };
+    let output = read.await.map_err(|error| {
+        text!("{table} не удалось прочитать с {node}: {error}", "{table} could not be read on {node}: {error}")
+    })?;
+
+    let ids: Option<Vec<u64>> = output.rows.iter().map(|row| row.first()?.as_deref()?.parse().ok()).collect();
+    ids.ok_or_else(|| {
+        text!("в {table} есть строки, записанные не нагрузкой", "{table} contains rows that no workload wrote")
+    })
 }
 
 /// The path and the action of each client, the writers first.

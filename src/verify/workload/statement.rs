@@ -46,11 +46,7 @@ impl Tag {
 /// The statements that recreate the workload's table and, if needed, its registers. The ids have no unique key, so that
 /// a write stored twice can be detected.
 pub fn prepare(table: &str, tag: &Tag, registers: u32) -> String {
-    let rows = format!(
-        "DROP TABLE IF EXISTS {table}; CREATE TABLE {table} \
-         (id bigint NOT NULL, path text NOT NULL, at timestamptz NOT NULL DEFAULT clock_timestamp(), {})",
-        tag.constraint()
-    );
+    let rows = format!("DROP TABLE IF EXISTS {table}; CREATE TABLE {table} {}", columns(tag));
     if registers == 0 {
         return rows;
     }
@@ -58,6 +54,18 @@ pub fn prepare(table: &str, tag: &Tag, registers: u32) -> String {
         "{rows}; DROP TABLE IF EXISTS {table}_registers; \
          CREATE TABLE {table}_registers (key int PRIMARY KEY, value bigint NOT NULL); \
          INSERT INTO {table}_registers SELECT key, 0 FROM generate_series(1, {registers}) AS key"
+    )
+}
+
+/// The statement for a workload that adds to the rows of an earlier one. A failover can have lost their table.
+pub fn create_if_missing(table: &str, tag: &Tag) -> String {
+    format!("CREATE TABLE IF NOT EXISTS {table} {}", columns(tag))
+}
+
+fn columns(tag: &Tag) -> String {
+    format!(
+        "(id bigint NOT NULL, path text NOT NULL, at timestamptz NOT NULL DEFAULT clock_timestamp(), {})",
+        tag.constraint()
     )
 }
 

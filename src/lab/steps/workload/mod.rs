@@ -106,6 +106,24 @@ impl WorkloadStart {
     /// The same for a workload that runs commands.
     pub const COMMANDS_PATH: &str = "commands";
 
+    /// A workload with one writing client on each path.
+    pub fn of_writers(name: &str, table: &str, paths: &[&str], every: Duration) -> WorkloadStart {
+        WorkloadStart {
+            name: name.to_owned(),
+            http: None,
+            commands: None,
+            table: table.to_owned(),
+            every: Some(Span(every)),
+            give_up: None,
+            connect: None,
+            paths: paths.iter().map(|path| (*path).to_owned()).collect(),
+            clusters: Vec::new(),
+            clients: 1,
+            readers: 0,
+            keys: None,
+        }
+    }
+
     /// The time between the starts of two operations of a client.
     pub fn interval(&self) -> Duration {
         self.every.map_or(Duration::from_millis(if self.commands.is_some() { 40 } else { 20 }), |span| span.0)

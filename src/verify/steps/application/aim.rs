@@ -9,8 +9,8 @@ use super::request::REQUEST_LIMIT;
 use super::stored;
 use super::trial::Trial;
 use crate::Observation;
-use crate::steps::Trouble;
-use crate::steps::stage::Outside;
+use crate::steps::harness::{Aim, OwnClients};
+use crate::steps::{Trouble, evidence};
 use labrun_lab::model::{ApplicationFault, FaultKind, FaultStep};
 use labrun_lab::results::application::Case;
 use labrun_lab::{Text, text};
@@ -23,6 +23,10 @@ const WAITING: &str =
     "FROM pg_stat_activity WHERE wait_event = $$SyncRep$$ AND application_name !~ $$^(labrun|Patroni)$$";
 /// How long the application gets to reach its COMMIT. After a longer time, the leader may give up its standbys.
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
+/// The first session that waits can be one of the background. So requests get their usual time and this margin to reach their
+/// COMMIT, too, but not so long that the application gives up.
+const MARGIN: Duration = Duration::from_millis(300);
+const LONGEST_HOLD: Duration = Duration::from_millis(1_500);
 
 impl Trial<'_> {
     /// Prepares the load. For a COMMIT, it waits until no request is open, so that every COMMIT that will wait has begun
@@ -34,19 +38,19 @@ impl Trial<'_> {
             return;
         }
         self.load.set_paused(true);
-        let missing = || async { (!self.load.open().is_empty()).then(Text::default) };
-        let _ = self.stage.wait(&text!("ожидание ответов", "waiting for the answers"), REQUEST_LIMIT, missing).await;
+        let status = text!("ожидание ответов", "waiting for the answers");
+        self.harness.until(&status, REQUEST_LIMIT, || self.load.oldest_open_us().is_none()).await;
     }
 
-    /// Injects the fault, whose victim is `leader`. If it misses, the case gets a doubt.
+    /// Injects the fault, whose victim is `leader`.
     pub(super) async fn inject(
         &self,
         leader: &String,
         view: &ClusterView,
-        outside: &Outside,
+        clients: &OwnClients<'_>,
         case: &mut Case,
-    ) -> Result<(), Trouble> {
-        let stage = &self.stage;
+    ) -> Result<Aim, Trouble> {
+        let harness = self.harness;
         let victim = std::slice::from_ref(leader);
         match self.fault {
             ApplicationFault::Switchover => {
@@ -58,96 +62,119 @@ impl Trial<'_> {
                         "no standby can take over"
                     )));
                 };
-                stage.move_leader(candidate).await.map_err(Trouble::NotThere)?;
+                harness.move_leader(candidate).await.map_err(Trouble::NotThere)?;
+                Ok(Aim::Hit)
             }
             ApplicationFault::Partition => {
-                case.facts.push(stage.inject(FaultKind::Isolate, victim).await?);
-                outside.cut_off(victim);
+                case.facts.push(harness.inject(FaultKind::Isolate, victim).await?);
+                clients.cut_off(victim);
+                Ok(Aim::Hit)
             }
             ApplicationFault::CommitKept => {
-                case.facts.push(stage.inject(FaultKind::Hang, &view.replicas).await?);
-                let ended = self.end_waiting_commits(leader, case).await;
-                stage.inject(FaultKind::Heal, &view.replicas).await?;
-                ended?;
+                case.facts.push(harness.inject(FaultKind::Hang, &view.replicas).await?);
+                let aim = self.end_waiting_commits(leader, case).await;
+                harness.inject(FaultKind::Heal, &view.replicas).await?;
+                Ok(aim)
             }
             ApplicationFault::CommitLost => {
                 let cut =
                     FaultStep { to: Some(view.replicas.join(", ")), ..FaultStep::on_nodes(FaultKind::Cut, victim) };
-                case.facts.push(stage.inject_step(&cut).await?);
-                self.hold_commits(leader, case).await;
+                case.facts.push(harness.inject_step(&cut).await?);
+                let aim = self.hold_commits(leader).await;
+                if aim == Aim::Hit {
+                    self.waiting_clients(leader, "", case).await;
+                }
                 // Even if none waits: an application that does not wait for its COMMIT now loses writes.
-                case.facts.push(stage.inject(FaultKind::Kill, victim).await?);
+                case.facts.push(harness.inject(FaultKind::Kill, victim).await?);
+                Ok(aim)
             }
         }
-        Ok(())
     }
 
     pub(super) async fn undo(&self, leader: &String) -> Result<(), Trouble> {
         if matches!(self.fault, ApplicationFault::Partition | ApplicationFault::CommitLost) {
-            self.stage.inject(FaultKind::Heal, std::slice::from_ref(leader)).await?;
+            self.harness.inject(FaultKind::Heal, std::slice::from_ref(leader)).await?;
         }
         Ok(())
     }
 
-    /// Lets the requests go on, and returns whether a session of the application then waits in COMMIT.
-    async fn hold_commits(&self, leader: &str, case: &mut Case) -> bool {
+    /// Lets the requests go on until sessions of the application wait in COMMIT.
+    async fn hold_commits(&self, leader: &str) -> Aim {
         self.load.set_paused(false);
-        let query = format!("SELECT count(*) {WAITING}");
-        let missing = || async { (self.count(leader, &query).await.unwrap_or(0) == 0).then(Text::default) };
         let status = text!("ожидание COMMIT приложения", "waiting for a COMMIT of the application");
-        let is_held = self.stage.wait(&status, COMMIT_LIMIT, missing).await.is_ok();
-
-        if !is_held {
-            case.doubt = Some(text!(
-                "ни один сеанс приложения не ждал синхронную реплику в COMMIT; возможно, у него выключен `synchronous_commit`",
-                "no session of the application waited for the synchronous standby in COMMIT; it may have `synchronous_commit` off"
-            ));
-        } else if self.fault == ApplicationFault::CommitLost {
-            self.record_count(leader, &query, case).await;
+        let mut wait = self.harness.wait(COMMIT_LIMIT);
+        while self.first_column(leader, &format!("SELECT application_name {WAITING}")).await.is_empty() {
+            if !wait.again(&status).await {
+                return Aim::Missed(text!(
+                    "ни один сеанс приложения не ждал синхронную реплику в COMMIT; возможно, у него выключен `synchronous_commit`",
+                    "no session of the application waited for the synchronous standby in COMMIT; it may have `synchronous_commit` off"
+                ));
+            }
         }
-        is_held
+        self.harness.let_pass(&status, LONGEST_HOLD.min(self.load.usual_duration() + MARGIN)).await;
+        Aim::Hit
     }
 
-    async fn end_waiting_commits(&self, leader: &str, case: &mut Case) -> Result<(), Trouble> {
+    async fn end_waiting_commits(&self, leader: &str, case: &mut Case) -> Aim {
         let first_held = self.load.next_id();
-        if !self.hold_commits(leader, case).await {
-            return Ok(());
+        if let missed @ Aim::Missed(_) = self.hold_commits(leader).await {
+            return missed;
         }
-        self.record_count(leader, &format!("SELECT count(pg_terminate_backend(pid)) {WAITING}"), case).await;
+        let ended = self.waiting_clients(leader, ", pg_terminate_backend(pid)", case).await;
 
         // A row of a waiting COMMIT is invisible. One that is there now, while the standbys still hang, was hit.
-        let missing = || async {
-            let ids = stored::ids_in(first_held..self.load.next_id(), self.options, self.stage.env).await;
-            ids.unwrap_or_default().is_empty().then(Text::default)
-        };
-        if self.stage.wait(&text!("поиск строки", "looking for the row"), COMMIT_LIMIT, missing).await.is_err()
-        {
-            case.doubt = Some(text!(
-                "прерванный COMMIT не сохранил строку ни одного запроса; возможно, приложение сначала выполняет другую транзакцию",
-                "the interrupted COMMIT stored the row of no request; the application may commit another transaction first"
-            ));
+        let status = text!("поиск строки", "looking for the row");
+        let mut wait = self.harness.wait(COMMIT_LIMIT);
+        loop {
+            let ids = stored::ids_in(first_held..self.load.next_id(), self.options, self.harness.env).await;
+            if ids.is_ok_and(|ids| !ids.is_empty()) {
+                return Aim::Hit;
+            }
+            if !wait.again(&status).await {
+                return Aim::Missed(missed_requests(ended));
+            }
         }
-        Ok(())
     }
 
-    async fn count(&self, node: &str, query: &str) -> Option<u64> {
-        let session = self.stage.env.world.dial().open(node, QUESTION_LIMIT).await.ok()?;
-        session.run(query).await.ok()?.rows.first()?.first()?.as_deref()?.parse().ok()
-    }
+    /// The `application_name` of each session that waits in COMMIT. The case gets them as a fact.
+    async fn waiting_clients(&self, leader: &str, further_columns: &str, case: &mut Case) -> Vec<String> {
+        let began_ms = self.harness.env.recorder.now_ms();
+        let query = format!("SELECT application_name{further_columns} {WAITING}");
+        let names = self.first_column(leader, &query).await;
 
-    async fn record_count(&self, node: &str, query: &str, case: &mut Case) {
-        let env = self.stage.env;
-        let began_ms = env.recorder.now_ms();
-        let Some(count) = self.count(node, query).await else { return };
-
-        let command = crate::steps::evidence::query_on_each([node].into_iter(), query);
+        let command = evidence::query_on_each([leader].into_iter(), &query);
         let observation = Observation {
-            node: Some(node.to_owned()),
+            node: Some(leader.to_owned()),
             role: None,
             source: Source::Step { action: "commits".to_owned(), command: Some(command) },
-            output: format!("count\n{count}"),
-            value: serde_json::json!({"count": count}),
+            output: format!("sessions in COMMIT: {}\n{}", names.len(), names.join("\n")).trim_end().to_owned(),
+            value: serde_json::json!({"count": names.len()}),
         };
-        case.facts.push(env.recorder.observed(env.scope_name, began_ms, observation));
+        case.facts.push(self.harness.observed(began_ms, observation));
+        names
     }
+
+    /// Empty if the node does not answer.
+    async fn first_column(&self, node: &str, query: &str) -> Vec<String> {
+        let answer = async { self.harness.env.world.dial().open(node, QUESTION_LIMIT).await?.run(query).await };
+        let Ok(output) = answer.await else { return Vec::new() };
+        output.rows.into_iter().filter_map(|row| row.into_iter().next()?).collect()
+    }
+}
+
+/// Why the sessions with these names were not those of requests.
+fn missed_requests(mut ended: Vec<String>) -> Text {
+    ended.retain(|name| !name.is_empty());
+    ended.sort();
+    ended.dedup();
+    let of_clients = match ended.join(", ") {
+        names if names.is_empty() => Text::default(),
+        names => text!(" (клиенты: {names})", " (of {names})"),
+    };
+    text!(
+        "прерванный COMMIT{of_clients} не сохранил строку ни одного запроса; возможно, приложение сначала выполняет другую \
+         транзакцию, и тогда `stored` должен искать её строки",
+        "the interrupted COMMIT{of_clients} stored the row of no request; the application may commit another transaction first, \
+         and `stored` must then find the rows of that one"
+    )
 }

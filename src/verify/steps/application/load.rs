@@ -1,18 +1,20 @@
-//! The clients of an application during one fault, and what they have sent.
+//! The clients of an application during one fault, what they have sent, and what has become of it.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::select_all;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
 
+use super::answer::{Answer, Refusal};
 use super::request::Request;
 use crate::Observation;
 use crate::steps::{StepEnv, Trouble};
 use labrun_lab::Text;
 use labrun_observe::table;
+use labrun_record::application::Rows;
 use labrun_record::history::{Action, Op, Outcome};
 use labrun_record::{Source, texts};
 
@@ -38,6 +40,11 @@ struct State {
     /// The requests without an answer yet, by their ids.
     open: BTreeMap<u64, Op>,
     ended: Vec<Op>,
+    last_failure_us: Option<u64>,
+    /// The number of requests that the application did not take as they are, and the last such answer.
+    refused: usize,
+    last_refusal: Option<Refusal>,
+    rows: Rows,
 }
 
 impl<'a> Load<'a> {
@@ -46,14 +53,17 @@ impl<'a> Load<'a> {
     }
 
     /// Sends requests for as long as `work` takes.
-    pub async fn during(&self, work: impl Future<Output = Result<(), Trouble>>) -> Result<(), Trouble> {
+    pub async fn during<T>(&self, work: impl Future<Output = Result<T, Trouble>>) -> Result<T, Trouble> {
+        let clients = select_all((1..=CLIENTS).map(|client| Box::pin(self.send_all(client))));
         tokio::select! {
+            biased;
             done = work => done,
-            failed = try_join_all((1..=CLIENTS).map(|client| self.send_all(client))) => failed.map(drop).map_err(Trouble::NoValue),
+            (why, ..) = clients => Err(Trouble::NoValue(why)),
         }
     }
 
-    async fn send_all(&self, client: u32) -> Result<(), Text> {
+    /// Ends only if a request cannot be sent, and returns why.
+    async fn send_all(&self, client: u32) -> Text {
         let recorder = self.env.recorder;
         let mut shell = None;
         let mut ticks = tokio::time::interval(SEND_EVERY);
@@ -61,15 +71,30 @@ impl<'a> Load<'a> {
         loop {
             ticks.tick().await;
             let Some(request) = self.begin(client) else { continue };
-            let mut outcome = self.request.send(request.id, &mut shell).await?;
+            let Answer { mut outcome, refusal } = match self.request.send(request.id, &mut shell, self.env.world).await
+            {
+                Ok(answer) => answer,
+                Err(why) => return why,
+            };
             if let Outcome::Rejected { error, .. } | Outcome::Indeterminate { why: error } = &mut outcome {
                 *error = self.env.world.deployment().plan.masked(&recorder.masked(std::mem::take(error)));
             }
 
-            let mut state = self.lock();
-            state.open.remove(&request.id);
-            state.ended.push(Op { done_us: recorder.now_us(), outcome, ..request });
+            self.end(Op { done_us: recorder.now_us(), outcome, ..request }, refusal);
         }
+    }
+
+    fn end(&self, request: Op, refusal: Option<Refusal>) {
+        let mut state = self.lock();
+        if request.acked_by().is_none() {
+            state.last_failure_us = Some(request.done_us);
+        }
+        if refusal.is_some() {
+            state.refused += 1;
+            state.last_refusal = refusal;
+        }
+        state.open.remove(&request.id);
+        state.ended.push(request);
     }
 
     fn begin(&self, client: u32) -> Option<Op> {
@@ -108,19 +133,68 @@ impl<'a> Load<'a> {
         self.lock().next_id
     }
 
-    /// The requests that have an outcome.
-    pub fn ended(&self) -> Vec<Op> {
-        self.lock().ended.clone()
+    /// Reads the requests that have an outcome.
+    pub fn with_ended<T>(&self, read: impl FnOnce(&[Op]) -> T) -> T {
+        read(&self.lock().ended)
     }
 
-    /// Those that have none yet. Their outcome counts as unknown.
-    pub fn open(&self) -> Vec<Op> {
-        self.lock().open.values().cloned().collect()
+    /// All requests. The outcome of those without an answer counts as unknown.
+    pub fn all(&self) -> Vec<Op> {
+        let state = self.lock();
+        state.ended.iter().chain(state.open.values()).cloned().collect()
+    }
+
+    /// When the oldest request without an answer was sent.
+    pub fn oldest_open_us(&self) -> Option<u64> {
+        self.lock().open.values().map(|request| request.sent_us).min()
+    }
+
+    /// The median time of the requests that have succeeded.
+    pub fn usual_duration(&self) -> Duration {
+        let state = self.lock();
+        let successes = state.ended.iter().filter(|request| request.acked_by().is_some());
+        let mut durations_us: Vec<u64> = successes.map(|request| request.done_us - request.sent_us).collect();
+        durations_us.sort_unstable();
+        Duration::from_micros(durations_us.get(durations_us.len() / 2).copied().unwrap_or(0))
+    }
+
+    pub fn last_failure_us(&self) -> Option<u64> {
+        self.lock().last_failure_us
+    }
+
+    pub fn is_always_refused(&self) -> bool {
+        let state = self.lock();
+        state.refused > 0 && state.refused == state.ended.len()
+    }
+
+    pub fn last_refusal(&self) -> Option<Refusal> {
+        self.lock().last_refusal
+    }
+
+    /// Adds a look at the rows, which began at `at_us`.
+    pub fn add_look(&self, stored: Vec<u64>, at_us: u64) {
+        let state = &mut *self.lock();
+        state.rows.add_look(&state.ended, stored, at_us);
+    }
+
+    pub fn rows(&self) -> Rows {
+        self.lock().rows.clone()
+    }
+
+    /// When the latest write was acknowledged whose row the last look did not find.
+    pub fn latest_missing_us(&self) -> Option<u64> {
+        let state = self.lock();
+        state.rows.missing(&state.ended).iter().map(|request| request.done_us).max()
+    }
+
+    pub fn has_stalled(&self) -> bool {
+        let state = self.lock();
+        state.rows.has_stalled(&state.ended)
     }
 
     /// The requests as periods in which all had the same outcome. The times count from `fault_us`.
     pub fn observation(&self, fault_us: u64) -> Observation {
-        let mut requests = self.ended();
+        let mut requests = self.with_ended(<[Op]>::to_vec);
         requests.sort_by_key(|request| request.id);
 
         let time = |request: &Op| {

@@ -3,10 +3,16 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use serde_json::json;
+
+use crate::Observation;
 use crate::steps::{StepEnv, Trouble, target};
 use labrun_lab::model::ApplicationOptions;
 use labrun_lab::text;
 use labrun_observe::sql::Login;
+use labrun_record::Source;
+use labrun_record::application::Observed;
+use labrun_record::history::losses::losses;
 
 const QUERY_LIMIT: Duration = Duration::from_secs(30);
 /// The distance to the highest stored id. An earlier run has sent higher ids than it could store, and these may still arrive.
@@ -27,6 +33,23 @@ pub(super) async fn ids_in(
     let Range { start, end } = range;
     let query = format!("SELECT id FROM ({}) AS ids WHERE id >= {start} AND id < {end}", numbers(&options.stored));
     ask(&query, options, env).await
+}
+
+/// The last look at the rows of one fault.
+pub(super) fn observation(ids: &Range<u64>, observed: &Observed, options: &ApplicationOptions) -> Observation {
+    let stored = observed.rows.stored.as_deref().unwrap_or_default();
+    let found = losses(&observed.requests, stored);
+    let output = format!(
+        "{}\nrows with ids from {} to {}: {}\nacknowledged, but not stored: {:?}\nstored more than once: {:?}",
+        options.stored.trim(),
+        ids.start,
+        ids.end.saturating_sub(1),
+        stored.len(),
+        found.lost,
+        found.duplicated
+    );
+    let source = Source::Step { action: "stored".to_owned(), command: None };
+    Observation { node: None, role: None, source, output, value: json!({"rows": stored.len()}) }
 }
 
 /// The first column of the user's query, of any type. Other values than numbers are not labrun's, and become NULL.

@@ -8,18 +8,17 @@ use labrun_observe::ClusterView;
 
 impl Trial<'_> {
     pub(super) async fn arrange_roles(&self) -> Result<(), Trouble> {
-        let unready = |why| Trouble::NotThere(text!("кластер не готов: {why}", "the cluster is not ready: {why}"));
-        let mut view = self.until_ready().await.map_err(unready)?;
+        let mut view = self.until_ready_for_fault().await?;
 
         let leader = &self.planned.leader;
         if view.leader.as_ref() != Some(leader) {
             self.make_leader(leader, &view).await?;
-            view = self.until_ready().await.map_err(unready)?;
+            view = self.until_ready_for_fault().await?;
         }
 
-        if self.planned.lacks_sync_standby(&view, self.design) {
+        if self.planned.lacks_sync_standby(&view, &self.design) {
             self.without(&rivals(&view, &self.planned.group.nodes), self.until_synchronous()).await?;
-            self.until_ready().await.map_err(unready)?;
+            self.until_ready_for_fault().await?;
         }
         Ok(())
     }
@@ -33,11 +32,16 @@ impl Trial<'_> {
 
     async fn until_synchronous(&self) -> Result<(), Text> {
         let status = text!("сюда переносится синхронная реплика", "moving the synchronous standby here");
-        let missing = || async {
-            let why = text!("здешняя реплика не стала синхронной", "the standby here did not become synchronous");
-            self.planned.lacks_sync_standby(&self.env.world.cluster().await, self.design).then_some(why)
-        };
-        self.wait(&status, self.limit(Budget::Failover), missing).await
+        let mut wait = self.wait(self.limit(Budget::Failover));
+        while self.planned.lacks_sync_standby(&self.env.world.cluster().await, &self.design) {
+            if !wait.again(&status).await {
+                return Err(text!(
+                    "здешняя реплика не стала синхронной",
+                    "the standby here did not become synchronous"
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Stops these standbys for a while. Unlike a change of settings, this is in the journal, and is undone in any case.

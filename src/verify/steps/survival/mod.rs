@@ -10,25 +10,25 @@ mod sessions;
 mod stopped;
 mod trial;
 
-use serde_json::json;
-
-use self::plan::Plan;
-use self::trial::{Setup, Trial};
-use super::stage::{announce, clients};
-use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
-use crate::Observation;
+use self::plan::{Plan, Planned};
+use self::trial::Trial;
+use super::harness::{ATTEMPTS, Aim, Harness, OwnWrites, conclude};
+use super::{Attempt, StepEnv, Trouble};
 use crate::deadlines::millis;
-use labrun_lab::model::{FaultKind, Lang, SurvivalStep};
-use labrun_lab::results::survival::ACTION;
-use labrun_lab::results::survival::{Case, Outcome, Survival};
+use labrun_lab::model::{FaultKind, SurvivalOptions, SurvivalStep};
+use labrun_lab::results::survival::{ACTION, Case, Outcome, Survival};
 use labrun_lab::{Text, text};
-use labrun_record::Source;
-use labrun_record::survival::{self};
+use labrun_record::survival::{self, lost_in_synchronous_mode};
+
+/// A case, with what labrun's clients have sent during it.
+struct Tried {
+    case: Case,
+    writes: OwnWrites,
+}
 
 pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
-    let design =
-        env.design().await.ok_or_else(|| Trouble::NoValue(text!("топология неизвестна", "the topology is unknown")))?;
+    let harness = Harness::new(env, "labrun_survival").await?;
 
     let deployed = &env.world.deployment().plan;
     let mut groups = deployed.groups();
@@ -46,82 +46,119 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     if no_isolation.is_some() {
         plan.drop_isolation();
     }
-    announce(plan.announcement(&design, &options), env);
+    harness.announce(plan.announcement(&harness.design, &options));
 
-    let mut timing = env.world.deployment().timing().clone();
-    timing.ttl_ms = timing.ttl_ms.max(millis(design.settings.ttl));
-    let clients = clients(&design, env);
-    let setup = Setup { env, design: &design, timing: &timing, options: &options, clients: &clients };
-    let (cases, left_without_writes) = try_cases(plan, setup, view.leader.as_ref()).await?;
+    let (mut tried, left_without_writes) = try_cases(plan, &harness, &options, view.leader.as_ref()).await?;
+    let unread_at_end = compare_again(&mut tried, &harness).await.err();
 
     let mut result = Survival {
-        cases,
-        tolerated: options.tolerated,
+        cases: tried.into_iter().map(|tried| tried.case).collect(),
         left_out: left_out.into_iter().map(|group| group.name).collect(),
         targets: options.targets,
-        synchronous: Some(design.settings.sync_mode.is_on()),
+        synchronous: Some(harness.design.settings.sync_mode.is_on()),
         client_timeout_ms: options.client_timeout.map(millis),
-        clients: Some(clients),
+        clients: Some(harness.clients.clone()),
+        tolerated: options.tolerated,
+        tolerated_for_reads: options.tolerated_for_reads,
+        chosen_faults: options.chosen_faults,
         no_isolation,
         left_without_writes,
+        unread_at_end,
         ..Survival::default()
     };
     result.summarize(&groups);
-
-    let doubt = survival::doubt(&result).map(|why| Unmet { is_undefined: true, ..why.into() });
-    let unmet = survival::failure(&result).map(Unmet::from).or(doubt);
-    let observation = Observation {
-        node: None,
-        role: None,
-        source: Source::Step { action: ACTION.to_owned(), command: None },
-        output: survival::table_of_cases(&result).plain_text(Lang::En).trim_end().to_owned(),
-        value: json!(result),
-    };
-    Ok(ActionResult { reply: Reply::Answer, observation, unmet, caveat: None, answer: None })
+    Ok(conclude(ACTION, &result, &survival::table_of_cases(&result), &survival::assess(&result)))
 }
 
 /// Returns the cases, and why the cluster accepts no writes after them, if it does not.
 async fn try_cases(
     mut plan: Plan,
-    setup: Setup<'_>,
+    harness: &Harness<'_>,
+    options: &SurvivalOptions,
     first_leader: Option<&String>,
-) -> Result<(Vec<Case>, Option<Text>), Trouble> {
-    let env = setup.env;
-    let mut cases = Vec::new();
-    while let Some(planned) = plan.take_next(&env.world.cluster().await, setup.design) {
-        let mut case = planned.untested();
-        let number = cases.len() + 1;
-        let label = text!("{number} из {}, {}", "{number} of {}, {}", number + plan.len(), case.title());
-        let trial = setup.trial(&planned, label);
-        match Box::pin(trial.run(&mut case)).await {
-            Ok(()) => {}
-            Err(Trouble::NotThere(why) | Trouble::NoValue(why)) => {
-                Box::pin(trial.explain_failed_start(why, &mut case)).await
-            }
-            Err(trouble) => return Err(trouble),
-        }
-        announce(text!("{}: {}", trial.label, survival::brief(&case)), env);
+) -> Result<(Vec<Tried>, Option<Text>), Trouble> {
+    let mut all = Vec::new();
+    while let Some(planned) = plan.take_next(&harness.env.world.cluster().await, &harness.design) {
+        let number = all.len() + 1;
+        harness.begin_case(number, number + plan.len(), &planned.untested().title());
+        let trial = Trial { harness, options, planned: &planned };
+        let mut tried = Box::pin(try_case(&trial, &planned)).await?;
+        let case = &mut tried.case;
+
+        harness.announce_case(&survival::brief(case));
         if case.outcome == Outcome::Fatal {
             plan.skip_after_fatal(&planned);
         }
 
         // The next loss would add to what this one has left.
         let had_trouble = !case.is_complete() || !case.violations.is_empty();
-        let is_broken = case.stopped_before || (had_trouble && trial.unready_reason().await.is_some());
+        let is_broken = case.stopped_before || (had_trouble && harness.unready_reason().await.is_some());
         if !is_broken && !plan.is_empty() {
-            cases.push(case);
+            all.push(tried);
             continue;
         }
 
-        let left_without_writes = Box::pin(trial.leave_working(first_leader, &mut case)).await?;
+        let left_without_writes = Box::pin(trial.leave_working(first_leader, case)).await?;
         let reason = text!(
             "кластер не был готов после случая «{}»",
             "the cluster was not ready after the case of {}",
             case.title()
         );
-        cases.push(case);
-        cases.extend(plan.give_up(&reason));
-        return Ok((cases, left_without_writes));
+        all.push(tried);
+        all.extend(plan.give_up(&reason).into_iter().map(|case| Tried { case, writes: OwnWrites::default() }));
+        return Ok((all, left_without_writes));
     }
-    Ok((cases, None))
+    Ok((all, None))
+}
+
+async fn try_case(trial: &Trial<'_>, planned: &Planned) -> Result<Tried, Trouble> {
+    let mut tried = Tried { case: planned.untested(), writes: OwnWrites::default() };
+    for attempt in 1..=ATTEMPTS {
+        match Box::pin(trial.run(attempt, &mut tried)).await {
+            Ok(Aim::Hit) => break,
+            Ok(Aim::Missed(why)) if attempt < ATTEMPTS => trial.announce_next_attempt(&why),
+            Ok(Aim::Missed(why)) | Err(Trouble::NotThere(why) | Trouble::NoValue(why)) => {
+                Box::pin(trial.explain_failed_start(why, &mut tried.case)).await;
+                break;
+            }
+            Err(trouble) => return Err(trouble),
+        }
+    }
+    Ok(tried)
+}
+
+/// Rows can vanish or come twice after their case, as when a node with old data takes over later.
+async fn compare_again(all: &mut [Tried], harness: &Harness<'_>) -> Result<(), Text> {
+    if all.iter().all(|tried| tried.case.lost_count.is_none()) {
+        return Ok(());
+    }
+    let rows = harness.final_rows().await?;
+
+    for Tried { case, writes } in all {
+        let Some(lost_before) = case.lost_count else { continue };
+        let now = writes.compared_with(&rows);
+        let lost = now.lost.len() as u64;
+        let has_new_duplicates = !now.duplicated.is_empty() && case.violations.is_empty();
+        if lost <= lost_before && !has_new_duplicates {
+            continue;
+        }
+
+        // The evaluated history stays the last fact.
+        case.facts.insert(0, rows.fact.clone());
+        if has_new_duplicates {
+            case.violations.push(text!("позже записи сохранились дважды", "writes were stored twice later"));
+        }
+        if lost > lost_before {
+            case.lost_count = Some(lost);
+            case.missed.push(text!(
+                "подтверждённые записи пропали уже после этого случая: {}",
+                "acknowledged writes that vanished after this case had ended: {}",
+                lost - lost_before
+            ));
+            if lost_before == 0 && harness.design.settings.sync_mode.is_on() {
+                case.violations.push(lost_in_synchronous_mode());
+            }
+        }
+    }
+    Ok(())
 }

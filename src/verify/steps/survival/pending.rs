@@ -10,10 +10,9 @@ use tokio::time::Instant;
 
 use super::Trial;
 use crate::workload::statement;
-use labrun_deploy::BackendKind;
 use labrun_lab::design::routes::Route;
 use labrun_lab::entry_points::takes_writes;
-use labrun_lab::model::{Budget, LossFault};
+use labrun_lab::model::LossFault;
 use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::{ServerView, SqlError};
@@ -27,15 +26,11 @@ const POSITION: &str = "SELECT CASE WHEN pg_is_in_recovery() THEN greatest(pg_la
 pub(super) type Positions = BTreeMap<String, Option<u64>>;
 
 impl Trial<'_> {
-    /// Empty if the loss cannot have cut any agent off from the store.
+    /// Any loss can cut agents off from the store: a gateway or a proxy can lie between them, or the store can run in the
+    /// containers of other nodes.
     pub(super) async fn positions_after_loss(&self) -> Positions {
         let group = &self.planned.group;
         let deployment = self.env.world.deployment();
-        // A project can run its store in the containers of other nodes.
-        if deployment.kind() != BackendKind::Attached && !deployment.dcs_nodes().any(|server| group.has(&server.name)) {
-            return Positions::new();
-        }
-
         let remaining = deployment.members_of(&deployment.plan.scope).filter(|node| !group.has(&node.name));
         let positions = remaining.map(|node| async {
             (node.service.member().unwrap_or(&node.name).to_owned(), self.position_of(&node.name).await)
@@ -124,23 +119,30 @@ impl Trial<'_> {
     /// The return of nodes has effects, too: HAProxy can send sessions to them again. That is not so where only the leader
     /// passes the health check, and there labrun does not wait for it.
     pub(super) async fn until_checked_again(&self, returned: &[String]) {
-        let selects_only_leader = |route: &Route| {
-            !route.is_relay && route.balancer.as_ref().and_then(|point| point.selects()).is_some_and(takes_writes)
-        };
-        let missing = || async {
-            for route in self.design.routes.all().iter().filter(|route| !selects_only_leader(route)) {
-                for server in self.servers_of(route).await {
-                    let has_returned = returned.iter().any(|node| node == self.checked_node(&server, route));
-                    let was_unreachable = ["L4CON", "L4TOUT", "L7TOUT"].contains(&server.check_status.as_str());
-                    if has_returned && (was_unreachable || !server.is_settled()) {
-                        return Some(Text::default());
-                    }
+        let status = text!("ожидание проверок HAProxy", "waiting for HAProxy's checks");
+        let mut wait = self.wait(self.health_check_limit());
+        while self.awaits_check(returned).await {
+            if !wait.again(&status).await {
+                break;
+            }
+        }
+    }
+
+    async fn awaits_check(&self, returned: &[String]) -> bool {
+        for route in self.design.routes.all() {
+            let check_path = route.balancer.as_ref().and_then(|point| point.selects());
+            if !route.is_relay && check_path.is_some_and(takes_writes) {
+                continue;
+            }
+            for server in self.servers_of(route).await {
+                let has_returned = returned.iter().any(|node| node == self.checked_node(&server, route));
+                let was_unreachable = ["L4CON", "L4TOUT", "L7TOUT"].contains(&server.check_status.as_str());
+                if has_returned && (was_unreachable || !server.is_settled()) {
+                    return true;
                 }
             }
-            None
-        };
-        let status = text!("ожидание проверок HAProxy", "waiting for HAProxy's checks");
-        let _ = self.wait(&status, self.limit(Budget::Proxy), missing).await;
+        }
+        false
     }
 
     /// None for PgBouncer, and for an HAProxy without a page of statistics.

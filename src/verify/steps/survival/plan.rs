@@ -67,9 +67,9 @@ impl Plan {
 
             let is_tolerated = same.iter().all(|other| options.tolerated.contains(&other.name));
             for leader in leaders {
-                let mut faults = options.faults.clone();
+                let mut faults = options.faults();
                 // Only a leader can acknowledge writes that no other node gets.
-                if options.adds_isolation() && group.has(leader) {
+                if options.adds_isolation() && group.has(leader) && !faults.contains(&LossFault::Isolate) {
                     faults.push(LossFault::Isolate);
                 }
                 for fault in faults {
@@ -122,9 +122,13 @@ impl Plan {
         Some(self.0.remove(place))
     }
 
-    /// A fatal loss needs no further cases. If the lab tolerates it, the other fault can still reveal lost writes.
+    /// A fatal loss needs no further cases, unless the lab tolerates it. Then the other fault can still reveal lost writes or a
+    /// second writer, and so can the isolation of a leader.
     pub fn skip_after_fatal(&mut self, fatal: &Planned) {
-        self.0.retain(|case| case.group != fatal.group || (fatal.is_tolerated && case.fault != fatal.fault));
+        self.0.retain(|case| {
+            let isolates_leader = case.fault == LossFault::Isolate && case.group.has(&case.leader);
+            case.group != fatal.group || (fatal.is_tolerated && (case.fault != fatal.fault || isolates_leader))
+        });
     }
 
     /// All remaining cases, as not tested for this reason.
@@ -160,12 +164,21 @@ mod tests {
 
     #[test]
     fn each_loss_is_tried_under_each_leader_beginning_with_the_deployed_one() {
-        assert_eq!(order(json!({}), ""), ["kill a under b", "kill z under b", "kill z under a", "kill a under a"]);
+        assert_eq!(
+            order(json!({"faults": "kill"}), ""),
+            ["kill a under b", "kill z under b", "kill z under a", "kill a under a"]
+        );
+    }
+
+    #[test]
+    fn by_default_each_loss_is_also_an_isolation() {
+        assert_eq!(order(json!({}), ""), order(json!({"faults": ["kill", "isolate"]}), ""));
+        assert_eq!(order(json!({"max_lost_writes": 0}), "").len(), 8);
     }
 
     #[test]
     fn a_target_for_lost_writes_adds_the_isolation_of_each_leader() {
-        let mut isolations = order(json!({"max_lost_writes": 0}), "");
+        let mut isolations = order(json!({"faults": "kill", "max_lost_writes": 0}), "");
         isolations.retain(|case| case.starts_with("isolate"));
         assert_eq!(isolations, ["isolate z under b", "isolate a under a"]);
     }
@@ -194,6 +207,6 @@ mod tests {
             Vec::from_iter(all.into_iter().filter(|case| case.contains(" a under")))
         };
         assert_eq!(cases_of_a("z"), ["kill a under b"]);
-        assert_eq!(cases_of_a("a"), ["kill a under b", "isolate a under b"]);
+        assert_eq!(cases_of_a("a"), ["kill a under b", "isolate a under b", "isolate a under a"]);
     }
 }

@@ -12,10 +12,9 @@ use crate::Observation;
 use crate::deadlines::millis;
 use crate::world::Dial;
 use labrun_lab::design::routes::Route;
-use labrun_lab::model::Budget;
 use labrun_lab::results::survival::{Case, Outcome, Reads};
 use labrun_lab::results::{EntryPointsResult, TestedEntryPoint};
-use labrun_lab::{Text, text};
+use labrun_lab::text;
 use labrun_observe::table;
 use labrun_record::survival::{self};
 use labrun_record::{Source, texts};
@@ -89,7 +88,7 @@ impl<'a> Trial<'a> {
         let is_reachable =
             |route: &&Route| deployment.node(&route.at).is_some() || deployment.entry_point(&route.at).is_ok();
 
-        let readers = self.design.routes.for_reads().into_iter().map(|(check_path, mut routes)| {
+        let readers = self.harness.design.routes.for_reads().into_iter().map(|(check_path, mut routes)| {
             routes.retain(is_reachable);
             Reader { check_path, routes, answers: Mutex::default() }
         });
@@ -97,10 +96,11 @@ impl<'a> Trial<'a> {
     }
 
     /// Waits until each reader gets a new answer, or has had its time for that.
-    pub(super) async fn until_reading(&self, readers: &[Reader<'_>]) {
+    pub(super) async fn until_reading(&self, readers: &[Reader<'_>], limit: Duration) {
         let began = Instant::now();
-        let missing = || async { readers.iter().any(|reader| !reader.has_read_since(began)).then(Text::default) };
-        let _ = self.wait(&text!("ожидание чтений", "waiting for reads"), self.routing_limit(), missing).await;
+        let status = text!("ожидание чтений", "waiting for reads");
+        let limit = limit.max(self.routing_limit());
+        self.until(&status, limit, || readers.iter().all(|reader| reader.has_read_since(began))).await;
     }
 
     /// Finds out whether reads went on after the loss at the time `lost`.
@@ -109,9 +109,9 @@ impl<'a> Trial<'a> {
             return;
         }
         let began_ms = self.env.recorder.now_ms();
-        self.until_proxies_settle().await;
+        self.until_proxies_settle(readers).await;
         let settled = Instant::now();
-        self.until_reading(readers).await;
+        self.until_reading(readers, Duration::ZERO).await;
 
         let results = Vec::from_iter(readers.iter().map(|reader| (reader, reader.result(lost, settled))));
         let view = self.env.world.cluster().await;
@@ -119,24 +119,27 @@ impl<'a> Trial<'a> {
             case.reads = case.reads.max(Some(*reads));
             case.reasons.extend(super::reasons::no_reads(reader, reads.outcome, &self.planned.group, &view));
         }
-        case.facts.push(self.env.recorder.observed(self.env.scope_name, began_ms, observation(&results)));
+        case.facts.push(self.observed(began_ms, observation(&results)));
     }
 
     /// A standby that was promoted still gets reads until HAProxy's checks have noticed that.
-    async fn until_proxies_settle(&self) {
+    async fn until_proxies_settle(&self, readers: &[Reader<'_>]) {
+        let entries: Vec<&Route> = readers.iter().flat_map(|reader| reader.routes.iter().copied()).collect();
+        let interval = self.design.routes.check_times(&entries).interval;
         let status = text!("ожидание проверок HAProxy", "waiting for HAProxy's checks");
-        self.let_pass(&status, Duration::from_millis(self.timing.inter_ms)).await;
+        self.let_pass(&status, interval.max(Duration::from_millis(self.timing.inter_ms))).await;
 
-        let all = self.design.routes.all().iter();
-        let proxies =
-            Vec::from_iter(all.filter(|route| route.balancer.is_some() && !self.planned.group.has(route.node())));
-        let missing = || async {
-            join_all(proxies.iter().map(|route| self.is_settled(route.node())))
-                .await
-                .contains(&false)
-                .then(Text::default)
-        };
-        let _ = self.wait(&status, self.limit(Budget::Proxy), missing).await;
+        let mut wait = self.wait(self.health_check_limit());
+        for route in self.design.routes.all() {
+            if route.balancer.is_none() || self.planned.group.has(route.node()) {
+                continue;
+            }
+            while !self.is_settled(route.node()).await {
+                if !wait.again(&status).await {
+                    return;
+                }
+            }
+        }
     }
 }
 

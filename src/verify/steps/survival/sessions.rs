@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Trial;
+use crate::steps::harness::OwnClients;
 use crate::workload::{GIVE_UP, Judged, KeptSession};
 use labrun_lab::model::Targets;
 use labrun_lab::results::survival::Case;
@@ -17,6 +18,8 @@ use labrun_record::texts;
 
 /// How long a session is still watched after it has missed the target, so that a near miss gets its true figure.
 const AFTER_TARGET: Duration = Duration::from_secs(5);
+/// The least time for which it is watched without a target, after other clients have written again.
+const LEAST_WATCH: Duration = Duration::from_secs(10);
 
 impl Trial<'_> {
     pub(super) fn surviving_addresses(&self) -> Vec<String> {
@@ -43,55 +46,62 @@ impl Trial<'_> {
         sessions
     }
 
-    /// The path of each, with the number of its acknowledged writes.
-    fn session_counts(&self) -> Vec<(String, u64)> {
-        let paths = self.kept_sessions().into_iter().map(|session| session.path());
-        paths.map(|path| (path.clone(), self.counter(&path, "acked").unwrap_or(0))).collect()
-    }
-
     /// A session must be open before the loss, or the loss cannot make it hang.
-    pub(super) async fn until_sessions_write(&self) {
-        let missing = || async { self.session_counts().iter().any(|(_, acked)| *acked == 0).then(Text::default) };
-        let _ =
-            self.wait(&text!("клиенты начинают писать", "clients start writing"), self.routing_limit(), missing).await;
+    pub(super) async fn until_sessions_write(&self, clients: &OwnClients<'_>) {
+        let sessions = self.kept_sessions();
+        let status = text!("клиенты начинают писать", "clients start writing");
+        self.until(&status, self.routing_limit(), || sessions.iter().all(|it| clients.counts(&it.path()).acked > 0))
+            .await;
     }
 
     /// Waits until each session has written again, or has had its time for that.
-    pub(super) async fn watch_sessions(&self) {
+    pub(super) async fn watch_sessions(&self, clients: &OwnClients<'_>) {
         let target_ms = if self.planned.is_tolerated { None } else { self.options.targets.max_outage_ms };
+        let target = target_ms.map_or(Duration::ZERO, Duration::from_millis);
         let least = match target_ms {
             Some(_) => AFTER_TARGET,
-            None => self.routing_limit() + self.options.client_timeout.unwrap_or_default(),
+            None => self.routing_limit().max(LEAST_WATCH) + self.options.client_timeout.unwrap_or_default(),
         };
-        let before = self.session_counts();
-        let began = Instant::now();
 
-        let is_awaited = |(path, acked): &(String, u64)| {
-            let is_back = self.counter(path, "acked") > Some(*acked);
-            // The last write before the silence took its time, too.
-            let has_missed = self.counter(path, "silent_ms") > target_ms.map(|ms| ms + 1_000);
-            !is_back && (began.elapsed() < least || !has_missed)
-        };
-        let missing = || async { before.iter().any(is_awaited).then(Text::default) };
-        let limit = least + Duration::from_millis(target_ms.unwrap_or(0));
-        let _ = self.wait(&text!("ожидание открытых сеансов", "waiting for the open sessions"), limit, missing).await;
+        let mut awaited: Vec<(String, u64)> = Vec::new();
+        for session in self.kept_sessions() {
+            awaited.push((session.path(), clients.counts(&session.path()).acked));
+        }
+
+        let status = text!("ожидание открытых сеансов", "waiting for the open sessions");
+        let began = Instant::now();
+        self.until(&status, least + target, || {
+            awaited.iter().all(|(path, acked_before)| {
+                let counts = clients.counts(path);
+                // The last write before the silence took its time, too.
+                let has_missed = counts.silence.is_none_or(|silence| silence > target + Duration::from_secs(1));
+                counts.acked > *acked_before || (has_missed && began.elapsed() >= least)
+            })
+        })
+        .await;
     }
 
-    /// Why an open session has missed the target, unless it only shares the outage of all clients.
+    /// Why an open session has missed the target or never wrote again, unless it only shares the outage of all clients.
     pub(super) fn missed_by_session(&self, targets: Targets, judged: &Judged, case: &Case) -> Option<Text> {
         let session = case.session.as_ref()?;
-        let limit_ms = targets.missed_outage(Some(session.outage_ms))?;
+        let limit_ms = targets.missed_outage(Some(session.outage_ms));
+        if limit_ms.is_none() && session.resumed {
+            return None;
+        }
         if targets.missed_outage(case.outage_ms).is_some() && !case.has_hanging_session() {
             return None;
         }
 
-        let finding = text!(
-            "клиент, который держит сеанс через {}, не мог писать {}, а `max_outage` допускает {}",
-            "a client that keeps its session through {} could not write for {}, and `max_outage` allows {}",
+        let mut finding = text!(
+            "клиент, который держит сеанс через {}, не мог писать {}",
+            "a client that keeps its session through {} could not write for {}",
             session.entry,
-            session_time(session),
-            time(limit_ms)
+            session_time(session)
         );
+        if let Some(limit) = limit_ms.map(time) {
+            finding =
+                text!("{finding}, а `max_outage` допускает {limit}", "{finding}, and `max_outage` allows {limit}");
+        }
         let writes = &judged.judgement.paths.get(&session_path(&session.entry))?.during_gap;
         Some(match self.cause_for_session(&session.entry, writes) {
             Some(cause) => text!("{finding}: {cause}"),

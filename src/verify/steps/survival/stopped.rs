@@ -79,7 +79,11 @@ impl Trial<'_> {
     async fn stop_of_writes(&self) -> Option<Stop> {
         let began_ms = self.env.recorder.now_ms();
         let status = text!("пробная запись", "trying a write");
-        let errors = self.wait(&status, self.routing_limit(), || self.errors_of_test_writes()).await.err()?;
+        let mut wait = self.wait(self.routing_limit());
+        let mut errors = self.errors_of_test_writes().await?;
+        while wait.again(&status).await {
+            errors = self.errors_of_test_writes().await?;
+        }
 
         let recorder = self.env.recorder;
         let scope = self.env.scope_name;

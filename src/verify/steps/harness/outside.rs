@@ -13,7 +13,7 @@ use labrun_lab::entry_points;
 use labrun_observe::{Room, SqlError, SqlOutput};
 
 /// Opens sessions, until their nodes are cut off. From then on, these nodes do not answer.
-pub(crate) struct Outside {
+pub(super) struct Outside {
     dial: Arc<dyn Dial>,
     cut_off: Arc<OnceLock<Vec<String>>>,
 }
