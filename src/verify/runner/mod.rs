@@ -37,6 +37,8 @@ mod temporal_tests;
 mod tests;
 mod time;
 #[cfg(test)]
+mod truth_tests;
+#[cfg(test)]
 mod types_tests;
 mod undo;
 mod unobserved;

@@ -24,12 +24,12 @@ pub(super) fn reference() -> Loaded {
 }
 
 /// Verifies the reference lab, or one part of it.
-pub(super) async fn verify(world: &Simulated, loaded: &Loaded, only: Option<&str>, cancel: Cancel) -> Run {
+pub(super) async fn verify(world: &dyn World, loaded: &Loaded, only: Option<&str>, cancel: Cancel) -> Run {
     verify_with_events(world, loaded, only, cancel, Vec::new()).await
 }
 
 pub(super) async fn verify_with_events(
-    world: &Simulated,
+    world: &dyn World,
     loaded: &Loaded,
     only: Option<&str>,
     cancel: Cancel,
@@ -70,7 +70,7 @@ impl Default for Setting {
     }
 }
 
-async fn run_lab(world: &Simulated, lab: &CurrentLab, control: &dyn StepControl, setting: Setting) -> Run {
+async fn run_lab(world: &dyn World, lab: &CurrentLab, control: &dyn StepControl, setting: Setting) -> Run {
     let Setting { only, cancel, consumers, blocked, partial_credit } = setting;
     let recorder = Arc::new(Recorder::new(consumers));
     let log = Arc::new(HistoryLog::over(Box::new(std::io::sink())));

@@ -5,6 +5,8 @@
 pub mod entries;
 pub mod live;
 #[cfg(test)]
+pub mod modelled;
+#[cfg(test)]
 pub mod simulated;
 
 use std::sync::Arc;

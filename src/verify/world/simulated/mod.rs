@@ -114,7 +114,7 @@ impl Simulated {
     }
 }
 
-fn deployment(loaded: &Loaded, dir: &Path) -> Deployment {
+pub(super) fn deployment(loaded: &Loaded, dir: &Path) -> Deployment {
     let options = PlanOptions {
         deployment: "simulated".to_owned(),
         block: Ipv4Addr::new(127, 60, 1, 0),
