@@ -86,7 +86,7 @@ pub struct Settings {
     pub replace_if_diverged: bool,
     /// Whether a new copy may take the place of a pg_rewind that cannot be tried or was interrupted. Unlike
     /// `replace_if_rewind_fails` it is on by default: many courses put the Unix socket into the data directory, and
-    /// their former leaders could never rejoin.
+    /// their former leaders could never rejoin. Patroni would keep the data, so it has to be saved first.
     pub replace_instead_of_rewind: bool,
 }
 

@@ -87,7 +87,9 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
         Job::SetAside => {
             postmaster::wait_for_orphans(&config.data_dir).await?;
             unarchived::keep(config).await;
-            datadir::set_aside(config).await
+            let patroni_removes_it = settings.replace_if_diverged || settings.replace_if_rewind_fails;
+            let unsaved = if patroni_removes_it { datadir::Unsaved::Replaced } else { datadir::Unsaved::Kept };
+            datadir::set_aside(config, unsaved).await
         }
         Job::CopySlots { names, from, follow } => copy_slots(context, names, from, follow).await,
         Job::Restart(how) => restart(context, how, planned).await,

@@ -229,12 +229,15 @@ pub fn half_rewound(view: &View, cluster: &Cluster, now: Moment) -> Decision {
 
 /// Makes a new copy of data that pg_rewind has not repaired, or leaves it to the operator.
 fn replace(view: &View, cluster: &Cluster, why: &str, has_failed: bool, now: Moment) -> Decision {
-    if rewind::may_replace(&view.settings, has_failed) {
-        return run(view, Job::SetAside, &format!("{why}: making a new copy"), now);
-    }
+    let may_replace = rewind::may_replace(&view.settings, has_failed);
+
     // The leader of a standby cluster. It could not be reinitialised while it holds the lease.
-    if view.leads() && failover::others_can_lead(view, cluster) {
+    let is_kept = !may_replace || view.failed(JobKind::SetAside);
+    if is_kept && view.leads() && failover::others_can_lead(view, cluster) {
         return Decision::act(format!("{why}: releasing the lease"), Write::ReleaseLeader);
+    }
+    if may_replace {
+        return run(view, Job::SetAside, &format!("{why}: making a new copy"), now);
     }
     Decision::wait(format!(
         "{why}: the data is kept. To replace it, run `labrun-agent ctl reinit` or set remove_data_directory_on_rewind_failure"

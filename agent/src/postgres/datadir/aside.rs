@@ -23,26 +23,85 @@ fn config_of(config: &Config, suffix: &str) -> Config {
     Config { data_dir: aside(&config.data_dir, suffix), pgpass: with_suffix(&config.pgpass, suffix), ..config.clone() }
 }
 
+/// What becomes of old data that cannot be renamed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unsaved {
+    /// The new copy replaces it, because a setting tells Patroni to remove it too.
+    Replaced,
+    /// It stays until the operator asks for a new copy. It may hold the only copy of some commits.
+    Kept,
+}
+
 /// Renames the data directory to `<data_dir>.diverged`, so that a new copy can be made. Existing directories are never
-/// overwritten. If it cannot be renamed, the copy replaces its contents.
-pub async fn set_aside(config: &Config) -> Result<(), Error> {
-    blocking(config, |config| {
+/// overwritten.
+pub async fn set_aside(config: &Config, unsaved: Unsaved) -> Result<(), Error> {
+    blocking(config, move |config| {
         let dir = &config.data_dir;
         let Some(suffix) = DIVERGED.into_iter().find(|suffix| !aside(dir, suffix).exists()) else {
             let all = DIVERGED.map(|suffix| aside(dir, suffix).display().to_string()).join(", ");
             return Err(Error::Other(format!("{all} already exist: remove those that are no longer needed")));
         };
         writers::end(dir)?;
-        // If this is interrupted, the data directory lacks its WAL or a tablespace, and must not be started.
+
+        // A new cluster that was never announced has nobody's data.
+        let is_worthless = Marker::read(config).is_some_and(|marker| !matches!(marker.state, State::Rewinding { .. }));
         let mut marker = Marker::new(State::Unfinished { created: None });
-        marker.write(config)?;
-        if !rename(dir, suffix)? {
-            return Ok(());
+        if unsaved == Unsaved::Kept && !is_worthless {
+            rename_or_keep(config, suffix)?;
+        } else {
+            // If this is interrupted, the data directory lacks its WAL or a tablespace, and must not be started.
+            marker.write(config)?;
+            if !rename(dir, suffix)? {
+                return Ok(());
+            }
         }
         marker.write(&config_of(config, suffix))?;
         Marker::remove(config)
     })
     .await
+}
+
+/// Renames the data with its WAL and tablespaces, or fails without removing a file.
+fn rename_or_keep(config: &Config, suffix: &str) -> Result<(), Error> {
+    let from = real(&config.data_dir);
+    if !is_movable(&from) {
+        return Err(kept(&from, "it is a mount point, or its parent is not writable"));
+    }
+    // An earlier attempt may have moved some parts.
+    let mut parts = Part::all(&from);
+    parts.retain(|part| !name(&part.target).ends_with(suffix));
+    if let Some(part) = parts.iter().find(|part| !can_move(part, suffix)) {
+        let why = format!("it is a mount point, its parent is not writable, or its name with {suffix} is taken");
+        return Err(kept(&part.target, &why));
+    }
+
+    // After an interruption, the data must not be started. Unlike `Unfinished`, this marker does not allow its removal.
+    let earlier = Marker::read(config);
+    Marker::new(State::Rewinding { failed: false }).write(config)?;
+    for part in &parts {
+        if !move_files(&from, part, suffix)? {
+            return Err(kept(&part.target, "its files cannot be moved"));
+        }
+        relink(part, suffix)?;
+    }
+    if rename_directory(&config.data_dir, suffix)? {
+        return Ok(());
+    }
+
+    // The links lead to the moved parts, so the data is whole.
+    match earlier {
+        Some(mut marker) => marker.write(config)?,
+        None => Marker::remove(config)?,
+    }
+    Err(kept(&from, "it cannot be renamed"))
+}
+
+fn kept(dir: &Path, why: &str) -> Error {
+    Error::Other(format!(
+        "the data is kept, because {} cannot be saved: {why}. To replace the data, run `labrun-agent ctl reinit` or set \
+         remove_data_directory_on_rewind_failure",
+        dir.display()
+    ))
 }
 
 /// Renames what a failed bootstrap left behind to `<data_dir>.failed` for analysis, or removes it if that is not
@@ -99,19 +158,12 @@ pub async fn remove_old_data(config: &Config) -> Result<(), Error> {
     .await
 }
 
-/// Returns false if the data directory cannot be renamed.
+/// Returns false if the data directory cannot be renamed. WAL and tablespaces that cannot be moved are removed.
 fn rename(data_dir: &Path, suffix: &str) -> Result<bool, Error> {
-    let (from, to) = (real(data_dir), aside(data_dir, suffix));
+    let from = real(data_dir);
     if is_movable(&from) {
-        Part::all(&from).iter().try_for_each(|part| move_part(&from, part, suffix))?;
-        let permissions = from.metadata().map_err(Error::file("read", &from))?.permissions();
-        if std::fs::rename(&from, &to).is_ok() {
-            tracing::info!("renaming data directory to {}", to.display());
-            // A link must keep its target, which is on the disk that the operator has chosen.
-            if data_dir.components().as_path().is_symlink() {
-                let made = std::fs::create_dir(&from).and_then(|()| std::fs::set_permissions(&from, permissions));
-                made.map_err(Error::file("create", &from))?;
-            }
+        Part::all(&from).iter().try_for_each(|part| move_or_remove(&from, part, suffix))?;
+        if rename_directory(data_dir, suffix)? {
             return Ok(true);
         }
     }
@@ -119,23 +171,50 @@ fn rename(data_dir: &Path, suffix: &str) -> Result<bool, Error> {
     Ok(false)
 }
 
-/// Makes room for the WAL or a tablespace of the new data. If the old files cannot be moved, they are removed.
-fn move_part(data_dir: &Path, part: &Part, suffix: &str) -> Result<(), Error> {
-    let (files, to) = (part.files(data_dir)?, with_suffix(&part.target, suffix));
-    let is_free = contents::entries(&to).is_ok_and(|entries| entries.is_empty());
-    let moved = is_free
-        && is_movable(&part.target)
-        && contents::make(&to).is_ok()
-        && files.iter().all(|file| std::fs::rename(file, to.join(name(file))).is_ok());
-    if !moved {
-        tracing::warn!("the old files in {} cannot be moved, so they are not kept", part.target.display());
-        contents::remove(&files)?;
+/// Renames only the data directory itself, and returns whether that was possible.
+fn rename_directory(data_dir: &Path, suffix: &str) -> Result<bool, Error> {
+    let from = real(data_dir);
+    let to = aside(data_dir, suffix);
+    let permissions = from.metadata().map_err(Error::file("read", &from))?.permissions();
+    if std::fs::rename(&from, &to).is_err() {
+        return Ok(false);
     }
+    tracing::info!("renaming data directory to {}", to.display());
+
+    // A link must keep its target, which is on the disk that the operator has chosen.
+    if data_dir.components().as_path().is_symlink() {
+        let made = std::fs::create_dir(&from).and_then(|()| std::fs::set_permissions(&from, permissions));
+        made.map_err(Error::file("create", &from))?;
+    }
+    Ok(true)
+}
+
+/// Makes room for the WAL or a tablespace of the new data.
+fn move_or_remove(data_dir: &Path, part: &Part, suffix: &str) -> Result<(), Error> {
+    if can_move(part, suffix) && move_files(data_dir, part, suffix)? {
+        return relink(part, suffix);
+    }
+    tracing::warn!("the old files in {} cannot be moved, so they are not kept", part.target.display());
+    contents::remove(&part.files(data_dir)?)?;
+    std::fs::remove_file(&part.link).map_err(Error::file("remove", &part.link))
+}
+
+fn can_move(part: &Part, suffix: &str) -> bool {
+    let is_free = contents::entries(&with_suffix(&part.target, suffix)).is_ok_and(|entries| entries.is_empty());
+    is_free && is_movable(&part.target)
+}
+
+/// Moves the files of a part to the directory with the suffix, and returns whether all of them are there.
+fn move_files(data_dir: &Path, part: &Part, suffix: &str) -> Result<bool, Error> {
+    let files = part.files(data_dir)?;
+    let to = with_suffix(&part.target, suffix);
+    Ok(contents::make(&to).is_ok() && files.iter().all(|file| std::fs::rename(file, to.join(name(file))).is_ok()))
+}
+
+/// Points the link of a part to its moved files.
+fn relink(part: &Part, suffix: &str) -> Result<(), Error> {
     std::fs::remove_file(&part.link).map_err(Error::file("remove", &part.link))?;
-    if moved {
-        std::os::unix::fs::symlink(&to, &part.link).map_err(Error::file("create", &part.link))?;
-    }
-    Ok(())
+    std::os::unix::fs::symlink(with_suffix(&part.target, suffix), &part.link).map_err(Error::file("create", &part.link))
 }
 
 /// Only parts with the suffix are removed with it. Other links may lead to the directories that are in use now.

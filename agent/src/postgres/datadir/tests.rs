@@ -242,16 +242,16 @@ async fn old_data_is_kept_until_the_new_copy_streams_and_is_never_overwritten() 
     let machine = Machine::new();
     machine.put_linked("data");
     mark_rewinding(&machine.config, false).await.unwrap();
-    set_aside(&machine.config).await.unwrap();
+    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
     assert_eq!(machine.list(""), ".data.diverged.labrun data.diverged space space.diverged wal wal.diverged");
     let found = ["wal", "space", "data.diverged/pg_wal", "data.diverged/pg_tblspc/16384"];
     assert_eq!(found.map(|name| machine.list(name)), ["", "PG_14_1", SEGMENT, "PG_15_1"]);
     // The operator has saved this one.
     machine.put_linked("data.diverged.2");
     machine.put(&["data/third"]);
-    set_aside(&machine.config).await.unwrap();
+    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
     machine.put(&["data/fourth"]);
-    assert!(set_aside(&machine.config).await.is_err());
+    assert!(set_aside(&machine.config, Unsaved::Kept).await.is_err());
     assert!(is_set_aside(&machine.config));
     remove_old_data(&machine.config).await.unwrap();
     let left = ["", "data", "wal", "space"].map(|name| machine.list(name));
@@ -260,12 +260,28 @@ async fn old_data_is_kept_until_the_new_copy_streams_and_is_never_overwritten() 
 }
 
 #[tokio::test]
+async fn data_that_cannot_be_saved_is_replaced_only_where_patroni_would_remove_it() {
+    let machine = Machine::new();
+    machine.put_linked("data");
+    // The operator's folder is where the WAL would go.
+    machine.put(&["wal.diverged/notes"]);
+
+    let error = set_aside(&machine.config, Unsaved::Kept).await.unwrap_err().to_string();
+    assert!(error.contains("the data is kept") && error.contains("reinit"), "{error}");
+    assert_eq!(machine.list(""), "data space wal wal.diverged", "no marker allows its removal");
+    assert_eq!([machine.list("data/pg_wal"), machine.list("space")], [SEGMENT, "PG_14_1 PG_15_1"]);
+
+    set_aside(&machine.config, Unsaved::Replaced).await.unwrap();
+    assert_eq!([machine.list("wal"), machine.list("wal.diverged")], ["", "notes"]);
+}
+
+#[tokio::test]
 async fn a_data_directory_that_is_a_link_stays_on_its_disk() {
     let mut machine = Machine::new();
     machine.config.data_dir = machine.path("data/");
     machine.put(&["disk/real/old"]);
     symlink(machine.path("disk/real"), machine.path("data")).unwrap();
-    set_aside(&machine.config).await.unwrap();
+    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
     assert_eq!(
         [machine.list("disk"), machine.list("disk/real.diverged")],
         [".real.diverged.labrun real real.diverged", "old"]

@@ -275,6 +275,12 @@ fn a_standby_leader_whose_data_is_kept_after_a_failed_rewind_releases_the_lease(
     assert_eq!(wanted(&view).last(), Some(&Write::ReleaseLeader.into()));
     view.pg.data = DataDir::RewindFailed { system_identifier: SYSID };
     assert_eq!(first(&view), Write::ReleaseLeader.into());
+
+    // After an interrupted rewind, the data is kept only if it cannot be saved.
+    view.pg.data = DataDir::Rewinding { system_identifier: SYSID };
+    assert_eq!(first(&view), Job::SetAside.into());
+    fail(&mut view, JobKind::SetAside);
+    assert_eq!(first(&view), Write::ReleaseLeader.into());
 }
 
 #[test]
