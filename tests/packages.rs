@@ -98,8 +98,14 @@ fn the_package_labrun_agent_has_a_service_and_a_valid_example() {
     let text = text
         .replace("/usr/lib/postgresql/15/bin", crate::support::postgres_bin().to_str().unwrap())
         .replace("192.0.2.11:2181", &zookeeper.local_addr().unwrap().to_string());
-    std::fs::write(&example, text).unwrap();
+    std::fs::write(&example, &text).unwrap();
     let agent = dir.path().join("labrun-agent");
+    let unchanged =
+        std::process::Command::new(&agent).args(["--validate-config", "-i"]).arg(&example).output().unwrap();
+    let said = String::from_utf8_lossy(&[unchanged.stdout, unchanged.stderr].concat()).into_owned();
+    assert!(!unchanged.status.success() && said.contains("restapi.authentication.password"), "{said}");
+
+    std::fs::write(&example, text.replace("change-me", "made-up")).unwrap();
     run(agent.to_str().unwrap(), &["--validate-config", "--ignore-listen-port", example.to_str().unwrap()]);
 }
 

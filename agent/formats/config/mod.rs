@@ -21,6 +21,7 @@ mod no_effect;
 mod older;
 mod options;
 mod parameters;
+mod placeholder;
 mod plain;
 mod pooler_pause_timeout;
 mod reader;
@@ -135,8 +136,12 @@ pub fn validate(
     ignore_listen_port: bool,
 ) -> Result<(Vec<Error>, Vec<Warning>), Error> {
     let merged = texts(path, environment)?;
-    let (config, warnings) = merged.config()?;
-    Ok((check::check(&merged.reader(), &config, ignore_listen_port), warnings))
+    let (config, mut warnings) = merged.config()?;
+    let placeholders = placeholder::find(&merged.reader(), &config);
+    warnings.extend(placeholders.in_use);
+    let mut errors = check::check(&merged.reader(), &config, ignore_listen_port);
+    errors.extend(placeholders.refused);
+    Ok((errors, warnings))
 }
 
 /// The values of the files and the environment as YAML, including passwords.
@@ -209,9 +214,14 @@ impl Merged {
         Ok((config, warnings))
     }
 
-    /// Also warns about values that have no effect.
+    /// Also refuses the example's password, and warns about values that have no effect.
     fn checked_config(&self) -> Result<(Config, Vec<Warning>), Error> {
         let (config, mut warnings) = self.config()?;
+        let placeholders = placeholder::find(&self.reader(), &config);
+        if let Some(error) = placeholders.refused.into_iter().next() {
+            return Err(error);
+        }
+        warnings.extend(placeholders.in_use);
         warnings.extend(check::values(&self.reader()).into_iter().filter_map(Warning::of));
         Ok((config, warnings))
     }

@@ -1,5 +1,6 @@
 # An example of /etc/labrun-agent/config.yml.
-# Replace 192.0.2.11 with the address of this machine, list your ZooKeeper servers, and choose other passwords.
+# Replace 192.0.2.11 with the address of this machine, list your ZooKeeper servers, and choose three passwords.
+# The agent does not start with the passwords of this example.
 # The settings are those of Patroni: https://patroni.readthedocs.io/en/latest/yaml_configuration.html
 scope: my_cluster                           # the same on all nodes
 name: node1                                 # different on each node
@@ -10,6 +11,9 @@ zookeeper:                                  # or, for etcd 3.4 and later, etcd3:
 restapi:
   listen: 192.0.2.11:8008
   connect_address: 192.0.2.11:8008
+  authentication:                           # the same on all nodes; without it, anybody can run commands as postgres
+    username: admin
+    password: change-me
 
 bootstrap:                                  # only for the first start of the first node
   dcs:

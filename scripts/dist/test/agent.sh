@@ -15,7 +15,7 @@ systemd-analyze verify --man=no /usr/lib/systemd/system/labrun-agent.service
 # Images without documentation lack the example.
 dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/share/doc/labrun-agent/examples/config.yml >$folder/config.yml
 address=$(hostname -i)
-sed -i "s/192.0.2.11/$address/" $folder/config.yml
+sed -i "s/192.0.2.11/$address/; s/change-me/made-up/" $folder/config.yml
 /usr/share/zookeeper/bin/zkServer.sh start >/dev/null 2>&1
 start=$(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/labrun-agent.service)
 # Like systemd, setpriv starts the agent itself, so signals reach it.
@@ -49,7 +49,7 @@ for candidate in node2 node1; do
     labrun-agent ctl switchover --force --candidate $candidate
 done
 labrun-agent ctl edit-config --force -p work_mem=7MB
-export PGPASSWORD=change-me
+export PGPASSWORD=made-up
 prints 7MB query -U postgres -m node2 -c 'SHOW work_mem'
 kill "$second"
 wait "$second"
