@@ -66,7 +66,7 @@ pub struct Args {
     /// Grade this student again, given by name or folder. Can be repeated.
     #[arg(long, value_name = "WHO")]
     again: Vec<String>,
-    /// Replace marks that change. Without this option, they are only shown.
+    /// Replace marks that change, also your own in the sheet. Without this option, they are only shown.
     #[arg(long)]
     replace: bool,
     /// Run this many clusters at the same time [default: as many as the free processor time and memory allow]
@@ -209,6 +209,12 @@ fn print(report: &Report, to: &Path) -> Result<(), CliError> {
         output::message!("{title}");
         for Changed { student, from, to, provisional } in &report.changed {
             output::message!("  {student}: {} → {}", mark(*from, None), mark(*to, *provisional));
+        }
+    }
+    if !report.results.replaced_in_sheet.is_empty() {
+        output::message!("{}", localized!("заменены в таблице оценок:", "replaced in the grade sheet:"));
+        for mark in &report.results.replaced_in_sheet {
+            output::message!("  {}: {} → {}", mark.student, mark.in_sheet, mark.of_labrun);
         }
     }
     if !report.dropped.is_empty() {
@@ -368,6 +374,8 @@ fn summary(report: &Report) -> serde_json::Value {
         "review": report.results.review,
         "tally": Tally::of(&report.results.outcomes, &report.results.review),
         "replaced": report.is_replaced,
+        "kept_in_sheet": report.results.kept_in_sheet,
+        "replaced_in_sheet": report.results.replaced_in_sheet,
         "missing": report.results.missing(),
         "interrupted": report.is_interrupted,
         "not_graded": report.results.not_graded,
@@ -378,7 +386,8 @@ fn summary(report: &Report) -> serde_json::Value {
 /// Marks that are missing or would change need a decision. Answers that are only to be read are no failure of the call.
 fn code(report: &Report) -> u8 {
     let is_open = report.results.outcomes.iter().any(|outcome| outcome.status == Status::Open)
-        || !report.results.conflicts.is_empty();
+        || !report.results.conflicts.is_empty()
+        || !report.results.kept_in_sheet.is_empty();
     match () {
         () if report.is_interrupted => exit::INTERRUPTED,
         () if is_open || (!report.changed.is_empty() && !report.is_replaced) => exit::INCONCLUSIVE,

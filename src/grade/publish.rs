@@ -10,7 +10,7 @@ use crate::cause::Cause;
 use crate::corrections::{PointsFile, final_mark};
 use crate::grade::{ONLY_FILES, Options};
 use crate::mark::Outcome;
-use crate::sheet::{Assignment, Sheet};
+use crate::sheet::{Assignment, Entered, Sheet};
 use crate::tables::{self, Results, UPLOAD};
 use crate::{GradeError, pages, review, same_answers};
 
@@ -42,7 +42,9 @@ pub fn publish(
         None => results.outcomes = results.outcomes.drain(..).map(|outcome| final_mark(outcome, &[], None)).collect(),
     }
     if let (Some(sheet), Some(path)) = (&mut sheet, &options.sheet) {
-        fill(sheet, &assignments, &mut results);
+        let mut entered = Entered::read(to);
+        fill(sheet, &assignments, &mut results, &mut entered, options.replace);
+        entered.write(to)?;
         put(&to.join(UPLOAD).join(path.file_name().unwrap_or("sheet.csv".as_ref())), &sheet.content())?;
     }
     tables::write(to, &results, options.separator)?;
@@ -77,8 +79,9 @@ fn apply_decisions(to: &Path, results: &mut Results, options: &Options, parts: &
     Ok(())
 }
 
-/// Enters the marks. A row that two submissions claim gets neither.
-fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
+/// Enters the marks. A row that two submissions claim gets neither. A mark that labrun has not `entered` itself stays, unless
+/// it is to be replaced.
+fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results, entered: &mut Entered, replace: bool) {
     let rows: Vec<usize> = assignments.iter().flat_map(|assignment| assignment.rows.clone()).collect();
     // Another part of the course may have the submissions of the other students.
     results.without = if results.missing().is_empty() { sheet.others(&rows) } else { Vec::new() };
@@ -93,8 +96,14 @@ fn fill(sheet: &mut Sheet, assignments: &[Assignment], results: &mut Results) {
                     "у студента «{name}» есть и другая работа, поэтому оценка не записана в таблицу",
                     "`{name}` has another submission, too, so the mark was not entered in the grade sheet"
                 ));
-            } else if let Err(why) = sheet.fill(*row, points, &comment(outcome)) {
-                outcome.attention.push(why);
+            } else if let Some(other) = entered.other_mark(sheet, *row, points).filter(|_| !replace) {
+                outcome.attention.push(other.why_kept());
+                results.kept_in_sheet.push(other);
+            } else {
+                results.replaced_in_sheet.extend(entered.other_mark(sheet, *row, points));
+                if let Err(why) = entered.fill(sheet, *row, points, &comment(outcome)) {
+                    outcome.attention.push(why);
+                }
             }
             outcome.members.push(name);
         }

@@ -16,7 +16,7 @@ use crate::mark::{FEEDBACK, Outcome};
 use crate::review::Group;
 use crate::same_answers::SameAnswer;
 use crate::score::Score;
-use crate::sheet::{Table, as_text};
+use crate::sheet::{OtherMark, Table, as_text};
 use crate::store::Folder;
 
 /// The name of the file with all results.
@@ -56,6 +56,12 @@ pub struct Results {
     /// The submissions that contradict the grade sheet or each other, so that their marks were not entered.
     #[serde(default)]
     pub conflicts: Vec<String>,
+    /// The marks in the grade sheet that labrun did not write, and has left in place of its own.
+    #[serde(default)]
+    pub kept_in_sheet: Vec<OtherMark>,
+    /// Those that it has replaced on request.
+    #[serde(default)]
+    pub replaced_in_sheet: Vec<OtherMark>,
     /// The lost points and open decisions by cause, the costliest first.
     #[serde(default)]
     pub review: Vec<Group>,

@@ -38,3 +38,36 @@ fn a_mark_reaches_all_members_of_a_team_and_nobody_else() {
     let feedback = zip::ZipArchive::new(fs::File::open(class.path("upload/feedback.zip")).unwrap()).unwrap();
     assert!(feedback.len() == 2 && feedback.file_names().all(|name| name.unwrap().starts_with("Team ")));
 }
+
+#[test]
+fn a_mark_that_labrun_did_not_write_stays_until_it_is_replaced() {
+    let class = Class::new();
+    for student in ["Ida Poe_1", "Dan Roe_2"] {
+        class.hand_in(&format!("{student}_assignsubmission_file"), CORRECT);
+    }
+    let sheet = |ida: &str, dan: &str| {
+        format!(
+            "Identifier,Full name,Grade,Maximum grade\nParticipant 1,Ida Poe,{ida},7.00\nParticipant 2,Dan Roe,{dan},7.00\n"
+        )
+    };
+    let path = class.dir.path().join("grades.csv");
+    let grade = |exported: String, options: &[&str]| {
+        fs::write(&path, exported).unwrap();
+        class.grade(&[&["--sheet", path.to_str().unwrap()], options].concat())
+    };
+
+    let kept = grade(sheet("", "5.50"), &[]).ends(3);
+    assert_eq!(class.read("upload/grades.csv"), sheet("2", "5.50"));
+    for told in [kept.err, class.read("overview.html")] {
+        assert!(told.contains("5.50") && told.contains("--replace"), "{told}");
+    }
+
+    let replaced = grade(sheet("", "5.50"), &["--replace"]).ends(0);
+    assert!(replaced.err.contains("Dan Roe: 5.50 → 2"), "{}", replaced.err);
+    grade(sheet("", "5.50"), &[]).ends(0);
+    assert_eq!(class.read("upload/grades.csv"), sheet("2", "2"), "the same export needs the option only once");
+
+    // The next export has labrun's marks, one of which the instructor has changed since.
+    grade(sheet("2.00", "5.50"), &[]).ends(3);
+    assert_eq!(class.read("upload/grades.csv"), sheet("2", "5.50"));
+}

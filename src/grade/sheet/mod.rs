@@ -3,6 +3,7 @@
 
 mod assign;
 mod canvas;
+mod entered;
 mod error;
 mod maximum;
 mod moodle;
@@ -19,6 +20,7 @@ use labrun_lab::text;
 
 use crate::mark::Points;
 pub use assign::Assignment;
+pub use entered::{Entered, OtherMark};
 pub use error::SheetError;
 use maximum::Maximum;
 pub use maximum::number;
@@ -64,6 +66,8 @@ pub struct Sheet {
     table: Table,
     layout: Layout,
     teams: Teams,
+    /// The digest of the table as it was read.
+    digest: String,
 }
 
 impl Sheet {
@@ -85,7 +89,8 @@ impl Sheet {
         };
         let layout =
             layout.ok_or_else(|| SheetError::Unknown { path: path.to_owned(), header: table.header.join(", ") })?;
-        let mut sheet = Sheet { table, layout, teams: Teams::default() };
+        let digest = crate::course::digest(&table.content());
+        let mut sheet = Sheet { table, layout, teams: Teams::default(), digest };
         sheet.teams = teams.map_or_else(|| Ok(Teams::of_sheet(&sheet)), |path| Teams::read(path, &sheet))?;
         Ok(sheet)
     }

@@ -204,6 +204,25 @@ fn the_instructors_comment_is_kept() {
 }
 
 #[test]
+fn labrun_replaces_only_the_marks_that_it_has_entered() {
+    let exported = |mark: &str| sheet(ENGLISH.replace("Anna Lee,", &format!("Anna Lee,{mark}"))).unwrap();
+    let full = Some(Points::new(3, 3));
+    let mut entered = Entered::default();
+    let is_others = |entered: &Entered, mark| entered.other_mark(&exported(mark), 0, full).is_some();
+    assert_eq!(
+        ["", "-", "3.00", "2.00", "0", "50%"].map(|mark| is_others(&entered, mark)),
+        [false, false, false, true, true, true]
+    );
+
+    // That labrun agrees with the instructor does not make the mark its own.
+    entered.fill(&mut exported("2.00"), 0, TWO_OF_THREE, "").unwrap();
+    assert!(is_others(&entered, "2.00"));
+
+    entered.fill(&mut exported(""), 0, TWO_OF_THREE, "").unwrap();
+    assert_eq!(["2.00", "1.00"].map(|mark| is_others(&entered, mark)), [false, true]);
+}
+
+#[test]
 fn a_quote_cannot_swallow_rows() {
     let open = ENGLISH.replace("Extension", "\"Extension");
     for text in [&open, &open.replace("Bo Kim", "\"Bo Kim\"")] {
