@@ -38,15 +38,12 @@ build: packages ## Build optimised programs: labrun, labrun-agent, and a static 
 
 programs: build
 
-# A cluster that was deployed before may have the user's data.
-CLEAN_IF_NEW = $(shell test -e "$(or $(LABRUN_OUTPUT),output)/ha-postgres/deployment.json" || echo --clean-on-success)
-
 # Without optimisation, labrun is built in a few minutes. The lab is not slower, because it mostly waits for servers.
 run: ## Run the reference lab: deploy the cluster, verify it, write the report, and remove the cluster.
 	@sh scripts/packages.sh reference
 	@sh scripts/rust.sh
 	$(CARGO) build --config scripts/first-build.toml --locked --bin labrun
-	./target/debug/labrun run ha-postgres $(CLEAN_IF_NEW) $(if $(LANG_OF_REPORT),--lang $(LANG_OF_REPORT))
+	./target/debug/labrun run ha-postgres --clean-on-success $(if $(LANG_OF_REPORT),--lang $(LANG_OF_REPORT))
 
 TESTS = @set -f; CARGO="$(CARGO)" sh scripts/test.sh $(if $(SHARE),--share $(SHARE)) $(if $(LIST),--list) $(ONLY)
 

@@ -23,10 +23,10 @@ pub struct Args {
     /// deployment that already exists is left alone.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub repeat: u32,
-    /// Remove the deployment with its data at the end, whatever the result. Its runs are kept.
+    /// Remove the deployment with its data at the end, if this command has created it. Its runs are kept.
     #[arg(long, env = "LABRUN_CLEAN", hide_env_values = true)]
     clean: bool,
-    /// Remove the deployment with its data if all checks pass, and otherwise keep it for inspection.
+    /// Like --clean if all checks pass; otherwise keep the deployment for inspection.
     #[arg(long)]
     clean_on_success: bool,
 }
@@ -77,11 +77,10 @@ impl Args {
     }
 
     async fn once(&self, globals: &Globals, loaded: &Loaded, decision: &Decision) -> Result<Once, CliError> {
-        let is_new = !state::names(&globals.output).contains(&decision.name);
-        let clean = self.clean || (self.deploy.clean_on_failure && is_new);
+        let clean = self.clean || self.deploy.clean_on_failure;
         let deploy = deploy::Args { clean_on_failure: clean, ..self.deploy.clone() };
         // Hold the lock until the report is written, so that no other command changes the deployment.
-        let Deployed { deployment, lock, already, unready, .. } =
+        let Deployed { deployment, lock, already, unready, edit } =
             deploy.deploy(globals, loaded, decision, "labrun run", self.what.verbosity.stages(globals)).await?;
         if let (Some(ms), false, false) = (deployment.ready_after_ms, already, globals.json) {
             output::message!("{}", deploy::ready(&deployment, Some(ms)));
@@ -94,7 +93,20 @@ impl Args {
         }
         let verified = self.verify(globals, loaded, &deployment, unready.as_ref()).await;
         let has_passed = verified.as_ref().is_ok_and(|verified| code(verified) == exit::OK);
-        let is_kept = !(self.clean || (self.clean_on_success && has_passed) || (unready.is_some() && clean));
+        let is_unwanted = self.clean || (self.clean_on_success && has_passed) || (unready.is_some() && clean);
+        // A deployment that was there before can have the user's data.
+        let existed = edit.is_some();
+        if is_unwanted && existed {
+            let name = &deployment.name;
+            output::message!(
+                "{}",
+                localized!(
+                    "примечание: развёртывание {name} существовало до этой команды, поэтому не удаляется",
+                    "note: the deployment {name} existed before this command, so it is not removed"
+                )
+            );
+        }
+        let is_kept = !is_unwanted || existed;
         let removed = match is_kept {
             true => Ok(()),
             false => destroy_locked(&deployment.dir, lock, &self.what.verbosity.stages(globals)).await.map(drop),

@@ -27,17 +27,16 @@ fn a_series_leaves_it_alone() {
 }
 
 #[test]
-fn make_run_removes_only_a_new_one() {
-    let output = tempfile::tempdir().unwrap();
-    let cleans = || {
-        let mut make = std::process::Command::new("make");
-        make.args(["--dry-run", "run"]).env("LABRUN_OUTPUT", output.path()).current_dir(env!("CARGO_MANIFEST_DIR"));
-        String::from_utf8(make.output().unwrap().stdout).unwrap().contains("--clean-on-success")
-    };
-    assert!(cleans());
-    std::fs::create_dir(output.path().join("ha-postgres")).unwrap();
-    std::fs::write(output.path().join("ha-postgres/deployment.json"), "{}").unwrap();
-    assert!(!cleans());
+fn clean_removes_only_what_the_command_has_created() {
+    let sandbox = deployed();
+    sandbox.labrun(&["sql", "CREATE TABLE kept ()"]).ends(0);
+    for option in ["--clean", "--clean-on-success"] {
+        let said = sandbox.labrun(&["run", ".", option]).ends(0).err;
+        assert!(said.contains("mine existed before this command"), "{said}");
+        sandbox.labrun(&["sql", "TABLE kept"]).ends(0);
+    }
+    sandbox.labrun(&["run", ".", "--replace", "--clean"]).ends(0);
+    sandbox.assert_nothing_left();
 }
 
 #[test]
