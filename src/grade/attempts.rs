@@ -24,7 +24,8 @@ use crate::run::evidence::Sources;
 use crate::run::outline::{checked, circumstances, first_reason, passed_steps};
 use crate::run::{MOST_ORDERS, Place, Ran, Subject, attempt};
 use crate::start_mistakes::{
-    can_prevent_build, can_prevent_replication, can_prevent_start, is_hidden_by_isolation, withdraw_disproved,
+    can_prevent_build, can_prevent_replication, can_prevent_start, dead_end_reason, is_hidden_by_isolation,
+    withdraw_disproved,
 };
 use crate::store::Folder;
 use crate::{handed_lab, model_answers, review, start_script};
@@ -340,7 +341,7 @@ impl Running<'_> {
                     error.code
                 )
             });
-            let of_pass = hidden.into_iter().chain(lucky_pass_reason(run, &errors));
+            let of_pass = hidden.into_iter().chain(dead_end_reason(&errors)).chain(lucky_pass_reason(run, &errors));
             doubts.extend(of_pass.map(|text| Explains::Pass.because(text)));
             if !has_failed_for_setting(run, &outcome.mistakes) {
                 doubts.extend(doubt_reason(run, &errors).map(|text| Explains::Answers.because(text)));

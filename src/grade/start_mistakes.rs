@@ -4,7 +4,7 @@
 use labrun_lab::Code;
 use labrun_lint::{Component, Effect};
 
-use labrun_lab::text;
+use labrun_lab::{Text, text};
 use labrun_record::Run;
 
 use crate::first_leader::code_of_one_node;
@@ -56,6 +56,16 @@ pub fn is_hidden_by_isolation(mistake: &Mistake) -> bool {
     mistake.rule().is_some_and(|rule| rule.code == Code::HostPort)
 }
 
+/// Why a pass proves too little, if no published port leads to HAProxy's entry point.
+pub fn dead_end_reason(errors: &[&Mistake]) -> Option<Text> {
+    let error = errors.iter().find(|error| error.rule().is_some_and(|rule| rule.name == "entry-port-not-published"))?;
+    Some(text!(
+        "из-за ошибки {} клиенты не попадут в HAProxy, а к копии labrun подключается без опубликованных портов",
+        "the error {} keeps clients from reaching HAProxy, but labrun reaches the copy without published ports",
+        error.code
+    ))
+}
+
 /// Whether the error stops the copy at this stage or before. One without a rule is about a file that cannot be used.
 fn has_effect_by(mistake: &Mistake, stage: Effect) -> bool {
     let effect = mistake.rule().map_or(Effect::Build, |rule| rule.effect);
@@ -66,6 +76,16 @@ fn has_effect_by(mistake: &Mistake, stage: Effect) -> bool {
 mod tests {
 
     use super::*;
+
+    #[test]
+    fn a_pass_is_in_doubt_if_clients_cannot_reach_the_proxy() {
+        for (rule, is_in_doubt) in [("entry-port-not-published", true), ("port-without-listener", false)] {
+            let stored =
+                serde_json::json!({"code": "LR0717", "rule": rule, "is_warning": false, "message": "", "excerpt": []});
+            let mistake: Mistake = serde_json::from_value(stored).unwrap();
+            assert_eq!(dead_end_reason(&[&mistake]).is_some(), is_in_doubt, "{rule}");
+        }
+    }
 
     #[test]
     fn an_error_explains_only_the_failures_that_it_can_cause() {

@@ -83,6 +83,11 @@ pub fn checks_and_faults_need_no_programs_in_the_images() {
     assert!(feedback.contains("web = site (http 80); lb = entry (front 8123)"), "{feedback}");
 }
 
+pub fn a_published_port_that_leads_nowhere_gets_no_points() {
+    let (row, feedback) = graded(LAB, &COMPOSE.replace("expose: [8123]", "ports: ['8123:8124']"));
+    assert!(row.starts_with("anna,,") && feedback.contains("leads to its port 8124"), "{row}{feedback}");
+}
+
 pub fn an_ambiguous_node_gives_no_mark_until_a_label_decides() {
     let twins = format!("{COMPOSE}  twin: {{build: ., command: /site.cfg}}\n");
     let (row, feedback) = graded(LAB, &twins);
@@ -109,7 +114,7 @@ pub fn the_client_is_limited_closed_to_the_project_and_removed() {
     let mut project = Project::new(None);
     written(&project, LAB, &COMPOSE.replace("build: .", &format!("build: ., image: {}-patroni", project.name)));
     project.up().ends(0);
-    let verified = project.labrun(&["verify", "pair", "--attach", &project.source()]).ends(0).all();
+    let verified = project.labrun(&["verify", "pair", "--yes", "--attach", &project.source()]).ends(0).all();
     assert!(verified.contains("entry (front 8123)") && !verified.contains("note:"), "{verified}");
     let label = format!("label=com.docker.compose.project={}", project.name);
     let clients = || docker(&["ps", "--all", "--quiet", "--filter", &label, "--filter", "name=labrun-visitor"]);

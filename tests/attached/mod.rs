@@ -33,7 +33,7 @@ const TOLD: [Test; 1] = [(
 )];
 
 /// Tests in containers.
-const LIVE: [Test; 58] = [
+const LIVE: [Test; 59] = [
     ("queries::mistakes_that_the_data_hides_go_to_the_review", queries::mistakes_that_the_data_hides_go_to_the_review),
     (
         "queries::a_lab_can_count_differences_and_says_what_was_not_tried",
@@ -109,6 +109,10 @@ const LIVE: [Test; 58] = [
     (
         "found::an_ambiguous_node_gives_no_mark_until_a_label_decides",
         found::an_ambiguous_node_gives_no_mark_until_a_label_decides,
+    ),
+    (
+        "found::a_published_port_that_leads_nowhere_gets_no_points",
+        found::a_published_port_that_leads_nowhere_gets_no_points,
     ),
     ("found::what_labrun_cannot_start_gives_no_mark", found::what_labrun_cannot_start_gives_no_mark),
     (

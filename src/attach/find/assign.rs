@@ -53,7 +53,8 @@ pub fn assign(wanted: &[Wanted], candidates: &[Candidate], order: usize) -> Resu
         if candidate.state == State::NoContainer {
             all.absent.push(node.name.clone());
         } else {
-            nodes.push(ports::map(node, candidate, &mut doubts)?);
+            let has_dependants = candidates.iter().any(|other| other.dependencies.contains(&candidate.service));
+            nodes.push(ports::map(node, candidate, has_dependants, &mut doubts)?);
         }
     }
     Ok(Counterparts { nodes, doubts, absent: all.absent, shortage, orders: all.orders })

@@ -12,7 +12,7 @@ use super::ports;
 use super::wanted::Wanted;
 use crate::containers::{Containers, Found};
 use labrun_compose::Kind;
-use labrun_compose::project::{Project, Service};
+use labrun_compose::project::{PortDirective, Project, Service};
 use labrun_deploy::{LISTENING_COMMAND, accepts_connections, listening_in};
 use labrun_engine::Engine;
 use labrun_lab::model::Topology;
@@ -35,6 +35,8 @@ pub struct Candidate {
     pub is_probed: bool,
     /// (host's, container's), as in the compose file.
     pub published: Vec<(u16, u16)>,
+    /// Whether it also publishes a range, or a port whose number on the host the engine chooses.
+    pub publishes_more: bool,
     /// The services in its `depends_on`.
     pub dependencies: Vec<String>,
     /// Whether another service waits for its end.
@@ -149,13 +151,18 @@ pub async fn observe_all(
 /// What the files say about a service.
 fn of_files(project: &Project, service: &Service) -> Candidate {
     let tcp = service.ports.iter().filter(|port| !port.is_udp);
-    let published = tcp.filter_map(|port| Some((port.host.as_ref()?.parse().ok()?, port.container.parse().ok()?)));
+    let entries: Vec<_> = tcp.filter(|port| port.directive == PortDirective::Ports).collect();
+    let published: Vec<(u16, u16)> = entries
+        .iter()
+        .filter_map(|port| Some((port.host.as_ref()?.parse().ok()?, port.container.parse().ok()?)))
+        .collect();
     Candidate {
         service: service.name.clone(),
         labels: Labels::of(service),
         state: State::NoContainer,
         commands: service.startup.commands.iter().map(|it| it.words.join(" ")).collect(),
-        published: published.collect(),
+        publishes_more: published.len() < entries.len(),
+        published,
         dependencies: service.depends_on.iter().map(|need| need.service.clone()).collect(),
         is_awaited_job: project.awaits_end_of(&service.name),
         is_built: service.dockerfile.is_some(),

@@ -28,7 +28,13 @@ pub fn usual(port: &Port, candidate: &Candidate) -> BTreeSet<u16> {
 }
 
 /// The node with its ports. One that the container lacks keeps the lab's number, and the checks that need it fail.
-pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Result<Counterpart, MappingProblem> {
+/// `has_dependants` is whether other services use the container.
+pub fn map(
+    node: &Wanted,
+    candidate: &Candidate,
+    has_dependants: bool,
+    doubts: &mut Vec<Doubt>,
+) -> Result<Counterpart, MappingProblem> {
     let (service, open, mut chosen) = (&candidate.service, candidate.ports(), labelled(node, candidate)?);
     let is_published = |own: &u16| candidate.published.iter().any(|(_, port)| port == own);
     let free = |ports: BTreeSet<u16>, chosen: &IndexMap<String, u16>| {
@@ -41,6 +47,7 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
     if is_silent && !node.ports.is_empty() {
         doubts.push(Doubt::NotListening(node.name.clone(), candidate.described()));
     }
+    let earlier_doubts = doubts.len();
     let mut doubt = |port: &Port, number: u16| {
         doubts.push(Doubt::Choice(
             vec![node.name.clone()],
@@ -94,12 +101,63 @@ pub fn map(node: &Wanted, candidate: &Candidate, doubts: &mut Vec<Doubt>) -> Res
             return Err(MappingProblem::AmbiguousPort { service: service.clone(), port: port.name.clone(), seen });
         }
     }
+    // The copy of a project is reached without its published ports, so a wrong one would cost nothing.
+    if let Some((port, host, own)) = dead_end(node, candidate, &chosen, has_dependants) {
+        let seen = candidate.described();
+        let why = text!(
+            "{seen}, но порт хоста {host} ведёт на порт {own}, где никто не слушает; проверки шли на порт {own}, как и клиенты",
+            "{seen}, but the host's port {host} leads to its port {own}, where nothing listens; the checks used {own}, as clients would"
+        );
+        // A doubt about the first choice would name a port that the checks do not use.
+        doubts.truncate(earlier_doubts);
+        doubts.push(Doubt::Choice(vec![node.name.clone()], why));
+        chosen.insert(port.name.clone(), own);
+    }
     // If nothing listens, the published port is the one that the author meant.
     let meant = |port: &Port| candidate.published.iter().map(|it| it.1).find(|own| numbers(port).any(|it| it == *own));
     let number = |port: &Port| chosen.get(&port.name).copied().or_else(|| meant(port)).unwrap_or(port.number);
     let ports = IndexMap::<_, _>::from_iter(node.ports.iter().map(|port| (port.name.clone(), number(port))));
     let is_listening = ports.values().all(|port| open.contains(port));
     Ok(Counterpart { node: node.name.clone(), service: service.clone(), ports, is_listening })
+}
+
+/// A port of the node that clients on the host cannot reach because the wrong port is published, with the two numbers of that
+/// entry of `ports`.
+fn dead_end<'a>(
+    node: &'a Wanted,
+    candidate: &Candidate,
+    chosen: &IndexMap<String, u16>,
+    has_dependants: bool,
+) -> Option<(&'a Port, u16, u16)> {
+    if candidate.publishes_more {
+        return None;
+    }
+    let open = candidate.ports();
+    let has_way_in = has_dependants || candidate.published.iter().any(|(_, own)| open.contains(own));
+
+    for port in &node.ports {
+        let Some(&used) = chosen.get(&port.name).filter(|used| open.contains(used)) else { continue };
+        if candidate.published.iter().any(|(_, own)| *own == used) {
+            continue;
+        }
+        for &(host, own) in &candidate.published {
+            if open.contains(&own) || chosen.values().any(|taken| *taken == own) {
+                continue;
+            }
+            // The entry of another port of the node says nothing about this one.
+            let mut of_others = node.ports.iter().filter(|other| other.name != port.name).flat_map(numbers);
+            if of_others.any(|number| number == host || number == own) {
+                continue;
+            }
+
+            // A server that is reached in another way can publish a port for later, such as that of a debugger.
+            let is_for_this_port = host == used || numbers(port).any(|usual| usual == host || usual == own);
+            if is_for_this_port || !has_way_in {
+                return Some((port, host, own));
+            }
+        }
+    }
+    None
 }
 
 fn labelled(node: &Wanted, candidate: &Candidate) -> Result<IndexMap<String, u16>, MappingProblem> {

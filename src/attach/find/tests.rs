@@ -63,6 +63,29 @@ fn ports_are_found_by_their_numbers_by_publishing_or_as_the_last_one() {
 }
 
 #[test]
+fn a_published_port_that_leads_nowhere_is_the_one_that_the_checks_use() {
+    let app = lab(json!({"app": service("python", json!({"http": 8080}))}));
+    let server =
+        |published: &[(u16, u16)]| Candidate { published: published.to_vec(), ..runs("app", "python", &[3000]) };
+    for wrong in [(3000, 5000), (9000, 5000), (8080, 5000)] {
+        let found = found(&app, &[server(&[wrong])]);
+        assert!(found.starts_with("app[5000]?"), "{wrong:?}: {found}");
+    }
+
+    // These projects are sound, although nothing listens on the port of their debugger.
+    let debugger = (5678, 5678);
+    let proxy = Candidate { dependencies: vec!["app".to_owned()], ..runs("front", NGINX, &[80]) };
+    for sound in [
+        vec![server(&[(9000, 3000), debugger])],
+        vec![Candidate { publishes_more: true, ..server(&[debugger]) }],
+        vec![server(&[debugger]), proxy],
+        vec![server(&[])],
+    ] {
+        assert!(found(&app, &sound).starts_with("app[3000]"), "{sound:?}");
+    }
+}
+
+#[test]
 fn the_labs_published_port_decides_but_can_be_meant_for_something_else() {
     let mut web = service("nginx", json!({"http": 8080}));
     web["publish"] = json!({"http": 18080});
