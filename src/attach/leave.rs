@@ -2,6 +2,7 @@
 //! tables.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use labrun_deploy::{BackendKind, Deployment, NodeStatus};
 use labrun_lab::model::Text;
@@ -9,17 +10,35 @@ use labrun_lab::text;
 use labrun_observe::Sql;
 use labrun_observe::observer::QUESTION_LIMIT;
 
-/// The tables of labs that the user may drop.
+/// The tables with names like those of labs that the user may drop.
 const OF_LABS: &str = "tablename LIKE 'labrun\\_%' AND pg_has_role(tableowner, 'USAGE')";
 /// The table of a drill. Its database has other users, whose tables can have any name.
 const OF_DRILL: &str = "tablename = 'labrun_drill' AND schemaname = current_schema() AND tableowner = current_user";
 
-/// The state of every node before the verification.
+/// The file with the OIDs of the tables that had such names before the verification, and so belong to the user. It exists
+/// until labrun has dropped its own tables, so a later command can do that for a labrun that was killed.
+const USERS_TABLES: &str = "users-tables.json";
+
+/// Whether each node ran before the verification.
 #[derive(Debug, Clone, Default)]
 pub struct Before(BTreeMap<String, bool>);
 
 /// Records the state of an attached cluster.
 pub async fn before(deployment: &Deployment) -> Option<Before> {
+    let before = running_nodes(deployment).await?;
+    if deployment.has_postgres()
+        && !file_of_users_tables(deployment).exists()
+        && let Ok(sql) = connect_to_leader(deployment).await
+        && let Ok(tables) = find_tables(&sql, OF_LABS).await
+    {
+        // Without the file, no table is dropped, and a note says so.
+        let oids: Vec<String> = tables.into_keys().collect();
+        let _ = std::fs::write(file_of_users_tables(deployment), serde_json::json!(oids).to_string());
+    }
+    Some(before)
+}
+
+async fn running_nodes(deployment: &Deployment) -> Option<Before> {
     if deployment.kind() != BackendKind::Attached {
         return None;
     }
@@ -64,29 +83,69 @@ impl Before {
 
 /// Drops the tables that a killed labrun may have left. Does nothing if the cluster is not running.
 pub async fn tidy(deployment: &Deployment) -> Option<Text> {
-    match before(deployment).await?.0.values().any(|runs| *runs) {
-        true => tables(deployment).await,
-        false => None,
+    let may_have_left = deployment.is_drill() || file_of_users_tables(deployment).exists();
+    if !may_have_left || !running_nodes(deployment).await?.0.values().any(|runs| *runs) {
+        return None;
     }
+    tables(deployment).await
 }
 
-/// Drops the tables of the checks. If there is no leader, they stay and a note says so.
+/// Drops the tables of the checks. If that is not possible, they stay and a note says so.
 async fn tables(deployment: &Deployment) -> Option<Text> {
     deployment.postgres_nodes().next()?;
+    drop_own_tables(deployment).await.err().map(tables_left)
+}
+
+async fn drop_own_tables(deployment: &Deployment) -> Result<(), Text> {
+    let sql = connect_to_leader(deployment).await?;
+    let mut tables = find_tables(&sql, if deployment.is_drill() { OF_DRILL } else { OF_LABS }).await?;
+    let file = file_of_users_tables(deployment);
+    if !deployment.is_drill() && !tables.is_empty() {
+        let listed = std::fs::read(&file).ok().and_then(|bytes| serde_json::from_slice::<Vec<String>>(&bytes).ok());
+        let Some(of_user) = listed else {
+            return Err(text!(
+                "неизвестно, какие из них были там до проверки",
+                "it is not known which of them were there before the checks"
+            ));
+        };
+        tables.retain(|oid, _| !of_user.contains(oid));
+    }
+
+    if !tables.is_empty() {
+        let names = tables.into_values().collect::<Vec<_>>().join(", ");
+        sql.run(&format!("SET lock_timeout = '2s'; DROP TABLE {names}")).await.map_err(|error| Text::of(&error))?;
+    }
+    let _ = std::fs::remove_file(file);
+    Ok(())
+}
+
+fn file_of_users_tables(deployment: &Deployment) -> PathBuf {
+    deployment.dir.join(USERS_TABLES)
+}
+
+async fn connect_to_leader(deployment: &Deployment) -> Result<Sql, Text> {
     let leader = deployment.observer().look().await.leader;
     let Some(leader) = leader.as_deref().and_then(|leader| deployment.node(leader)) else {
-        return Some(tables_left(text!("лидера нет", "there is no leader")));
+        return Err(text!("лидера нет", "there is no leader"));
     };
-    let sql = match Sql::connect(leader.main, deployment.credentials(), QUESTION_LIMIT).await {
-        Ok(sql) => sql,
-        Err(error) => return Some(tables_left(error)),
-    };
-    let own = if deployment.is_drill() { OF_DRILL } else { OF_LABS };
-    let drop = format!(
-        "SET lock_timeout = '2s'; DO $$ DECLARE t record; BEGIN FOR t IN SELECT schemaname, tablename FROM pg_tables \
-         WHERE {own} LOOP EXECUTE format('DROP TABLE %I.%I', t.schemaname, t.tablename); END LOOP; END $$"
+    Sql::connect(leader.main, deployment.credentials(), QUESTION_LIMIT).await.map_err(|error| Text::of(&error))
+}
+
+/// The quoted names of the tables that fulfil the condition, by their OIDs. A table that a check creates anew gets another OID.
+async fn find_tables(sql: &Sql, condition: &str) -> Result<BTreeMap<String, String>, Text> {
+    let question = format!(
+        "SELECT c.oid, format('%I.%I', schemaname, tablename) FROM pg_tables \
+         JOIN pg_namespace n ON nspname = schemaname JOIN pg_class c ON relnamespace = n.oid AND relname = tablename \
+         WHERE relpersistence <> 't' AND {condition}"
     );
-    sql.run(&drop).await.err().map(tables_left)
+    let found = sql.run(&question).await.map_err(|error| Text::of(&error))?;
+    let mut tables = BTreeMap::new();
+    for row in found.rows {
+        if let [Some(oid), Some(name)] = row.as_slice() {
+            tables.insert(oid.clone(), name.clone());
+        }
+    }
+    Ok(tables)
 }
 
 fn tables_left(why: impl std::fmt::Display) -> Text {

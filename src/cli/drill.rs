@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::verbosity::Verbosity;
 use super::verify::{cancel_on_request, code};
-use super::{CliError, Globals, exit, output, report};
+use super::{CliError, Globals, exit, gate, output, report};
 use labrun_attach::Attachment;
 use labrun_drill::{Drill, DrillError, Ending, Request, conclude, discover, plan, prepare, remove_refused_outages};
 use labrun_lab::model::Lang;
@@ -22,9 +22,6 @@ use labrun_verify::{Options, Verified, VerifyError, cancellation, store, verify}
 /// Rehearse failovers on a running Patroni cluster, and measure what they cost.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Run the plan without asking. Otherwise nothing is changed without a confirmation in a terminal.
-    #[arg(long)]
-    yes: bool,
     /// Write the discovered cluster as an endpoints file, without passwords.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
@@ -56,12 +53,13 @@ impl Args {
             true => output::message!("{shown}"),
             false => output::line(&shown)?,
         }
-        if !self.yes && !is_confirmed(globals) {
+        if !gate::is_agreed(globals, &drill.stakes).map_err(DrillError::Refused)? {
+            let options = drill.stakes.agreeing_options();
             output::message!(
                 "{}",
                 localized!(
-                    "Ничего не изменено. Чтобы выполнить план, добавьте --yes.",
-                    "Nothing was changed. To run this plan, add --yes."
+                    "Ничего не изменено. Чтобы выполнить план, добавьте {options}.",
+                    "Nothing was changed. To run this plan, add {options}."
                 )
             );
             let code = self.code_without_run();
@@ -177,21 +175,6 @@ fn exit_code(of_run: u8, have_faults_passed: bool, is_restored: bool) -> u8 {
     if have_faults_passed && !is_restored { exit::FAILURE } else { of_run }
 }
 
-/// Asks only a person who can see the plan.
-fn is_confirmed(globals: &Globals) -> bool {
-    let terminals = labrun_operation::launched::Terminals::of_user();
-    if globals.json || !(terminals.input && terminals.output && terminals.error) {
-        return false;
-    }
-    output::message!("{}", localized!("Выполнить этот план? Введите «да»:", "Run this plan? Type yes:"));
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer).is_ok() && is_yes(&answer)
-}
-
-fn is_yes(answer: &str) -> bool {
-    matches!(answer.trim().to_lowercase().as_str(), "yes" | "да")
-}
-
 fn plan_as_json(drill: &Drill) -> Value {
     let impossible = drill.impossible.iter().map(|(fault, why)| json!({"fault": fault.word(), "why": why}));
     json!({
@@ -200,7 +183,8 @@ fn plan_as_json(drill: &Drill) -> Value {
         "candidate": drill.candidate,
         "faults": drill.faults.iter().map(|fault| fault.word()).collect::<Vec<_>>(),
         "impossible": impossible.collect::<Vec<_>>(),
-        "effects": drill.effects,
+        "effects": drill.stakes.effects,
+        "lost_tables": drill.stakes.lost_tables,
         "ran": false,
     })
 }
@@ -285,12 +269,6 @@ mod tests {
     fn the_last_line_says_that_a_cluster_was_not_restored() {
         assert_eq!(last_line("pass", true), "verdict: pass");
         assert_eq!(last_line("fail", false), "verdict: fail; the cluster was not restored");
-    }
-
-    #[test]
-    fn only_the_whole_word_confirms() {
-        assert!(is_yes("yes\n") && is_yes(" Да\n"));
-        assert!(!is_yes("\n") && !is_yes("y\n") && !is_yes("yes?\n"));
     }
 
     #[test]

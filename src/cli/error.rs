@@ -30,7 +30,7 @@ pub enum CliError {
     #[error(transparent)]
     #[diagnostic(transparent)]
     Attach(#[from] AttachError),
-    /// A drill did not start, or did not restore the cluster.
+    /// A drill did not start or did not restore the cluster, or a lab may not run on an attached cluster.
     #[error(transparent)]
     #[diagnostic(transparent)]
     Drill(Box<DrillError>),
@@ -266,6 +266,7 @@ impl CliError {
                 | DrillError::Impossible { .. }
                 | DrillError::Option { .. } => exit::USAGE,
                 DrillError::Busy { .. } => exit::LOCKED,
+                DrillError::NotAgreed { .. } => exit::INCONCLUSIVE,
                 _ => exit::FAILURE,
             },
             CliError::NoSession(_) => exit::NOT_FOUND,

@@ -22,6 +22,7 @@ mod export;
 mod fault;
 mod faults;
 mod for_user;
+mod gate;
 mod globals;
 mod grade;
 mod hand_in;

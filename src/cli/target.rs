@@ -7,6 +7,7 @@ use super::deploy::USUAL_LAB;
 use super::{CliError, Globals, output};
 use labrun_attach::{Interpreter, Mapping, Mismatch, Source};
 use labrun_deploy::{BackendKind, DeployError, Deployment, Lock, Placement, state};
+use labrun_drill::gate::Consent;
 use labrun_lab::model::{Lang, Text};
 use labrun_lab::{Loaded, localized};
 use labrun_operation::file_error::FileAct;
@@ -23,6 +24,8 @@ pub struct Target {
     /// docs/operators/attach.md).
     #[arg(long, value_name = "SOURCE")]
     pub attach: Option<Source>,
+    #[command(flatten)]
+    pub consent: Consent,
 }
 
 /// The name and folder of the selected deployment. With `--attach`, the folder may not exist yet.

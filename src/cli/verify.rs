@@ -6,14 +6,15 @@ use tokio::task::JoinHandle;
 
 use super::target::{Held, Target};
 use super::verbosity::Verbosity;
-use super::{CliError, Globals, exit, output};
+use super::{CliError, Globals, exit, gate, output};
 use labrun_attach::AttachError;
-use labrun_deploy::Deployment;
+use labrun_deploy::{BackendKind, Deployment};
+use labrun_drill::gate::Stakes;
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
 use labrun_record::Stamped;
 use labrun_verify::summary::summary;
-use labrun_verify::{Canceller, Consumer, JsonLines, Options, Verified, VerifyError, cancellation, verify};
+use labrun_verify::{Canceller, Consumer, JsonLines, Options, Verified, VerifyError, cancellation, check, verify};
 
 /// Run the checks, with real faults and a workload.
 #[derive(Debug, Clone, clap::Args)]
@@ -64,6 +65,12 @@ impl Args {
         held.print_notes(globals, locale::lang());
         let Held { deployment, loaded, notes, lock: _held, .. } = held;
         let loaded = self.what.with_checks(loaded)?;
+        if deployment.kind() == BackendKind::Attached {
+            // Nobody should agree to a plan that cannot run.
+            check(&loaded, &*deployment.backend()).await?;
+            let damage = loaded.lab.damage(self.what.only.as_deref());
+            gate::pass(globals, &deployment, Stakes::new(damage, self.target.consent), "labrun verify").await?;
+        }
         let options = Options { notes, ..Options::default() };
         let verified = self.what.verify(globals, &loaded, &deployment, options).await?;
         tell_where(globals, &deployment, &verified);

@@ -1,7 +1,7 @@
 //! Checks over SQL that the drill's clients can work, without changing anything.
 
 use futures_util::future::{join_all, try_join_all};
-use labrun_deploy::{Deployment, Entry};
+use labrun_deploy::{DeployedNode, Deployment, Entry};
 use labrun_lab::localized;
 use labrun_observe::{SqlError, access, sql};
 use labrun_record::drill::EntryFacts;
@@ -37,7 +37,7 @@ const PROBES: usize = 5;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Server {
     started: String,
-    is_standby: bool,
+    pub is_standby: bool,
     can_create: bool,
     /// Whether the search path has a table with the name of the drill's, but with other columns.
     has_foreign_table: bool,
@@ -52,7 +52,7 @@ pub(crate) struct Server {
     pub wal_log_hints: bool,
 }
 
-async fn ask(address: std::net::SocketAddr, credentials: &Credentials) -> Result<Server, SqlError> {
+pub(crate) async fn ask(address: std::net::SocketAddr, credentials: &Credentials) -> Result<Server, SqlError> {
     let output = sql::once(address, credentials, LIMIT, QUESTION).await?;
     let cell = |at: usize| output.rows.first().and_then(|row| row.get(at)?.clone()).unwrap_or_default();
     let is_on = |at: usize| matches!(cell(at).as_str(), "t" | "on");
@@ -120,15 +120,24 @@ pub(crate) async fn check_sql(
         deployment.postgres_nodes().zip(&servers).find(|(node, server)| node.name == leader && !server.is_standby);
     let (node, leader) = found.ok_or(super::Refusal::NoLeader)?;
     check_rights(leader)?;
-    let question = format!("{PUBLICATIONS}{}", if leader.can_publish_schemas { OR_OF_SCHEMA } else { "" });
-    let published = sql::once(node.main, credentials, LIMIT, &question).await;
-    let published =
-        published.map_err(|error| DrillError::SqlUnreachable { server: node.name.clone(), why: error.to_string() })?;
-    if let Some(name) = published.rows.iter().flatten().flatten().next() {
-        return Err(super::Refusal::Published(leader.database.clone(), name.escape_debug().to_string()).into());
+    if let Some(name) = publication_of_new_tables(node, credentials, leader).await? {
+        return Err(super::Refusal::Published(leader.database.clone(), name).into());
     }
     let entries = deployment.entries().iter().map(|entry| check_entry(entry, credentials, leader, &servers));
     Ok((leader.clone(), try_join_all(entries).await?))
+}
+
+/// A publication on the node's `server` that would include a new table.
+pub(crate) async fn publication_of_new_tables(
+    node: &DeployedNode,
+    credentials: &Credentials,
+    server: &Server,
+) -> Result<Option<String>, DrillError> {
+    let question = format!("{PUBLICATIONS}{}", if server.can_publish_schemas { OR_OF_SCHEMA } else { "" });
+    let published = sql::once(node.main, credentials, LIMIT, &question).await;
+    let published =
+        published.map_err(|error| DrillError::SqlUnreachable { server: node.name.clone(), why: error.to_string() })?;
+    Ok(published.rows.iter().flatten().flatten().next().map(|name| name.escape_debug().to_string()))
 }
 
 async fn check_entry(

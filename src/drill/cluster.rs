@@ -22,7 +22,7 @@ pub struct Cluster {
     /// The dynamic configuration. It can contain passwords.
     #[serde(skip)]
     pub config: Value,
-    is_paused: bool,
+    pub(crate) is_paused: bool,
     scheduled_switchover: Option<String>,
 }
 
@@ -138,6 +138,17 @@ impl Cluster {
         }
     }
 
+    /// Whether agents have described it. Of other clusters, only the members and their roles are known.
+    pub(crate) fn has_agents(&self) -> bool {
+        self.config.is_object()
+    }
+
+    /// Somebody else's work in it, which a fault would spoil.
+    pub(crate) fn work_in_progress(&self) -> Option<Refusal> {
+        let scheduled = self.scheduled_switchover.clone().map(Refusal::Scheduled);
+        scheduled.or_else(|| self.members.iter().find_map(Member::work_in_progress))
+    }
+
     /// `ttl`, `loop_wait` and `retry_timeout` in seconds, with Patroni's defaults.
     pub fn timings(&self) -> [u64; 3] {
         let defaults = [("ttl", 30), ("loop_wait", 10), ("retry_timeout", 10)];
@@ -181,7 +192,7 @@ impl Cluster {
     /// The leader and the member that takes over from it, if a drill is safe.
     pub fn roles(&self, wanted: Option<&str>) -> Result<(&Member, &Member), Refusal> {
         let (leader, candidates) = (self.steady_leader()?, self.candidates());
-        self.members.iter().find_map(Member::work_in_progress).map_or(Ok(()), Err)?;
+        self.work_in_progress().map_or(Ok(()), Err)?;
         let best = *candidates.first().ok_or(Refusal::NoCandidate)?;
         if leader.priority() == 0 {
             return Err(Refusal::NoWayBack(leader.name.clone()));

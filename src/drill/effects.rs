@@ -1,12 +1,11 @@
-//! What a drill will do to other things in this particular cluster, for the plan. No I/O.
+//! What a drill or a lab will do to other things in this particular cluster, for the plan. No I/O.
 
 use std::collections::BTreeSet;
 
 use labrun_lab::localized;
 
 use super::inventory::Inventory;
-use super::lab::{DrillFault, TABLE};
-use super::slots::{changes_leader, is_on_all_candidates};
+use super::slots::is_on_all_candidates;
 
 /// The most names in one sentence.
 const LISTED: usize = 8;
@@ -22,7 +21,7 @@ fn about<T: AsRef<str>>(names: impl IntoIterator<Item = T>, sentence: impl Fn(St
     }
 }
 
-/// Who else sees the drill's table in `database`.
+/// Who else sees labrun's tables in `database`.
 pub(crate) fn of_table(found: &Inventory, database: &str) -> Vec<String> {
     // pgoutput sends only what is published, and such a publication is refused.
     let slots = found.slots().map(|(_, slot)| slot);
@@ -30,8 +29,8 @@ pub(crate) fn of_table(found: &Inventory, database: &str) -> Vec<String> {
         slots.filter(|slot| slot.database.as_deref() == Some(database) && slot.plugin.as_deref() != Some("pgoutput"));
     let decoders = about(decoders.map(|slot| &slot.slot_name), |names| {
         localized!(
-            "Потребители этих логических слотов могут получить строки {TABLE} (с другой --database не получат): {names}.",
-            "The consumers of these logical slots can get the rows of {TABLE} (another --database avoids that): {names}."
+            "Потребители этих логических слотов могут получить строки, которые пишет labrun (с другой базой не получат): {names}.",
+            "The consumers of these logical slots can get the rows that labrun writes (another database avoids that): {names}."
         )
     });
     let triggers = about(found.primary().into_iter().flat_map(|server| &server.event_triggers), |names| {
@@ -44,7 +43,7 @@ pub(crate) fn of_table(found: &Inventory, database: &str) -> Vec<String> {
 }
 
 /// What the faults interrupt, apply or discard. `delayed` has members with their delays in seconds.
-pub(crate) fn of_faults(found: &Inventory, faults: &[DrillFault], delayed: &[(String, u64)]) -> Vec<String> {
+pub(crate) fn of_faults(found: &Inventory, changes_leader: bool, delayed: &[(String, u64)]) -> Vec<String> {
     let mut all = Vec::new();
     all.extend(about(found.consumers(), |names| {
         localized!(
@@ -71,16 +70,22 @@ pub(crate) fn of_faults(found: &Inventory, faults: &[DrillFault], delayed: &[(St
     all.extend(about(delayed.iter().map(|(name, seconds)| localized!("{name} ({seconds} с)", "{name} ({seconds} s)")), |names| localized!(
         "Отложенные реплики могут не получать WAL, пока не пройдёт их задержка, и labrun их не ждёт: {names}.",
         "Delayed standbys can stop streaming for as long as their delay, and labrun does not wait for them: {names}.")));
-    if !changes_leader(faults) {
+    if !changes_leader {
         return all;
     }
     all.extend(about(found.slots().map(|(_, slot)| &slot.slot_name).filter(|name| !is_on_all_candidates(found, name)), |names| localized!(
         "Эти слоты есть не на всех кандидатах, поэтому при смене лидера могут пропасть вместе с позицией: {names}.",
         "These slots are not on every candidate, so a change of the leader can lose them and their positions: {names}.")));
-    all.extend(about(found.unlogged.iter().filter(|(_, bytes)| **bytes > 0).map(|(name, _)| name), |names| {
+    all.extend(about(found.filled_unlogged(), |names| {
         localized!(
             "При смене лидера или падении эти нежурналируемые таблицы потеряют все строки: {names}.",
             "A change of the leader or a crash deletes all rows of these unlogged tables: {names}."
+        )
+    }));
+    all.extend(about(&found.unsearched, |names| {
+        localized!(
+            "В этих базах labrun не смог поискать нежурналируемые таблицы: {names}.",
+            "labrun could not look for unlogged tables in these databases: {names}."
         )
     }));
     all
@@ -90,9 +95,10 @@ pub(crate) fn of_faults(found: &Inventory, faults: &[DrillFault], delayed: &[(St
 #[test]
 fn a_slot_is_named_if_a_new_leader_could_lack_it() {
     let mut found = crate::inventory::example();
-    let names = |found: &Inventory, fault| of_faults(found, &[fault], &[]).concat().contains("positions: feed.");
-    assert!(names(&found, DrillFault::Switchover) && !names(&found, DrillFault::Restart));
+    let names =
+        |found: &Inventory, changes_leader| of_faults(found, changes_leader, &[]).concat().contains("positions: feed.");
+    assert!(names(&found, true) && !names(&found, false));
     let leader = found.servers["a"].clone();
     found.servers.values_mut().for_each(|server| *server = leader.clone());
-    assert!(!names(&found, DrillFault::Switchover));
+    assert!(!names(&found, true));
 }

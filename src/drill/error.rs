@@ -123,6 +123,36 @@ pub enum DrillError {
     #[error("{}", localized!("учения не начаты: {}", "the drill was not started: {}", .0))]
     #[diagnostic(code(LR0890), help("{}", remedy(_0)))]
     Refused(Refusal),
+    /// The checks of a lab would harm an attached cluster.
+    #[error("{}", localized!("проверки не начаты: {}", "the checks were not started: {}", .0))]
+    #[diagnostic(code(LR0890), help("{}", remedy_for_lab(_0)))]
+    Harmful(Refusal),
+    /// The certificate of a server in an endpoints file is not trusted, or the server rejects labrun's.
+    #[error("{}", localized!("{server}: сертификат не принят: {why}", "{server}: a certificate was not accepted: {why}"))]
+    #[diagnostic(code(LR0873), help("{}", localized!(
+        "в разделе `tls` файла с адресами `ca` задаёт удостоверяющий центр, `cert` и `key` — сертификат клиента, а \
+         `verify: false` отключает проверку",
+        "under `tls` in the endpoints file, `ca` names the authority, `cert` and `key` a client certificate, and \
+         `verify: false` turns verification off")))]
+    Untrusted {
+        /// The node.
+        server: String,
+        /// Why not.
+        why: String,
+    },
+    /// The user has not agreed to what the checks can damage.
+    #[error("{}", localized!(
+        "проверки не начаты: они могут повредить кластер, который запустил не labrun, а согласия на это нет",
+        "the checks were not started: they can damage a cluster that labrun did not start, and you have not agreed to that"))]
+    #[diagnostic(code(LR0898), help("{}", localized!(
+        "ничего не изменено; ответьте на вопрос `{command}` в терминале или добавьте к этой команде {options}",
+        "nothing was changed; answer the question of `{command}` in a terminal, or add {options} to that command")))]
+    NotAgreed {
+        /// The command that asks.
+        command: &'static str,
+        /// The options that agree to its plan.
+        options: &'static str,
+    },
     /// A requested fault is not possible.
     #[error("{}", localized!("сбой `{fault}` недоступен: {why}", "the fault `{fault}` is not possible: {why}"))]
     #[diagnostic(code(LR0891), help("{}", localized!(
@@ -184,8 +214,26 @@ impl From<Refusal> for DrillError {
     }
 }
 
+fn remedy_for_lab(refusal: &Refusal) -> String {
+    match refusal {
+        Refusal::LosesRows(_) => remedy(refusal),
+        Refusal::PublishedByLab(..) => localized!(
+            "укажите другую базу в `database` файла с адресами; проект compose проверит на копии labrun check",
+            "name another `database` in the endpoints file; for a compose project, labrun check works on a copy"
+        ),
+        _ => localized!(
+            "ничего не изменено; часть лабораторной без сбоев можно выполнить с labrun verify --only ЧАСТЬ",
+            "nothing was changed; a part without faults can run with labrun verify --only PART"
+        ),
+    }
+}
+
 fn remedy(refusal: &Refusal) -> String {
     match refusal {
+        Refusal::LosesRows(_) => localized!(
+            "сохраните строки (ALTER TABLE … SET LOGGED) или разрешите потерю: --allow-row-loss",
+            "keep the rows (ALTER TABLE … SET LOGGED), or accept their loss with --allow-row-loss"
+        ),
         Refusal::ForeignTable(_) | Refusal::Published(..) | Refusal::LeftTable(_) => localized!(
             "учениям подойдёт и пустая база, в которой пользователь может создать таблицу",
             "a drill can also use an empty database in which the user may create a table"

@@ -54,6 +54,7 @@ impl Drill {
         let mut before = Inventory::read(now, &servers, credentials).await;
         before.check_complete()?;
         before.add_unlogged(&servers, credentials).await;
+        self.stakes.check_no_further_rows(before.filled_unlogged())?;
         Ok(Begun { attachment, drill: self, claim, before })
     }
 }

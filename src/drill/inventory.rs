@@ -31,7 +31,7 @@ const OF_SERVER: &str = "SELECT json_build_object(\
     'is_archiver_failing', (SELECT (last_failed_time > coalesce(last_archived_time, '-infinity')) IS TRUE FROM pg_stat_archiver), \
     'event_triggers', ARRAY(SELECT evtname FROM pg_event_trigger WHERE evtenabled IN ('O', 'A') ORDER BY 1), \
     'databases', ARRAY(SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate \
-        AND has_database_privilege(oid, 'CONNECT') ORDER BY datname <> current_database(), datname LIMIT 50))";
+        AND has_database_privilege(oid, 'CONNECT') ORDER BY datname <> current_database(), datname))";
 const UNLOGGED: &str = "SET LOCAL lock_timeout = '1s'; \
     SELECT coalesce(json_object_agg(oid::regclass::text, coalesce(pg_relation_size(oid), 0)), '{}') \
     FROM pg_class WHERE relkind = 'r' AND relpersistence = 'u'";
@@ -48,6 +48,8 @@ pub(crate) struct Inventory {
     pub unread: BTreeMap<String, String>,
     /// The bytes of the leader's unlogged tables, as far as labrun can log in to their databases.
     pub unlogged: BTreeMap<String, u64>,
+    /// The databases whose unlogged tables are unknown, because the login failed or a table was locked.
+    pub unsearched: Vec<String>,
 }
 
 /// One PostgreSQL server.
@@ -87,8 +89,13 @@ async fn ask<T: DeserializeOwned>(address: SocketAddr, credentials: &Credentials
 impl Inventory {
     /// Reads the servers, which are given by their members' names and their addresses.
     pub async fn read(cluster: Cluster, members: &[(String, SocketAddr)], credentials: &Credentials) -> Inventory {
-        let mut all =
-            Inventory { cluster, servers: BTreeMap::new(), unread: BTreeMap::new(), unlogged: BTreeMap::new() };
+        let mut all = Inventory {
+            cluster,
+            servers: BTreeMap::new(),
+            unread: BTreeMap::new(),
+            unlogged: BTreeMap::new(),
+            unsearched: Vec::new(),
+        };
         let answers = join_all(members.iter().map(|(_, address)| ask(*address, credentials, OF_SERVER))).await;
         for ((name, _), answer) in members.iter().zip(answers) {
             match answer {
@@ -128,10 +135,21 @@ impl Inventory {
         let databases = self.primary().map(|server| server.databases.clone()).unwrap_or_default();
         let asked = databases.into_iter().map(|database| async move {
             let credentials = Credentials { database: Some(database.clone()), ..credentials.clone() };
-            let tables: BTreeMap<String, u64> = ask(*address, &credentials, UNLOGGED).await.unwrap_or_default();
-            Vec::from_iter(tables.into_iter().map(|(table, bytes)| (format!("{table} ({database})"), bytes)))
+            (database, ask::<BTreeMap<String, u64>>(*address, &credentials, UNLOGGED).await)
         });
-        self.unlogged = stream::iter(asked).buffer_unordered(SESSIONS).concat().await.into_iter().collect();
+        let answers: Vec<_> = stream::iter(asked).buffer_unordered(SESSIONS).collect().await;
+        for (database, answer) in answers {
+            let Ok(tables) = answer else {
+                self.unsearched.push(database);
+                continue;
+            };
+            self.unlogged.extend(tables.into_iter().map(|(table, bytes)| (format!("{table} ({database})"), bytes)));
+        }
+    }
+
+    /// The unlogged tables that are not empty.
+    pub fn filled_unlogged(&self) -> impl Iterator<Item = &String> {
+        self.unlogged.iter().filter(|(_, bytes)| **bytes > 0).map(|(name, _)| name)
     }
 
     /// Fails unless every server was read.
@@ -180,5 +198,5 @@ pub(crate) fn example() -> Inventory {
     let slots = ["b", "feed"].map(|name| Slot { slot_name: name.into(), active: true, ..Slot::default() });
     let mut servers = BTreeMap::from(["b", "c"].map(|name| (name.to_owned(), ServerState::default())));
     servers.insert("a".into(), ServerState { slots: slots.into(), ..ServerState::default() });
-    Inventory { cluster, servers, unread: BTreeMap::new(), unlogged: BTreeMap::new() }
+    Inventory { cluster, servers, unread: BTreeMap::new(), unlogged: BTreeMap::new(), unsearched: Vec::new() }
 }

@@ -1,5 +1,5 @@
 //! `labrun drill`: rehearses failovers on a running Patroni cluster. This crate discovers the cluster, checks that a drill
-//! is safe, and builds the lab that the usual engine runs on it.
+//! is safe, and builds the lab that the usual engine runs on it. `--attach` passes the same [`gate`].
 
 mod checks;
 mod claim;
@@ -9,6 +9,7 @@ mod discover;
 mod effects;
 mod error;
 mod finish;
+pub mod gate;
 mod health;
 mod inventory;
 pub mod lab;

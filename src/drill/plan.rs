@@ -195,7 +195,7 @@ pub fn plan(drill: &Drill) -> String {
     }
     lines.extend(warnings(&drill.faults, facts.mode, facts.watchdog.as_deref()));
     let caveats = drill.caveats.iter().map(|text| text.get(labrun_lab::locale::lang()));
-    let found: Vec<_> = drill.effects.iter().map(String::as_str).chain(caveats).collect();
+    let found: Vec<_> = drill.stakes.effects.iter().map(String::as_str).chain(caveats).collect();
     if !found.is_empty() {
         lines.push(localized!("\nВ этом кластере:", "\nIn this cluster:"));
         lines.extend(found.iter().map(|line| format!("  - {line}")));

@@ -13,10 +13,11 @@ use labrun_observe::http;
 use labrun_record::drill::{ClusterFacts, MemberFacts, ReplicationMode, StoreFacts};
 
 use super::discover::{BASE, Discovery, plain_name};
+use super::gate::Stakes;
 use super::inventory::Inventory;
 use super::lab::{DrillFault, SpecialNodes, lab};
 use super::rest::{Api, LIMIT, ask_members};
-use super::{DrillError, Refusal, Request, checks, claim, effects, health, plan, slots};
+use super::{DrillError, Refusal, Request, checks, claim, health, plan};
 
 /// A drill whose checks have passed. Nothing has been changed yet.
 #[derive(Debug)]
@@ -40,7 +41,7 @@ pub struct Drill {
     /// Why the store is not read, if the cluster names one that labrun has a client for.
     pub store_problem: Option<String>,
     /// What the drill does to other things that were found in this cluster.
-    pub effects: Vec<String>,
+    pub stakes: Stakes,
     /// The entry points that `isolate` does not cut off, in sentences.
     pub caveats: Vec<Text>,
     /// The members that are delayed on purpose, with their delays in seconds.
@@ -102,9 +103,9 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
     if faults.contains(&DrillFault::Switchover) {
         check_standbys(&inventory, &candidate, &delayed)?;
     }
-    if !request.allow_slot_loss {
-        slots::check_consumers(&inventory, &faults)?;
-    }
+    let loaded = lab(&faults, request.limits(), &nodes)?;
+    let mut stakes = Stakes::new(loaded.lab.damage(None), request.consent);
+    stakes.add(&inventory, &server.database, &delayed)?;
     found.cluster.mode = inventory.cluster.mode;
     let evading = entries.iter().filter(|entry| entry.evades_isolation && faults.contains(&DrillFault::Isolate));
     let caveats = evading.map(|entry| plan::evades_isolation(&entry.facts.name)).collect();
@@ -135,9 +136,8 @@ pub async fn prepare(mut found: Discovery, request: &Request, scratch: &Path) ->
     };
     let [ttl, ..] = cluster.timings();
     Ok(Drill {
-        loaded: lab(&faults, request.limits(), &nodes)?,
-        effects: [effects::of_table(&inventory, &server.database), effects::of_faults(&inventory, &faults, &delayed)]
-            .concat(),
+        loaded,
+        stakes,
         undo_after: ssh.map(|ssh| ssh.undo_after_s(ttl * 1000)),
         found: if store.is_ok() { found } else { found.without_store() },
         store_problem: store.err(),
@@ -173,7 +173,7 @@ fn special_nodes(found: &Discovery, candidate: &str, delayed: &[(String, u64)]) 
 }
 
 /// Without `synchronous_mode`, nobody adapts `synchronous_standby_names` to a new leader.
-fn check_standbys(found: &Inventory, candidate: &str, delayed: &[(String, u64)]) -> Result<(), Refusal> {
+pub(crate) fn check_standbys(found: &Inventory, candidate: &str, delayed: &[(String, u64)]) -> Result<(), Refusal> {
     let is_managed = matches!(found.cluster.mode, ReplicationMode::Synchronous | ReplicationMode::Quorum);
     let setting = found.servers.get(candidate).map_or("", |server| &server.standby_names);
     let members =

@@ -1,4 +1,4 @@
-//! The states of a cluster in which a drill does not start.
+//! The states of a cluster in which a drill, or a lab that can do damage, does not start.
 
 use labrun_lab::localized;
 
@@ -12,8 +12,8 @@ pub enum Refusal {
     #[error("{}", localized!("это резервный кластер, он не принимает записи", "this is a standby cluster, which accepts no writes"))]
     Standby,
     /// A switchover is scheduled for this time.
-    #[error("{}", localized!("на {} назначено переключение, и учения отменили бы его",
-        "a switchover is scheduled for {}, and a drill would cancel it", .0))]
+    #[error("{}", localized!("на {} назначено переключение, и сбои отменили бы его",
+        "a switchover is scheduled for {}, and the faults would cancel it", .0))]
     Scheduled(String),
     /// Nobody holds the leader key.
     #[error("{}", localized!("в кластере нет лидера", "the cluster has no leader"))]
@@ -48,8 +48,8 @@ pub enum Refusal {
     #[error("{}", localized!("состояние кластера не удалось узнать: {}", "the cluster's state could not be observed: {}", .0))]
     Unobserved(String),
     /// This member has a scheduled restart. Patroni drops it once PostgreSQL has been restarted.
-    #[error("{}", localized!("на {} назначен перезапуск, и учения могли бы отменить его",
-        "{} has a scheduled restart, which a drill could cancel", .0))]
+    #[error("{}", localized!("на {} назначен перезапуск, и сбои могли бы отменить его",
+        "{} has a scheduled restart, which the faults could cancel", .0))]
     ScheduledRestart(String),
     /// This member does not replay.
     #[error("{}", localized!("на {} приостановлено применение WAL",
@@ -64,8 +64,8 @@ pub enum Refusal {
         "commits would hang on {} as the leader: it would lack the standbys for synchronous_standby_names = '{}'", .0, .1))]
     NoStandbys(String, String),
     /// This member sends a base backup.
-    #[error("{}", localized!("с {} снимается базовая копия, и учения могли бы прервать её",
-        "a base backup of {} is running, which a drill could abort", .0))]
+    #[error("{}", localized!("с {} снимается базовая копия, и сбои могли бы прервать её",
+        "a base backup of {} is running, which the faults could abort", .0))]
     Backup(String),
     /// A database, and a publication in it that would include the drill's table.
     #[error("{}", localized!(
@@ -73,12 +73,22 @@ pub enum Refusal {
         "in the database {}, the publication {} would include the table labrun_drill, which would stop its subscribers; \
          choose another --database", .0, .1))]
     Published(String, String),
+    /// The same for the tables of a lab.
+    #[error("{}", localized!(
+        "в базе {} таблицы лабораторной вошли бы в публикацию {}, и её подписчики остановились бы",
+        "in the database {}, the publication {} would include the lab's tables, which would stop its subscribers", .0, .1))]
+    PublishedByLab(String, String),
+    /// Unlogged tables with rows, whose loss the user has not accepted.
+    #[error("{}", localized!(
+        "при смене лидера или падении эти нежурналируемые таблицы потеряли бы все строки: {}",
+        "a change of the leader or a crash would delete all rows of these unlogged tables: {}", .0))]
+    LosesRows(String),
     /// A slot in use, and the setting that makes it permanent.
     #[error("{}", localized!(
-        "слот {slot} используется, и учения уничтожили бы его вместе с позицией потребителя. Сделайте слот постоянным \
+        "слот {slot} используется, и сбои уничтожили бы его вместе с позицией потребителя. Сделайте слот постоянным \
          (patronictl edit-config -s {setting}) и дождитесь, пока он появится на всех репликах, или разрешите потерю: \
          --allow-slot-loss",
-        "the slot {slot} is in use, and a drill would destroy it with its consumer's position. Make it permanent \
+        "the slot {slot} is in use, and the faults would destroy it with its consumer's position. Make it permanent \
          (patronictl edit-config -s {setting}) and wait until all standbys have it, or accept the loss with \
          --allow-slot-loss"))]
     LosesSlot {

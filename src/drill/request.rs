@@ -8,6 +8,7 @@ use labrun_lab::model::Span;
 use serde_json::{Value, json};
 
 use super::DrillError;
+use super::gate::Consent;
 use super::lab::{DrillFault, Limits, Tolerated};
 
 /// What to rehearse, and how to reach the cluster.
@@ -33,9 +34,8 @@ pub struct Request {
     /// Accept that writes stop until labrun undoes a crash or a hang, or that standbys refuse the writes of clients.
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     pub tolerate: Vec<Tolerated>,
-    /// Go on even if the faults destroy a replication slot that is in use.
-    #[arg(long)]
-    pub allow_slot_loss: bool,
+    #[command(flatten)]
+    pub consent: Consent,
     /// Refuse any cluster with another scope.
     #[arg(long, value_name = "NAME")]
     pub scope: Option<String>,

@@ -5,12 +5,6 @@ use serde_json::json;
 
 use super::Refusal;
 use super::inventory::{Inventory, Slot};
-use super::lab::DrillFault;
-
-/// A clean restart keeps the leader, with its slots and unlogged tables.
-pub(crate) fn changes_leader(faults: &[DrillFault]) -> bool {
-    faults.iter().any(|fault| *fault != DrillFault::Restart)
-}
 
 /// Whether every member that can be promoted has the slot.
 pub(crate) fn is_on_all_candidates(found: &Inventory, name: &str) -> bool {
@@ -18,14 +12,16 @@ pub(crate) fn is_on_all_candidates(found: &Inventory, name: &str) -> bool {
 }
 
 /// Refuses faults that would destroy a slot in use. A subscriber then needs a new copy of its tables.
-pub(crate) fn check_consumers(found: &Inventory, faults: &[DrillFault]) -> Result<(), Refusal> {
+pub(crate) fn check_consumers(found: &Inventory, changes_leader: bool) -> Result<(), Refusal> {
     let config = found.cluster.config.as_object().cloned().unwrap_or_default();
     let is_lost = |slot: &Slot| {
         let (database, plugin) = (slot.database.as_deref(), slot.plugin.as_deref());
         let kind = if plugin.is_some() { "logical" } else { "physical" };
         // Every fault disconnects the consumer, and the agent then drops a slot that it does not know.
-        drops_idle_slot(&config, &slot.slot_name, kind, database.unwrap_or_default(), plugin.unwrap_or_default())
-            || (plugin.is_some() && changes_leader(faults) && !is_on_all_candidates(found, &slot.slot_name))
+        let is_dropped =
+            drops_idle_slot(&config, &slot.slot_name, kind, database.unwrap_or_default(), plugin.unwrap_or_default());
+        (is_dropped && found.cluster.has_agents())
+            || (plugin.is_some() && changes_leader && !is_on_all_candidates(found, &slot.slot_name))
     };
     let mut in_use = found.slots().filter(|(member, slot)| Some(*member) == found.leader() && slot.active);
     let Some((_, slot)) = in_use.find(|(_, slot)| is_lost(slot)) else { return Ok(()) };
@@ -44,15 +40,17 @@ fn a_slot_in_use_must_survive_the_faults() {
     let mut found = crate::inventory::example();
     let feed = &mut found.servers.get_mut("a").unwrap().slots[1];
     (feed.database, feed.plugin) = (Some("shop".into()), Some("pgoutput".into()));
-    let refused = |found: &Inventory| {
-        [DrillFault::Switchover, DrillFault::Restart].map(|it| check_consumers(found, &[it]).is_err())
-    };
+    let refused =
+        |found: &Inventory| [true, false].map(|changes_leader| check_consumers(found, changes_leader).is_err());
     assert_eq!(refused(&found), [true, true]);
-    let message = check_consumers(&found, &[DrillFault::Switchover]).unwrap_err().to_string();
+    let message = check_consumers(&found, true).unwrap_err().to_string();
     assert!(
         message.contains(r#"-s 'slots.feed={"type":"logical","database":"shop","plugin":"pgoutput"}'"#),
         "{message}"
     );
+    let mut plain = found.clone();
+    plain.cluster.config = serde_json::Value::Null;
+    assert_eq!(refused(&plain), [true, false], "only an agent drops slots");
     found.cluster.config["ignore_slots"] = json!([{"name": "feed"}]);
     assert_eq!(refused(&found), [true, false]);
     let mut idle = found.clone();

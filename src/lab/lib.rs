@@ -4,6 +4,7 @@ pub mod answers;
 pub mod catalogue;
 mod check_texts;
 pub mod clusters;
+pub mod damage;
 pub mod declared;
 pub mod design;
 pub mod diagnostic;

@@ -127,8 +127,13 @@ pub fn an_attached_project_keeps_its_containers() {
     }
     project.up().ends(0);
     let containers = project.compose(&["ps", "-q"]).out;
-    let verified = project.labrun(&["verify", "streaming-replication", "--attach", &project.source(), "--lang", "en"]);
-    let verified = verified.ends(0).all();
+    let source = project.source();
+    let verify = ["verify", "streaming-replication", "--attach", &source, "--lang", "en"];
+    let asked = project.labrun(&verify).ends(3).err;
+    assert!(asked.contains("two primaries remain") && asked.contains("LR0898"), "{asked}");
+
+    // This passes only if the standby is still one.
+    let verified = project.labrun(&[&verify[..], &["--yes"]].concat()).ends(0).all();
     assert!(verified.contains("The former standby restarts") && !verified.contains("replaced"), "{verified}");
     assert_eq!(project.compose(&["ps", "-q"]).out, containers);
 }

@@ -12,7 +12,7 @@ fn verified(project: &mut Project, variant: Option<&Variant>) -> CommandResult {
     if let Some(variant) = variant {
         project.edit(variant.edits_later);
     }
-    project.labrun(&["verify", "--lang", "en", "--attach", &project.source()])
+    project.labrun(&["verify", "--yes", "--lang", "en", "--attach", &project.source()])
 }
 
 fn run(project: &Project) -> Run {

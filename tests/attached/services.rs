@@ -70,7 +70,7 @@ pub fn a_project_without_patroni_is_attached_graded_and_imported() {
     write_project(&project.folder(), COMPOSE, WEB);
     write(&root.join("site"), &[("lab.yaml", LAB), ("checks/served.yaml", CHECK)]);
     project.up().ends(0);
-    let verified = project.labrun(&["verify", "site", "--attach", &project.source(), "--lang", "en"]).ends(0);
+    let verified = project.labrun(&["verify", "site", "--yes", "--attach", &project.source(), "--lang", "en"]).ends(0);
     assert!(!verified.all().contains("note:"), "{}", verified.all());
     project.labrun(&["report"]).ends(0);
     assert_eq!(project.states(), ["lb running", "web running"]);

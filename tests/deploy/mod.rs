@@ -9,6 +9,7 @@ mod drill_plan;
 mod drill_verdicts;
 mod errors;
 mod existing;
+mod gate;
 mod interrupted;
 mod leftovers;
 mod life;

@@ -24,7 +24,8 @@ pub fn announced() {
          SET ROLE app; CREATE TABLE labrun_drill_results ()",
     );
     let tables = cluster.tables("db1");
-    let out = cluster.drill(&format!("{drill} --yes")).ends(0).out;
+    assert_says(&cluster.drill(&format!("{drill} --yes")).ends(4).err, &["LR0890", "--allow-row-loss"]);
+    let out = cluster.drill(&format!("{drill} --yes --allow-row-loss")).ends(0).out;
     assert_says(&out, &["themselves: feed.", "tables: cache (postgres).", "take effect on db1", "triggers: audit."]);
     assert_says(&cluster.last_result().0, &["cache (postgres) is now empty", "shared_buffers (32MB → 40MB)"]);
     assert_eq!(cluster.tables("db1"), tables);

@@ -332,7 +332,11 @@ fn an_attached_cluster_supports_the_same_commands(stepped: &Stepped) {
     let shown = stepped.step(&["--dry-run", "--attach", &file, &lab]).ends(0);
     assert!(shown.err.contains("attached to theirs; nodes of the lab stepped"), "{}", shown.err);
     assert!(shown.out.contains("queries the state of the whole cluster"), "{}", shown.out);
-    stepped.step(&["--attach", &file, &lab]).ends(0);
+    stepped.step(&["--attach", &file, &lab, "--yes"]).ends(0);
+    // An edit cannot add damage to the plan that was agreed.
+    stepped.edit("checks/switch.yaml", "SELECT 40 + 2", "DELETE FROM orders");
+    assert!(stepped.step(&["--attach", &file]).ends(2).err.contains("not in the plan"));
+    stepped.edit("checks/switch.yaml", "DELETE FROM orders", "SELECT 40 + 2");
     // `--attach` alone selects the same session; edits also apply to the attached nodes.
     stepped.edit("checks/switch.yaml", "Clients write", "Clients of ours write");
     let result = stepped.step(&["--attach", &file]).ends(0);
@@ -349,7 +353,7 @@ fn an_attached_cluster_supports_the_same_commands(stepped: &Stepped) {
         until("the session is still there", || stepped.step(&[&["--quit"][..], &theirs].concat()).code == 6);
     };
     kill_session();
-    let result = stepped.step(&[&["--to", "switch/enough"][..], &theirs].concat()).ends(0);
+    let result = stepped.step(&[&["--yes", "--to", "switch/enough"][..], &theirs].concat()).ends(0);
     assert!(result.err.contains("left faults behind; undone: stop its-pg-"), "{}", result.err);
     assert_eq!(running(), 3);
     stepped.step(&theirs).ends(0);

@@ -168,7 +168,7 @@ pub struct Login {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TlsFiles {
-    /// Whether the servers' certificates are verified [default: only in a drill].
+    /// Whether the servers' certificates are verified [default: true].
     pub verify: Option<bool>,
     /// The authority of the servers' certificates [default: those of this machine].
     pub ca: Option<PathBuf>,

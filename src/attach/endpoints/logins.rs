@@ -203,7 +203,7 @@ impl<'a> Logins<'a> {
     }
 
     fn tls(&self, given: Given) -> Tls {
-        let verify = self.file.tls.as_ref().and_then(|tls| tls.verify).unwrap_or(false);
+        let verify = self.file.tls.as_ref().and_then(|tls| tls.verify).unwrap_or(true);
         // A certificate's file can also contain its key.
         let (cert, key) = given.client.map(|(cert, key)| (cert.clone(), key.unwrap_or(cert))).unzip();
         Tls { verify, ignores_name: false, ca: given.ca, cert, key }

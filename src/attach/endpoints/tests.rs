@@ -169,7 +169,7 @@ fn for_a_lab_a_file_with_a_superuser_reads_only_the_variables_that_it_names() {
         let found = logins.credentials(&[("db".to_owned(), 5432)]).unwrap();
         assert_eq!((found.superuser.as_str(), found.superuser_password.as_str()), ("postgres", password));
         assert_eq!((found.database, found.rest), (None, None));
-        assert_eq!(logins.sql("db").tls, labrun_observe::access::Tls::default());
+        assert_eq!(logins.sql("db").tls, labrun_observe::access::Tls { verify: true, ..Default::default() });
     }
     let (_dir, file) = site("patroni_file: patroni.yml\nsuperuser: {}");
     let variables = |name: &str| (name == "PGDATABASE").then(|| "mine".to_owned());
@@ -204,7 +204,7 @@ fn etcd_ssh_and_entries_are_described() {
     assert_eq!((&cluster.nodes[0].service, cluster.topology.nodes.len()), (&Service::Etcd { client_port: 2181 }, 3));
     let entry = &cluster.reach.entries[0];
     assert_eq!((entry.hosts.len(), entry.database.as_deref(), entry.server.tls.verify), (2, Some("shop"), true));
-    assert!(cluster.reach.servers.iter().all(|(_, server)| !server.tls.verify));
+    assert!(cluster.reach.servers.iter().all(|(_, server)| server.tls.verify));
     let NodeControl::Ssh { hosts, .. } = cluster.control else { panic!("no ssh") };
     assert_eq!(hosts["db1"], "127.0.0.1");
 }

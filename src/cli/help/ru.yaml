@@ -161,10 +161,10 @@
   "Показывать каждый шаг, а не по строке на проверку"
 "Run the lab N times, each time on a new deployment, and show how the outages vary and how many runs passed. A deployment that already exists is left alone":
   "Выполнить лабораторную N раз, каждый раз в новом развёртывании, и показать разброс перерывов и число успешных прогонов. Существующее развёртывание не меняется"
-"Remove the deployment with its data at the end, whatever the result. Its runs are kept":
-  "В конце удалить развёртывание с данными при любом результате. Прогоны сохраняются"
-"Remove the deployment with its data if all checks pass, and otherwise keep it for inspection":
-  "Удалить развёртывание с данными, если все проверки пройдены, иначе оставить для разбора"
+"Remove the deployment with its data at the end, if this command has created it. Its runs are kept":
+  "В конце удалить развёртывание с данными, если его создала эта команда. Прогоны сохраняются"
+"Like --clean if all checks pass; otherwise keep the deployment for inspection":
+  "То же, что --clean, если все проверки пройдены; иначе оставить развёртывание для разбора"
 "Print help (see a summary with '-h')":
   "Показать справку (краткая: '-h')"
 "Global options:":
@@ -393,8 +393,8 @@
   "Оценить часть работ: 2/5 — каждую пятую, начиная со второй [по умолчанию: из переменных массива Slurm или `parallel` в GitLab]"
 "Grade this student again, given by name or folder. Can be repeated":
   "Заново оценить студента с этим именем или папкой. Параметр можно повторять"
-"Replace marks that change. Without this option, they are only shown":
-  "Заменить изменившиеся оценки. Без этого параметра они только показываются"
+"Replace marks that change, also your own in the sheet. Without this option, they are only shown":
+  "Заменить изменившиеся оценки, в том числе ваши в таблице оценок. Без этого параметра они только показываются"
 "Run this many clusters at the same time [default: as many as the free processor time and memory allow]":
   "Сколько кластеров запускать одновременно [по умолчанию: сколько позволяют свободные процессоры и память]"
 "The time limit of a run, in minutes":
@@ -509,8 +509,10 @@
   "Отработать смену лидера в кластере Patroni и измерить перерывы"
 "A Patroni file or folder, the address of a member's REST API (http://db1:8008), or an endpoints file":
   "Файл или папка настроек Patroni, адрес REST API узла (http://db1:8008) или файл с адресами"
-"Run the plan without asking. Otherwise nothing is changed without a confirmation in a terminal":
-  "Выполнить план без вопросов. Иначе без подтверждения в терминале ничего не меняется"
+"Agree to the plan for a cluster that labrun did not start. Otherwise labrun asks in a terminal before it risks any damage":
+  "Согласиться с планом для кластера, который запустил не labrun. Иначе перед опасными действиями labrun спрашивает в терминале"
+"Go on even if the faults delete the rows of unlogged tables":
+  "Продолжать, даже если сбои удалят строки нежурналируемых таблиц"
 "Write the discovered cluster as an endpoints file, without passwords":
   "Записать найденный кластер в файл с адресами, без паролей"
 "Also write the results to this file as JUnit XML":

@@ -129,9 +129,9 @@ impl Finder<'_> {
                 self.use_deployment(Session::None)
             }
             Command::Watch(args) => self.use_deployment(args.page_address().map_or(Session::None, Session::Page)),
-            Command::Verify(args) => self.attach_or_use(args.target.attach.as_ref(), Session::None),
+            Command::Verify(args) => self.run_checks(args.target.attach.as_ref(), Session::None),
             Command::Steps(args) => self.attach_or_use(args.attach.as_ref(), Session::None),
-            Command::Step(args) => self.attach_or_use(args.target.attach.as_ref(), Session::Background),
+            Command::Step(args) => self.run_checks(args.target.attach.as_ref(), Session::Background),
             Command::Sql(args) => {
                 self.command.reads_input = args.statements.as_deref() == Some("-");
                 self.use_deployment(if args.session.is_some() { Session::Background } else { Session::None })
@@ -284,6 +284,14 @@ impl Finder<'_> {
         }
         self.command.page_link = Some(dir.join(live::LINK));
         Action::Use(dir, session)
+    }
+
+    /// On an attached cluster, checks can need the user's answer to a question.
+    fn run_checks(&mut self, source: Option<&Source>, session: Session) -> Action {
+        let remembered = self.selected().and_then(|dir| self.planner.stored(&dir));
+        self.command.reads_input =
+            source.is_some() || remembered.is_some_and(|deployment| deployment.kind() == BackendKind::Attached);
+        self.attach_or_use(source, session)
     }
 
     fn attach_or_use(&mut self, source: Option<&Source>, session: Session) -> Action {

@@ -156,6 +156,17 @@ fn every_argument_that_names_a_file_is_treated_as_a_path() {
 }
 
 #[test]
+fn checks_on_an_attached_cluster_get_the_users_answer_and_options() {
+    let fixture = Fixture::new();
+    for line in ["verify --attach compose:.", "step --attach compose:.", "drill http://db:8008"] {
+        assert!(fixture.calls(line).contains("--interactive"), "{line}");
+        let agreed = format!("{line} --yes --allow-row-loss --allow-slot-loss");
+        assert!(fixture.calls(&agreed).contains("docker.sock") == line.contains("compose"), "{agreed}");
+    }
+    assert!(!Fixture::deployed(|_| ()).calls("verify").contains("--interactive"));
+}
+
+#[test]
 fn only_commands_that_need_the_engine_get_its_socket() {
     let fixture = Fixture::new();
     let needed = ["check", "grade subs --to marks", "run --backend docker", "verify --attach compose:.", "images list"];

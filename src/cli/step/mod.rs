@@ -12,8 +12,10 @@ use tokio::process::{Child, Command};
 use self::responses::{ResponsePrinter, next_steps};
 use super::target::{Held, Selection, Target};
 use super::verify::{OtherChecks, cancel_on_request};
-use super::{CliError, Globals, exit, output};
-use labrun_deploy::state;
+use super::{CliError, Globals, exit, gate, output};
+use labrun_deploy::{BackendKind, state};
+use labrun_drill::DrillError;
+use labrun_drill::gate::{Consent, Stakes};
 use labrun_lab::model::{Span, Text};
 use labrun_lab::{locale, localized, text};
 use labrun_operation::stop;
@@ -93,7 +95,13 @@ impl Args {
             }
             None if self.quit => return Err(CliError::NoSession(selection.name)),
             None if self.dry_run => return self.show_first(globals).await,
-            None => self.begin(globals).await?,
+            None => {
+                let held = self.hold(globals).await?;
+                if let Some(stakes) = self.stakes(&held) {
+                    gate::pass(globals, &held.deployment, stakes, "labrun step").await?;
+                }
+                self.begin(globals, held).await?
+            }
         };
         self.ask(globals, &selection, connection).await
     }
@@ -101,7 +109,7 @@ impl Args {
     /// The options of `labrun step` without arguments.
     fn usual() -> Args {
         Args {
-            target: Target { lab: None, attach: None },
+            target: Target { lab: None, attach: None, consent: Consent::default() },
             checks: OtherChecks { checks: None },
             dry_run: false,
             again: None,
@@ -148,9 +156,29 @@ impl Args {
         Ok(exit::OK)
     }
 
+    /// What a session can damage, if labrun did not start the cluster.
+    fn stakes(&self, held: &Held) -> Option<Stakes> {
+        if held.deployment.kind() != BackendKind::Attached {
+            return None;
+        }
+        Some(Stakes::new(held.loaded.lab.damage(None), self.target.consent))
+    }
+
+    /// Starts a session for the page of `labrun watch --open`, which cannot ask the user.
+    async fn begin_unasked(&self, globals: &Globals) -> Result<Connection, CliError> {
+        let held = self.hold(globals).await?;
+        if let Some(stakes) = self.stakes(&held) {
+            let stakes = stakes.in_attached(&held.deployment, |_| ()).await?;
+            if stakes.needs_agreement() {
+                return Err(DrillError::NotAgreed { command: "labrun step", options: stakes.agreeing_options() }.into());
+            }
+        }
+        self.begin(globals, held).await
+    }
+
     /// Starts the session's process, which takes the lock.
-    async fn begin(&self, globals: &Globals) -> Result<Connection, CliError> {
-        let Held { deployment, notes, lock, .. } = self.hold(globals).await?;
+    async fn begin(&self, globals: &Globals, held: Held) -> Result<Connection, CliError> {
+        let Held { deployment, notes, lock, .. } = held;
         if !globals.json {
             output::message!(
                 "{}",
@@ -308,7 +336,7 @@ pub async fn request(globals: &Globals, request: Request) -> Result<Outcome, Cli
     let mut connection = match there {
         Some(connection) => connection,
         None if request == Request::Quit => return Err(CliError::NoSession(selection.name)),
-        None => Args::usual().begin(globals).await?,
+        None => Args::usual().begin_unasked(globals).await?,
     };
     connection
         .send(&request)

@@ -3,6 +3,7 @@
 use regex::Regex;
 use serde_json::Value;
 
+use crate::damage::{Damage, Known};
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::model::{Node, Text, Topology};
 use crate::types::Type;
@@ -21,6 +22,11 @@ pub trait Action: Send + Sync {
 
     /// What `labrun step` shows before it runs.
     fn preview(&self, fill: Fill<'_>) -> Preview;
+
+    /// What it can damage for good; nothing if it only observes. In doubt, it declares the damage.
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        Vec::new()
+    }
 
     /// The values that only the templates of the option with this key can use.
     fn own_values(&self, _key: &str) -> Vec<(&'static str, Type)> {

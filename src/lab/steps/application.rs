@@ -209,6 +209,16 @@ impl Action for ApplicationStep {
         }
     }
 
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        // The application stores the rows in its own tables, and an asynchronous cluster is made synchronous for a while.
+        let mut damage = vec![Damage::Failover, Damage::Interruption, Damage::Request, Damage::Configuration];
+        let requests = known.fill(&json!([self.write, self.probe]).to_string());
+        if requests.contains("argv") {
+            damage.push(Damage::Program);
+        }
+        damage
+    }
+
     fn own_values(&self, _: &str) -> Vec<(&'static str, Type)> {
         vec![("id", Type::Number)]
     }

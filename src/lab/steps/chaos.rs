@@ -54,6 +54,10 @@ impl Action for ChaosStep {
         Properties { needs: Needs::cluster(2), runs_once: true, is_long: true, changes_roles: true, ..default() }
     }
 
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        self.faults().into_iter().flatten().flat_map(|(kind, _)| Damage::of_fault(kind, false)).collect()
+    }
+
     fn preview(&self, _: Fill<'_>) -> Preview {
         let mix = self.mix.iter().map(|(kind, weight)| format!("{kind}: {weight}")).collect::<Vec<_>>().join(", ");
         let lasts = self.duration.to_string();

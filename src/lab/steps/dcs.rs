@@ -38,6 +38,14 @@ impl Action for DcsStep {
         }
     }
 
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        if !self.delete {
+            return Vec::new();
+        }
+        // Without one of its keys, a cluster can elect another leader.
+        vec![Damage::Configuration, Damage::Failover, Damage::Interruption]
+    }
+
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let key = fill(&self.get);
         let summary = match self.delete {

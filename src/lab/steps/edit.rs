@@ -19,6 +19,10 @@ impl Action for EditStep {
         Properties { targets: &["on"], templates: &["set"], runs_once: true, ..default() }
     }
 
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        vec![Damage::Configuration]
+    }
+
     fn preview(&self, fill: Fill<'_>) -> Preview {
         let set = fill(&Self::masked_yaml(&self.set));
         let summary = text!("меняет файл конфигурации", "changes the configuration file");

@@ -31,6 +31,14 @@ impl Action for ExecStep {
         }
     }
 
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        let command = known.fill(&self.argv.join(" "));
+        if command.contains("pg_promote") || (command.contains("pg_ctl") && command.contains("promote")) {
+            return vec![Damage::Promotion, Damage::Failover, Damage::Program];
+        }
+        vec![Damage::Program]
+    }
+
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
         Vec::from_iter((key == "argv" && self.to.is_some()).then(|| ("to", crate::types::nodes::addressee())))
     }

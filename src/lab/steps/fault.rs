@@ -176,6 +176,12 @@ impl Action for FaultStep {
         Properties { targets: &["on", "to"], runs_once: true, changes_roles: true, ..default() }
     }
 
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        let targets: Vec<String> = self.to.iter().chain([&self.on]).map(|target| known.fill(target)).collect();
+        let mut each = targets.iter().flat_map(|targets| FaultStep::each_target(targets));
+        Damage::of_fault(self.kind, each.all(|target| known.spares_leader(target)))
+    }
+
     fn preview(&self, _: Fill<'_>) -> Preview {
         let FaultStep { kind, one_way, loss, .. } = *self;
         let delay = self.delay.map(|delay| delay.to_string());

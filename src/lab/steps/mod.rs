@@ -45,6 +45,7 @@ mod prelude {
     pub(super) use serde_json::{Map, Value, json};
 
     pub(super) use super::action::*;
+    pub(super) use crate::damage::{Damage, Known};
     pub(super) use crate::diagnostic::{Code, did_you_mean, listed, nearest, typo};
 
     pub(super) use crate::types::Type;

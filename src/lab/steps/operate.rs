@@ -33,6 +33,16 @@ impl Operation {
         }
     }
 
+    /// What it can damage for good.
+    pub(super) fn damage(self) -> Vec<Damage> {
+        match self {
+            Operation::Switchover => Damage::OF_FAILOVER.into(),
+            Operation::Restart => vec![Damage::Interruption],
+            Operation::Reinitialize => vec![Damage::Data, Damage::Interruption],
+            Operation::Configure | Operation::Reload => vec![Damage::Configuration],
+        }
+    }
+
     /// The method and path of the REST request.
     pub fn call(self) -> (&'static str, &'static str) {
         match self {
@@ -79,6 +89,10 @@ impl Action for OperateStep {
             waits: true,
             ..default()
         }
+    }
+
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        self.operation.damage()
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

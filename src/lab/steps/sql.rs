@@ -4,7 +4,7 @@ use super::ModelQuery;
 use super::prelude::*;
 use crate::model::{Node, Topology};
 use crate::pooler;
-use crate::{Text, expr, text};
+use crate::{Text, damage, expr, text};
 
 /// Run SQL.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -113,6 +113,21 @@ impl Action for SqlStep {
             is_long: true,
             ..default()
         }
+    }
+
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        if self.file.is_some() || self.model.is_some() {
+            return vec![Damage::Statements];
+        }
+
+        let mut all = damage::of_statements(&known.fill(self.run.as_deref().unwrap_or_default()));
+        // labrun looks for publications, and drops its tables, only in its own database.
+        if self.database.is_some() {
+            for damage in all.iter_mut().filter(|damage| **damage == Damage::OwnTables) {
+                *damage = Damage::Statements;
+            }
+        }
+        all
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

@@ -197,6 +197,10 @@ impl Action for SurvivalStep {
         }
     }
 
+    fn damage(&self, _: &Known<'_>) -> Vec<Damage> {
+        vec![Damage::Failover, Damage::Interruption, Damage::OwnTables]
+    }
+
     fn expectations(&self) -> Vec<String> {
         vec!["fatal | reject('in', tolerated) | list == []".to_owned()]
     }

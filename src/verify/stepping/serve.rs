@@ -52,7 +52,7 @@ pub async fn serve(
     let (asks, queue) = unbounded_channel();
     let (busy, mut all_done) = channel(1);
     let listening = tokio::spawn(accept(listener, Arc::clone(&shared), asks, busy));
-    let on = SessionTarget { deployment: deployment.clone(), interpreter };
+    let on = SessionTarget { deployment: deployment.clone(), interpreter, agreed: loaded.lab.damage(None) };
     let session = Session::new(Arc::clone(&shared), queue, on, cancel.clone(), patience);
     let options = Options { notes, ..Options::default() };
     let lab_control = LabControl { lab: &lab, control: &session };

@@ -16,6 +16,7 @@ use crate::recorder::Recorder;
 use labrun_attach::Interpreter;
 use labrun_deploy::{DeployError, Deployment, EditError};
 use labrun_lab as lab;
+use labrun_lab::damage::Damages;
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_lab::{Check, Loaded};
@@ -27,6 +28,8 @@ pub struct SessionTarget {
     pub deployment: Deployment,
     /// Adapts a lab to it, if it is an attached cluster.
     pub interpreter: Option<Interpreter>,
+    /// What the lab could damage when the session began. For an attached cluster, the user has agreed to this.
+    pub agreed: Damages,
 }
 
 impl SessionTarget {
@@ -152,6 +155,16 @@ impl Session {
 
     /// Whether the edited lab is compatible with this deployment.
     fn fits(&self, new: &Loaded) -> Result<(), Text> {
+        if self.on.interpreter.is_some()
+            && let Some(damage) = new.lab.damage(None).into_keys().find(|it| !self.on.agreed.contains_key(it))
+        {
+            let damage = damage.text();
+            return Err(text!(
+                "правка добавляет то, чего не было в плане: {damage} Закончите сеанс (labrun step --quit) и начните новый",
+                "the edit adds something that was not in the plan: {damage} End the session (labrun step --quit) and start a new one"
+            ));
+        }
+
         let backend = self.on.deployment.backend();
         let lacking = new.lab.faults().find_map(|fault| Some((fault, backend.lacks(fault)?)));
         lacking.map_or(Ok(()), |(fault, why)| {

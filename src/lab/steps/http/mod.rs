@@ -9,6 +9,7 @@ use indexmap::IndexSet;
 
 pub use self::request::percent_encoded;
 pub use self::secrets::{is_secret_name, secrets_in};
+use super::Operation;
 use super::prelude::*;
 use crate::expr;
 use crate::model::Topology;
@@ -186,6 +187,24 @@ impl Action for HttpStep {
             is_long: true,
             ..default()
         }
+    }
+
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        if self.method.is_safe() {
+            return Vec::new();
+        }
+
+        // An agent's REST API does the same for this step as for `operate`.
+        let path = known.fill(&self.path);
+        let mut damage = match path.split('?').next().unwrap_or_default() {
+            "/switchover" | "/failover" => Operation::Switchover.damage(),
+            "/restart" => Operation::Restart.damage(),
+            "/reinitialize" => Operation::Reinitialize.damage(),
+            "/config" | "/reload" => Operation::Configure.damage(),
+            _ => Vec::new(),
+        };
+        damage.push(Damage::Request);
+        damage
     }
 
     fn preview(&self, fill: Fill<'_>) -> Preview {

@@ -184,6 +184,18 @@ impl Action for WorkloadStep {
         Properties { subject: super::Subject::Speed, reaches_any_node: true, ..self.client_properties() }
     }
 
+    fn damage(&self, known: &Known<'_>) -> Vec<Damage> {
+        let WorkloadStep::Start(start) = self else { return Vec::new() };
+        if start.commands.is_some() {
+            return vec![Damage::Program];
+        }
+        match &start.http {
+            Some(request) => request.damage(known),
+            // The table is dropped and created anew.
+            None => vec![crate::damage::of_table(&known.fill(&start.table))],
+        }
+    }
+
     fn own_values(&self, key: &str) -> Vec<(&'static str, Type)> {
         let WorkloadStep::Start(WorkloadStart { commands: Some(commands), .. }) = self else { return Vec::new() };
         commands.own_values(key)
