@@ -158,7 +158,7 @@ pub fn a_database_that_loads_its_data_is_waited_for() {
     let (project, root) = with_lab();
     let lab = "{lab: labrun/v1, name: slow, title: Slow, submission: {files: [a.sql], project: project}, \
         topology: {nodes: {db: {kind: postgres, agent: none}}}, \
-        parts: [{id: a, title: One, steps: [{sql: {on: db, file: a.sql}, expect: [first == 1]}]}]}";
+        parts: [{id: a, title: One, steps: [{sql: {on: db, file: a.sql, user: postgres}, expect: [first == 1]}]}]}";
     let compose = "services: {db: {image: 'postgres:15', environment: {POSTGRES_HOST_AUTH_METHOD: trust}, \
         volumes: ['./data.sql:/docker-entrypoint-initdb.d/data.sql']}}";
     write(&root, &[("lab/lab.yaml", lab), ("lab/project/compose.yaml", compose), ("all/anna/a.sql", "SELECT 1")]);

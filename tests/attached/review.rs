@@ -118,13 +118,12 @@ pub fn decisions_settle_groups_and_checks_without_a_run() {
 pub fn the_error_of_a_script_stands_beside_a_later_failure() {
     let (project, root) = with_one_query();
     let steps = json!([
-        {"sql": {"on": "db", "file": "solution.sql", "once": true, "allow_errors": true}},
+        {"sql": {"on": "db", "file": "solution.sql", "user": "postgres", "once": true, "allow_errors": true}},
         {"sql": {"on": "db", "run": "UPDATE orders SET amount = 0", "expect_error": "23514"}},
     ]);
     let lab = fs::read_to_string(root.join("lab/lab.yaml")).unwrap();
     let lab = format!("{}parts: [{{id: rule, title: Rule, steps: {steps}}}]", lab.split_once("parts:").unwrap().0);
     write(&root.join("lab"), &[("lab.yaml", &lab)]);
-    assert!(project.labrun(&["validate", "lab"]).ends(0).all().contains("LR0147"));
 
     hand_in(
         &root,

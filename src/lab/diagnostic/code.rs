@@ -94,7 +94,7 @@ pub enum Code {
     FatalLoss = 145,
     /// LR0146: a parameter with which a node may not come back after a crash.
     NotCrashSafe = 146,
-    /// LR0147: a student's SQL file that runs as the superuser.
+    /// LR0147: a student's SQL file without a `user`.
     FileAsSuperuser = 147,
     /// LR0148: a target that the settings cannot meet.
     UnreachableTarget = 148,

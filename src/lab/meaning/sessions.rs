@@ -139,6 +139,16 @@ mod tests {
     }
 
     #[test]
+    fn a_students_file_needs_a_user_with_or_without_a_session() {
+        for keys in ["file: a.sql", "file: a.sql, session: a", "file: a.sql, session: c"] {
+            let found = after_blocks(&format!("- sql: {{on: db, {keys}}}")).concat();
+            assert!(found.contains("`file` requires a `user`"), "{keys}: {found}");
+            let found = after_blocks(&format!("- sql: {{on: db, {keys}, user: anna}}")).concat();
+            assert!(!found.contains("`user`"), "{keys}: {found}");
+        }
+    }
+
+    #[test]
     fn a_session_is_free_after_an_await_and_in_finally() {
         let (awaits, commit) = ("sql: {on: db, session: b, await: true}", "sql: {on: db, session: b, run: COMMIT}");
         let either = format!("- {{when: run.id == 'a', {awaits}}}\n  - {{when: run.id != 'a', {awaits}}}");

@@ -36,7 +36,7 @@ pub struct SqlStep {
     /// The database; a template [default: that of the `session`, or `postgres`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
-    /// The user who logs in; a template [default: that of the `session`, or the superuser].
+    /// The user who logs in; a template. A step with `file` must name one [default: that of the `session`, or the superuser].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The user's password; a template [default: none, except for the superuser and the replication user].
@@ -82,17 +82,17 @@ impl SqlStep {
             }
         }
 
-        // A session has the user of its first step.
-        if self.file.is_some() && self.user.is_none() && self.session.is_none() {
+        // Also in a `session`: if the file ends its connection, the next step opens a new one.
+        if self.file.is_some() && self.user.is_none() {
             let message = text!(
-                "без `user` файл студента выполняет суперпользователь: он может менять любые данные и запускать программы",
-                "without `user`, the student's file runs as the superuser, who can change any data and run programs"
+                "с `file` нужен `user`: иначе файл студента выполнил бы суперпользователь, который может менять любые данные и запускать программы",
+                "`file` requires a `user`; otherwise the student's file would run as the superuser, who can change any data and run programs"
             );
             let help = text!(
                 "укажите роль с нужными правами или, если так задумано, `user: postgres`",
                 "name a role with the rights that the task needs, or write `user: postgres` if you mean that"
             );
-            found.push(Mistake { is_warning: true, ..Mistake::new(Code::FileAsSuperuser, &["file"], message, help) });
+            found.push(Mistake::new(Code::FileAsSuperuser, &["file"], message, help));
         }
         found
     }
