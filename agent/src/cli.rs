@@ -82,6 +82,9 @@ enum Command {
         /// Only print the addresses; change nothing.
         #[arg(long, conflicts_with = "addresses")]
         look: bool,
+        /// Instead, keep the containers on some bridges from this machine's services. The bridges are given as JSON.
+        #[arg(long, value_name = "JSON", value_parser = shield, conflicts_with_all = ["addresses", "look"])]
+        shield: Option<supervise::network::Shield>,
     },
     /// Run a program in the network namespace of a process, and with its mounts.
     Enter {
@@ -103,6 +106,10 @@ enum Command {
 }
 
 fn disk(text: &str) -> Result<supervise::network::Disk, String> {
+    serde_json::from_str(text).map_err(|error| error.to_string())
+}
+
+fn shield(text: &str) -> Result<supervise::network::Shield, String> {
     serde_json::from_str(text).map_err(|error| error.to_string())
 }
 
@@ -171,7 +178,8 @@ pub fn main(commit: Option<&str>) -> ExitCode {
             supervised(supervise::network::hold(&dir.unwrap_or_default(), &nodes, &disks, extend))
         }
         (Some(Command::Delay { what }), _) => supervised(supervise::network::delay(&what)),
-        (Some(Command::Lose { addresses, look }), _) => supervised(lose(&addresses, look)),
+        (Some(Command::Lose { shield: Some(shield), .. }), _) => supervised(supervise::network::shield(&shield)),
+        (Some(Command::Lose { addresses, look, .. }), _) => supervised(lose(&addresses, look)),
         (Some(Command::Enter { pid, node, admin, user, argv }), _) => {
             let place = node.map_or(Place::Process(pid), |address| Place::Node(pid, address));
             supervised(supervise::network::enter(place, admin, user.as_deref(), &argv).map(|never| match never {}))

@@ -26,7 +26,6 @@ about:
     - {ru: "измерять, сколько времени клиенты подключаются после сбоя", en: measure how long clients need to connect again after a failover}
 
 topology:
-  network: shared                       # the clients connect to the nodes without a forwarder
   defaults:
     postgres:
       patroni:

@@ -81,7 +81,7 @@ mod tests {
         let text = shown(&listed(Some(&deployment)), Some(&deployment));
         let (table, rest) = text.split_once("Not available on ha-postgres: isolate, cut, slow: ").expect(&text);
         assert!(table.contains("| freeze ") && !table.contains("| isolate "), "{table}");
-        assert!(rest.contains("share the machine's network"), "{rest}");
+        assert!(rest.contains("its nodes share"), "{rest}");
         assert!(shown(&listed(None), None).contains("| isolate "), "without a deployment, all are listed");
     }
 

@@ -232,6 +232,25 @@ pub enum DeployError {
         /// Why not.
         why: Text,
     },
+    /// The nodes would run on the network of a machine that has other users.
+    #[error("{}", localized!(
+        "другие пользователи компьютера (например, владелец {}) получили бы через узлы ваши файлы и права, потому что своя сеть для узлов здесь невозможна: {why}",
+        "other users of this machine, such as the owner of {}, would get your files and rights through the nodes, which cannot have their own network here: {why}",
+        home.display()))]
+    #[diagnostic(
+        code(LR0333),
+        help("{}", localized!(
+                "устраните эту причину или добавьте `--backend docker`; если вы доверяете всем пользователям, укажите \
+                 `network: shared` в разделе `topology`",
+                "remove this cause, or add `--backend docker`; if you trust all users, write `network: shared` under \
+                 `topology`"))
+    )]
+    OpenToOthers {
+        /// The home folder of one of them.
+        home: PathBuf,
+        /// Why the nodes cannot have their own network.
+        why: Text,
+    },
     /// The deployment is incomplete.
     #[error("{}", localized!("{deployment} неполон: {why}", "{deployment} is incomplete: {why}"))]
     #[diagnostic(code(LR0318))]

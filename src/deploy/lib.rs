@@ -20,7 +20,7 @@ pub mod trial;
 
 pub use backends::attached::ssh::{SshProblem, SshSettings, check_ssh, network_ends};
 pub use backends::containers::portable;
-pub use backends::containers::{ContainerFacts, LISTEN_LIMIT, START_LIMIT, client, start_order};
+pub use backends::containers::{ContainerFacts, LISTEN_LIMIT, START_LIMIT, client, shield, start_order};
 pub use backends::log::{LogPart, LogSink};
 pub use backends::program::{GiveUp, ProgramEnd};
 pub use backends::shell::{Reply, Shell};
@@ -49,3 +49,4 @@ pub use state::location::{self, Location};
 pub use state::lock::{self, Lock};
 
 pub use labrun_operation::progress::Progress;
+pub use labrun_supervise::Gate;

@@ -50,6 +50,7 @@ pub fn deployment() -> Deployment {
             user: None,
             block: [127, 64, 0],
             own_network: false,
+            own_loopback: false,
             programs: Programs::default(),
         }),
     }

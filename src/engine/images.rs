@@ -1,10 +1,23 @@
-//! Removes images. One that is still needed stays, so there are no errors.
+//! Imports and removes images. One that is still needed stays, so a removal has no errors.
 
-use bollard::query_parameters::{ListImagesOptionsBuilder, PruneImagesOptionsBuilder, RemoveImageOptionsBuilder};
+use bollard::body_full;
+use bollard::query_parameters::{
+    CreateImageOptionsBuilder, ListImagesOptionsBuilder, PruneImagesOptionsBuilder, RemoveImageOptionsBuilder,
+};
+use futures_util::TryStreamExt;
+use labrun_locale::text;
 
-use crate::Engine;
+use crate::{Engine, EngineError};
 
 impl Engine {
+    /// Creates an image that has only the files of an archive.
+    pub async fn import(&self, name: &str, archive: bytes::Bytes) -> Result<(), EngineError> {
+        let options = CreateImageOptionsBuilder::new().from_src("-").repo(name).build();
+        let answers = self.docker.create_image(Some(options), Some(body_full(archive)), None);
+        let imported = answers.try_collect::<Vec<_>>().await;
+        imported.map(drop).map_err(self.failed(text!("загрузить {name}", "import {name}")))
+    }
+
     /// Removes the images with this label that newer builds have replaced.
     pub async fn remove_replaced_images(&self, label: &str) {
         let filters = [("label", vec![label]), ("dangling", vec!["true"])];

@@ -37,22 +37,30 @@ impl Engine {
     ) -> Result<Ran, EngineError> {
         let what = text!("запустить программу в сети контейнера {host}", "run a program in the network of {host}");
         let image = self.container(host).inspect().await?.image;
-        let body = ContainerCreateBody {
-            image,
-            entrypoint: Some(vec![PROGRAM.to_owned()]),
-            cmd: Some(args.to_vec()),
-            user: Some("0".to_owned()),
-            labels: Some(labels),
-            attach_stdout: Some(true),
-            attach_stderr: Some(true),
-            host_config: Some(HostConfig {
-                network_mode: Some(format!("container:{host}")),
-                cap_drop: Some(vec!["ALL".to_owned()]),
-                cap_add: Some(vec!["NET_ADMIN".to_owned()]),
-                ..Default::default()
-            }),
-            ..Default::default()
-        };
+        let network = HostConfig { network_mode: Some(format!("container:{host}")), ..Default::default() };
+        self.run_visitor(visitor(image, network, args, labels), Some(packed), what).await
+    }
+
+    /// The same in the network of the engine's machine. The `image` must have the program, and nothing untrusted.
+    pub async fn visit_machine(
+        &self,
+        image: &str,
+        args: &[String],
+        labels: HashMap<String, String>,
+    ) -> Result<Ran, EngineError> {
+        let what = text!("запустить программу в сети компьютера", "run a program in the machine's network");
+        // An engine that remaps users gives the machine's network only to a container that it does not remap.
+        let host = Some("host".to_owned());
+        let network = HostConfig { network_mode: host.clone(), userns_mode: host, ..Default::default() };
+        self.run_visitor(visitor(Some(image.to_owned()), network, args, labels), None, what).await
+    }
+
+    async fn run_visitor(
+        &self,
+        body: ContainerCreateBody,
+        packed: Option<bytes::Bytes>,
+        what: Text,
+    ) -> Result<Ran, EngineError> {
         let made = self.docker().create_container(None::<CreateContainerOptions>, body).await;
         let visitor = made.map_err(self.failed(&what))?.id;
         let ran = tokio::time::timeout(LIMIT, self.carry_out(&visitor, packed, &what)).await;
@@ -63,10 +71,12 @@ impl Engine {
         removed.map(|()| ran)
     }
 
-    async fn carry_out(&self, visitor: &str, packed: bytes::Bytes, what: &Text) -> Result<Ran, EngineError> {
+    async fn carry_out(&self, visitor: &str, packed: Option<bytes::Bytes>, what: &Text) -> Result<Ran, EngineError> {
         let docker = self.docker();
-        let options = UploadToContainerOptionsBuilder::new().path("/").build();
-        docker.upload_to_container(visitor, Some(options), body_full(packed)).await.map_err(self.failed(what))?;
+        if let Some(packed) = packed {
+            let options = UploadToContainerOptionsBuilder::new().path("/").build();
+            docker.upload_to_container(visitor, Some(options), body_full(packed)).await.map_err(self.failed(what))?;
+        }
         // Without `logs`: the engine would repeat what the program printed between the start and its reading of the log.
         let options = AttachContainerOptionsBuilder::new().stdout(true).stderr(true).stream(true).build();
         let mut attached = docker.attach_container(visitor, Some(options)).await.map_err(self.failed(what))?;
@@ -84,6 +94,29 @@ impl Engine {
             None => None,
         };
         Ok(pieces.end(code))
+    }
+}
+
+fn visitor(
+    image: Option<String>,
+    network: HostConfig,
+    args: &[String],
+    labels: HashMap<String, String>,
+) -> ContainerCreateBody {
+    ContainerCreateBody {
+        image,
+        entrypoint: Some(vec![PROGRAM.to_owned()]),
+        cmd: Some(args.to_vec()),
+        user: Some("0".to_owned()),
+        labels: Some(labels),
+        attach_stdout: Some(true),
+        attach_stderr: Some(true),
+        host_config: Some(HostConfig {
+            cap_drop: Some(vec!["ALL".to_owned()]),
+            cap_add: Some(vec!["NET_ADMIN".to_owned()]),
+            ..network
+        }),
+        ..Default::default()
     }
 }
 

@@ -46,6 +46,13 @@ pub enum Work {
     Keep(Keeper),
     /// Forward these ports to the keeper.
     Relay(Vec<Port>),
+    /// The same in the computer's own network, for only one of its users.
+    PrivateRelay {
+        /// The ports.
+        ports: Vec<Port>,
+        /// The user's number.
+        uid: u32,
+    },
     /// Succeed if the keeper has no data and runs no command.
     IsUnused,
     /// Print the Dockerfile that adds packages to the image.

@@ -70,7 +70,7 @@ impl Equipment {
     /// For the commands on an existing deployment.
     pub fn for_deployment(deployment: &Deployment) -> Equipment {
         match &deployment.placement {
-            Placement::Local(placement) => Equipment::for_nodes(&deployment.plan, placement.own_network),
+            Placement::Local(placement) => Equipment::for_nodes(&deployment.plan, placement.is_private()),
             Placement::Docker(_) => Equipment::with_access(Access::EngineAndHostNetwork),
             Placement::Attached(placement) => Equipment::with_access(match placement.control {
                 NodeControl::Engine(_) => Access::EngineAndHostNetwork,

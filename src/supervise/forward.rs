@@ -1,11 +1,14 @@
 //! Published ports: forwards TCP connections from an address of the host to the node.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use nix::sys::socket::{Backlog, listen};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use super::{Error, Publish, ports};
+use super::{Error, Gate, Publish, ports};
 
 /// The tasks that serve the published ports, one per port.
 #[derive(Default)]
@@ -25,19 +28,24 @@ pub(super) fn bind(publish: &[Publish]) -> Result<Vec<Bound>, Error> {
     let bind = |port: &Publish| {
         let bound = std::net::TcpListener::bind(port.listen);
         let busy = |source| Error::PortBusy { listen: port.listen, source, holder: ports::holder(port.listen) };
-        Ok(Bound { listener: bound.map_err(busy)?, to: port.to })
+        let listener = bound.map_err(busy)?;
+        // With the usual queue of 128, some of many clients that connect at once would wait a second for nothing.
+        listen(&listener, Backlog::MAXCONN).map_err(Error::system("listen"))?;
+        Ok(Bound { listener, to: port.to })
     };
     publish.iter().map(bind).collect()
 }
 
 impl Forwards {
-    /// Starts forwarding connections from the bound ports.
-    pub(super) fn open(bound: Vec<Bound>) -> Result<Forwards, Error> {
+    /// Starts forwarding connections from the bound ports: those that the `gate` admits, or all.
+    pub(super) fn open(bound: Vec<Bound>, gate: Option<Gate>) -> Result<Forwards, Error> {
+        double_file_limit();
+        let gate = gate.map(Arc::new);
         let mut forwards = Forwards::default();
         for Bound { listener, to } in bound {
             let source = |source| Error::System { what: "listen", source };
             listener.set_nonblocking(true).map_err(source)?;
-            forwards.tasks.spawn(serve(TcpListener::from_std(listener).map_err(source)?, to));
+            forwards.tasks.spawn(serve(TcpListener::from_std(listener).map_err(source)?, to, gate.clone()));
         }
         Ok(forwards)
     }
@@ -48,11 +56,26 @@ impl Forwards {
     }
 }
 
-async fn serve(listener: TcpListener, to: SocketAddr) {
+/// A forwarded connection needs two descriptors, where its client needs one. The old limit is still enough for most labs.
+fn double_file_limit() {
+    if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.saturating_mul(2).min(hard), hard);
+    }
+}
+
+async fn serve(listener: TcpListener, to: SocketAddr, gate: Option<Arc<Gate>>) {
     let mut connections = JoinSet::new();
+    let mut has_refused = false;
     loop {
         tokio::select! {
             accepted = listener.accept() => match accepted {
+                Ok((client, from)) if gate.as_ref().is_some_and(|gate| !gate.admits(&client)) => {
+                    // Only once, so that nobody can fill the owner's disk with this log.
+                    if !has_refused {
+                        tracing::warn!("refused {from} for {to}: no open socket of the lab's owner has this address");
+                    }
+                    has_refused = true;
+                }
                 Ok((client, _)) => { connections.spawn(forward(client, to)); }
                 // Probably out of file descriptors: wait until connections end, then try again.
                 Err(_) => tokio::time::sleep(std::time::Duration::from_millis(100)).await,
@@ -83,7 +106,7 @@ mod tests {
     #[tokio::test]
     async fn bytes_are_forwarded_both_ways_and_connections_to_a_stopped_service_are_closed() {
         let (listen, to) = (free().await, free().await);
-        let mut forwards = Forwards::open(bind(&[Publish { listen, to }]).unwrap()).unwrap();
+        let mut forwards = Forwards::open(bind(&[Publish { listen, to }]).unwrap(), None).unwrap();
         let mut down = TcpStream::connect(listen).await.unwrap();
         assert_eq!(down.read(&mut [0; 1]).await.unwrap_or(0), 0);
 

@@ -11,7 +11,9 @@
 
 mod error;
 mod forward;
+mod gate;
 mod log;
+mod netlink;
 pub mod network;
 pub mod pidfile;
 pub mod ports;
@@ -24,6 +26,7 @@ mod status;
 mod stubs;
 
 pub use error::Error;
+pub use gate::Gate;
 pub use private::read_private;
 pub use processes::{
     Process, all_pids, descendants, live, parent, pids_below, pids_in, processes_in, start_time, working_dir,

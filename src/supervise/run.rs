@@ -12,7 +12,7 @@ use super::log::{CHECK_EVERY, Log};
 use super::processes::{descendants, live};
 use super::service::{BackOff, Service, last_exit, start};
 use super::status::now;
-use super::{Error, LastExit, Restart, Spec, State, Status, forward, network, pidfile, pids_in, stubs};
+use super::{Error, Gate, LastExit, Restart, Spec, State, Status, forward, gate, network, pidfile, pids_in, stubs};
 
 /// The pause before the next look at processes that were killed.
 const AFTER_KILL: Duration = Duration::from_millis(5);
@@ -24,10 +24,13 @@ pub fn run(spec: &Spec) -> Result<(), Error> {
     // Leave the caller's session, so that the signals and the end of its terminal do not affect the node. This only
     // fails if the caller has already done it.
     let _ = nix::unistd::setsid();
+    // On the machine's network, a gate would be useless: everybody can connect to the node itself.
+    let mut gate = None;
     let published = match &spec.network {
         // The published ports belong to the host's network, everything else to the node's.
         Some(network) => {
             let published = forward::bind(&spec.publish)?;
+            gate = Some(Gate::open(owners(spec)).map_err(io("ask the kernel about connections"))?);
             network::join(network)?;
             Some(published)
         }
@@ -44,7 +47,18 @@ pub fn run(spec: &Spec) -> Result<(), Error> {
         .map_err(Error::system("become the subreaper of the node's processes"))?;
     let published = published.map_or_else(|| forward::bind(&spec.publish), Ok)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(io("start"))?;
-    runtime.block_on(async { Supervisor::begin(spec, published)?.keep().await })
+    runtime.block_on(async { Supervisor::begin(spec, published, gate)?.keep().await })
+}
+
+/// Who may use the node's ports. The node's own user is among them for the programs that run on a stopped node.
+fn owners(spec: &Spec) -> Vec<u32> {
+    let mut owners = gate::own_users();
+    if let Some(name) = &spec.user
+        && let Ok(Some(user)) = User::from_name(name)
+    {
+        owners.push(user.uid.as_raw());
+    }
+    owners
 }
 
 /// Switches permanently from root to this user, before any file is created, so that all files of the node belong to the
@@ -83,9 +97,9 @@ enum Wake {
 }
 
 impl<'a> Supervisor<'a> {
-    fn begin(spec: &'a Spec, published: Vec<forward::Bound>) -> Result<Supervisor<'a>, Error> {
+    fn begin(spec: &'a Spec, published: Vec<forward::Bound>, gate: Option<Gate>) -> Result<Supervisor<'a>, Error> {
         let log = Log::new(spec.log_path(), spec.log_limit);
-        let forwards = Forwards::open(published)?;
+        let forwards = Forwards::open(published, gate)?;
         let status = Status {
             node: spec.node.clone(),
             state: State::BackingOff,

@@ -19,6 +19,7 @@ pub mod project;
 mod queries;
 mod review;
 mod services;
+mod shield;
 mod sql_files;
 mod variants;
 
@@ -186,6 +187,7 @@ pub fn trials() -> Vec<Trial> {
     let mut trials = crate::trials("attached", None, TOLD);
     trials.extend(crate::trials("attached", project::missing(), LIVE));
     trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
+    trials.extend(crate::trials("attached", project::missing(), shield::TESTS));
     trials.extend(assignments::trials());
     // It prints a table and checks nothing, so it runs only on request.
     trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));

@@ -15,6 +15,7 @@ mod leftovers;
 mod life;
 mod moved;
 mod network;
+mod other_users;
 mod places;
 mod services;
 mod settings;

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
+use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
 use nix::sys::signal::{Signal, kill, killpg};
@@ -23,6 +24,12 @@ pub fn life() {
     let port = student.create_lab("labrun");
     let deployed = student.run("labrun deploy my --json").ends(0).json();
     assert!(postgres_answers(port));
+    let ask = format!(r"exec 3<>/dev/tcp/127.0.0.1/{port}; printf \\0\\0\\0\\10\\4\\322\\26/ >&3; head -c1 <&3");
+    assert_eq!(student.run(&format!("bash -c '{ask}'")).out, "N");
+    if nix::unistd::Uid::effective().is_root() {
+        let stranger = Command::new("bash").args(["-c", &ask]).uid(1).output().unwrap();
+        assert_eq!(stranger.stdout, b"", "another user gets an answer");
+    }
     until("HAProxy's page is published", || front_page(deployed["statistics"].as_str().unwrap()).contains("HAProxy"));
     student.run(r#"labrun sql "CREATE TABLE notes AS SELECT 'сохранено' AS note""#).ends(0);
     let has_row = |student: &Student| student.run("labrun sql 'TABLE notes'").ends(0).out.contains("сохранено");

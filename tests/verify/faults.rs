@@ -53,7 +53,7 @@ fn a_fault_that_the_deployment_does_not_support_is_reported_before_the_run() {
     std::fs::write(&file, text.replacen("topology:\n", "topology:\n  network: shared\n", 1)).unwrap();
     sandbox.labrun(&["deploy", "shared", "--no-publish", "--name", "killed"]).ends(0);
     let result = sandbox.labrun(&["verify", &lab("killed")]).ends(2);
-    assert!(result.err.contains("share the machine's network"), "{}", result.err);
+    assert!(result.err.contains("its nodes share"), "{}", result.err);
     assert!(!sandbox.output.join("killed/runs").exists(), "nothing was started");
     sandbox.labrun(&["fault", "isolate", "leader"]).ends(4);
 }

@@ -114,7 +114,8 @@ async fn carry_out(work: Work) -> Result<u8, CliError> {
         Work::Enter { targets, joins_lists } => return Ok(client::enter(targets, joins_lists).await?),
         Work::IsUnused => return Ok(client::retire_if_unused().await?),
         Work::Keep(description) => keeper::keep(description).await,
-        Work::Relay(ports) => relay::forward(&ports).await,
+        Work::Relay(ports) => relay::forward(&ports, None).await,
+        Work::PrivateRelay { ports, uid } => relay::forward(&ports, Some(uid)).await,
         Work::Run { invocation, user } => account::create(&user)
             .and_then(|()| account::command(&invocation, &user, account::own_variables()))
             .and_then(|mut command| Err(command.exec())),

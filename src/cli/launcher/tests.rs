@@ -36,7 +36,13 @@ impl Fixture {
     fn new() -> Fixture {
         let view = tempfile::tempdir().unwrap();
         fs::create_dir(view.path().join(CURRENT)).unwrap();
-        let machine = Machine { free_mib: Some(4096), is_rootless: false, image_id: "one".to_owned(), random: 6 };
+        let machine = Machine {
+            free_mib: Some(4096),
+            is_rootless: false,
+            is_virtual: false,
+            image_id: "one".to_owned(),
+            random: 6,
+        };
         let variables = "LABRUN_HOST_FOLDER=/lab\nLABRUN_HOST_IMAGE=labrun\nLABRUN_HOST_USER=1000 1000\n".to_owned();
         Fixture { view, variables, machine, containers: Vec::new() }
     }
@@ -191,6 +197,17 @@ fn only_labs_with_network_faults_or_limited_disks_get_more_rights() {
         ["run partition", "deploy disk-full", "doctor partition", "run --checks partition"].into_iter().all(has_rights)
     );
     assert!(!["run", "doctor", "validate partition", "deploy partition --dry-run"].into_iter().any(has_rights));
+}
+
+#[test]
+fn on_linux_the_relay_admits_only_the_user() {
+    let mut fixture = Fixture::new();
+    let Step::Prepare(relay, _) = &fixture.steps("deploy")[2] else { panic!("no relay") };
+    assert!(matches!(work(relay), Work::PrivateRelay { .. }) && !relay.contains(&"--publish".to_owned()));
+    assert!(relay.join(" ").contains("--network host"), "{relay:?}");
+
+    fixture.machine.is_virtual = true;
+    assert!(!fixture.calls("deploy").contains("--network host"));
 }
 
 #[test]

@@ -127,11 +127,19 @@ pub struct LocalPlacement {
     /// Whether the nodes have their own network namespaces, connected by a switch.
     #[serde(default)]
     pub own_network: bool,
+    /// Whether they have loopback addresses instead, in one network namespace for all of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub own_loopback: bool,
     /// The programs that the nodes run.
     pub programs: Programs,
 }
 
 impl LocalPlacement {
+    /// Whether the nodes are outside the machine's network, and can be reached only through their supervisors.
+    pub fn is_private(&self) -> bool {
+        self.own_network || self.own_loopback
+    }
+
     /// Whether the nodes run in a container of the launcher.
     pub fn is_in_launcher(&self) -> bool {
         self.run_dir.starts_with(labrun_operation::launched::VOLUME)

@@ -6,7 +6,7 @@ use std::path::Path;
 use nix::unistd::Uid;
 
 use super::{Finding, Level};
-use crate::backends::local::{addresses, network};
+use crate::backends::local::{addresses, neighbours, network};
 use labrun_lab::localized;
 
 pub fn examine(output: &Path) -> Vec<Finding> {
@@ -18,6 +18,13 @@ pub fn examine(output: &Path) -> Vec<Finding> {
     }
     match network::missing() {
         None => vec![Finding::ok("network", localized!("у узлов своя сеть", "the nodes have their own network"))],
+        Some(why) if neighbours::other_home().is_some() => {
+            let found = localized!(
+                "узлы были бы открыты другим пользователям этой машины: {why}",
+                "the nodes would be open to the other users of this machine: {why}"
+            );
+            vec![Finding::of(Level::Error, "network", found, "labrun explain LR0333")]
+        }
         Some(why) => {
             let found =
                 localized!("узлы используют сеть этой машины: {why}", "the nodes share this machine's network: {why}");

@@ -137,9 +137,13 @@ fn without_option(option: &str) -> Text {
 fn of_network(there: &Deployment, loaded: &Loaded) -> Option<Obstacle> {
     let Placement::Local(placement) = &there.placement else { return None };
     let wanted = loaded.lab.file.topology.network;
-    let contradicted = if placement.own_network { NetworkKind::Shared } else { NetworkKind::Separate };
+    let is_contradicted = match wanted {
+        NetworkKind::Auto => false,
+        NetworkKind::Shared => placement.is_private(),
+        NetworkKind::Separate => !placement.own_network,
+    };
     let is_edited = there.topology().is_some_and(|deployed| deployed.network != wanted);
-    (is_edited && wanted == contradicted).then(|| {
+    (is_edited && is_contradicted).then(|| {
         Obstacle::permanent(text!(
             "topology.network: узлы нельзя перенести в другую сеть",
             "topology.network: the nodes cannot move to another network"

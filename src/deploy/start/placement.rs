@@ -9,7 +9,7 @@ use nix::unistd::{Uid, User};
 use super::Request;
 use crate::backends::containers;
 use crate::backends::local::addresses::{self, Addresses};
-use crate::backends::local::{self, access, network, programs, run_dir};
+use crate::backends::local::{self, access, neighbours, network, programs, run_dir};
 use crate::deployment::STATE_FORMAT;
 use crate::{
     BackendKind, DeployError, DeployedNode, Deployment, LocalPlacement, NodeLocation, Options, Phase, Placement,
@@ -83,16 +83,10 @@ fn choose_here(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployme
     let user = local::user::choose(request.options.user.as_deref())?;
     let run_dir = run_dir::choose(dir, user.as_ref())?;
     let nodes_dir = run_dir::nodes_of(&run_dir);
-    let own_network = match wanted_network(request.loaded) {
-        NetworkKind::Shared => false,
-        NetworkKind::Auto => {
-            access::allows_own_network(&request.loaded.lab.file.topology) && network::missing().is_none()
-        }
-        NetworkKind::Separate => match network::missing() {
-            Some(why) => return Err(DeployError::Network { deployment: name.to_owned(), why }),
-            None => true,
-        },
-    };
+    let is_private = can_be_private(request.loaded, name)?;
+    let own_network = is_private
+        && (wanted_network(request.loaded) == NetworkKind::Separate
+            || access::allows_own_network(&request.loaded.lab.file.topology));
     // The list of required programs does not depend on paths and addresses.
     let place = local_place(nodes_dir.clone(), &Programs::default());
     let sketch = topology::plan(request.loaded, &plan_options(&request.options, name, [127, 0, 0], place))?;
@@ -108,9 +102,26 @@ fn choose_here(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployme
         user: user.as_ref().map(|user: &User| user.name.clone()),
         block,
         own_network,
+        own_loopback: is_private && !own_network,
         programs,
     };
     Ok(assemble(request, name, dir, plan, nodes, Placement::Local(placement)))
+}
+
+/// Whether the nodes stay off the machine's network. It is an error if they have to, but cannot.
+fn can_be_private(loaded: &Loaded, name: &str) -> Result<bool, DeployError> {
+    let wanted = wanted_network(loaded);
+    if wanted == NetworkKind::Shared {
+        return Ok(false);
+    }
+    let Some(why) = network::missing() else { return Ok(true) };
+    if wanted == NetworkKind::Separate {
+        return Err(DeployError::Network { deployment: name.to_owned(), why });
+    }
+    match neighbours::other_home() {
+        Some(home) => Err(DeployError::OpenToOthers { home, why }),
+        None => Ok(false),
+    }
 }
 
 async fn choose_in_containers(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployment, DeployError> {

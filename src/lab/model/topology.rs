@@ -105,10 +105,10 @@ pub enum Preset {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum NetworkKind {
-    /// Separate, if the machine allows it, and otherwise shared.
+    /// The lab's own, if the machine allows it. Otherwise shared, but only on a machine without other users.
     #[default]
     Auto,
-    /// The machine's network. The nodes can reach its servers, and occupy ports on its loopback addresses. A lab with
+    /// The machine's network. The nodes can reach its servers, and all its users can reach the nodes. A lab with
     /// network faults or limited disks is separate nevertheless.
     Shared,
     /// A network namespace for each node, connected by a switch.

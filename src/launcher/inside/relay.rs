@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use labrun_deploy::Gate;
 use labrun_operation::launched::VOLUME;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
@@ -15,16 +16,21 @@ use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use super::ports_socket;
 use crate::containers::Port;
 
-/// The relay's side. Docker forwards to the container's own address, not to its loopback.
-pub async fn forward(ports: &[Port]) -> io::Result<()> {
+/// The relay's side. With an `owner`, it runs in the computer's own network, and refuses other users.
+pub async fn forward(ports: &[Port], owner: Option<u32>) -> io::Result<()> {
+    let gate = owner.map(|uid| Gate::open(vec![uid])).transpose()?;
     let mut listeners = Vec::new();
     for port in ports {
-        listeners.push((TcpListener::bind((Ipv4Addr::UNSPECIFIED, port.outside.port())).await?, port.inside));
+        // Docker forwards to the container's own address, not to its loopback.
+        let address = if owner.is_some() { port.outside } else { (Ipv4Addr::UNSPECIFIED, port.outside.port()).into() };
+        listeners.push((TcpListener::bind(address).await?, port.inside));
     }
     let serve = async |(listener, inside): (TcpListener, SocketAddr)| {
         loop {
             let (client, _) = accept(|| listener.accept()).await;
-            tokio::spawn(forward_one(client, inside));
+            if gate.as_ref().is_none_or(|gate| gate.admits(&client)) {
+                tokio::spawn(forward_one(client, inside));
+            }
         }
     };
     join_all(listeners.into_iter().map(serve)).await;

@@ -174,13 +174,38 @@ impl Planner {
         arguments
     }
 
+    /// Starts a relay that all users of the computer can connect to.
     pub(super) fn run_relay(&self, name: &str, keeper: &str, ports: &[Port]) -> Arguments {
-        let mut arguments = detached(name, &Role::Relay { keeper: keeper.to_owned(), ports: ports.to_vec() });
-        arguments.extend(words(["--security-opt", UNLABELLED, "--volume", &format!("{keeper}:{VOLUME}:ro")]));
+        let mut arguments = relay(name, keeper, ports);
         arguments.extend(ports.iter().flat_map(publish));
         arguments.extend(self.entry(&self.computer().image, Work::Relay(ports.to_vec())));
         arguments
     }
+
+    /// The calls that start a relay for the ports of nodes, through which other users would get the user's folder. Behind
+    /// `--publish`, all connections come from Docker, so only a relay that listens on the computer itself can refuse them.
+    pub(super) fn run_private_relay(&self, name: &str, keeper: &str, ports: &[Port]) -> Vec<Arguments> {
+        let computer = self.computer();
+        if computer.system != System::Linux || self.machine.is_rootless || self.machine.is_virtual {
+            return vec![self.run_relay(name, keeper, ports)];
+        }
+
+        // A detached relay could not report a port that is in use, so Docker tries the ports first.
+        let mut trial = words(["run", "--rm"]);
+        trial.extend(ports.iter().flat_map(publish));
+        trial.extend(words(["--pull", "never", "--entrypoint", "true", &computer.image]));
+
+        let mut start = relay(name, keeper, ports);
+        start.extend(words(["--network", "host"]));
+        start.extend(self.entry(&computer.image, Work::PrivateRelay { ports: ports.to_vec(), uid: self.user().uid }));
+        vec![trial, start]
+    }
+}
+
+fn relay(name: &str, keeper: &str, ports: &[Port]) -> Arguments {
+    let mut arguments = detached(name, &Role::Relay { keeper: keeper.to_owned(), ports: ports.to_vec() });
+    arguments.extend(words(["--security-opt", UNLABELLED, "--volume", &format!("{keeper}:{VOLUME}:ro")]));
+    arguments
 }
 
 fn detached(name: &str, role: &Role) -> Arguments {

@@ -36,8 +36,8 @@ impl Planner {
         self.steps.push(Step::Attempt(remove(name)));
     }
 
-    /// Removes the relays that do not run, and returns the call that publishes those of the `ports` that no other relay has.
-    pub(super) fn relay_for_missing(&mut self, keeper: &str, ports: &[Port]) -> Option<Arguments> {
+    /// Removes the relays that do not run, and returns the calls that publish those of the `ports` that no other relay has.
+    pub(super) fn relay_for_missing(&mut self, keeper: &str, ports: &[Port]) -> Vec<Arguments> {
         let mut missing = ports.to_vec();
         for (relay, published) in self.relays(keeper) {
             if relay.state == State::Running {
@@ -47,10 +47,10 @@ impl Planner {
             }
         }
         if missing.is_empty() {
-            return None;
+            return Vec::new();
         }
         let name = format!("{keeper}-ports-{}", &word::digest(word::encode(&missing).as_bytes())[..4]);
-        Some(self.run_relay(&name, keeper, &missing))
+        self.run_private_relay(&name, keeper, &missing)
     }
 
     /// Makes the ports match the deployments as they are now, and removes the keepers that have nothing left.
@@ -70,8 +70,8 @@ impl Planner {
                 self.remove_relay(&relay.name);
             }
         }
-        if let Some(relay) = self.relay_for_missing(keeper, ports) {
-            self.steps.push(Step::Attempt(relay));
+        for call in self.relay_for_missing(keeper, ports) {
+            self.steps.push(Step::Attempt(call));
         }
     }
 

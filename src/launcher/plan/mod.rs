@@ -135,6 +135,8 @@ pub struct Machine {
     pub free_mib: Option<u64>,
     /// Whether the engine runs without root.
     pub is_rootless: bool,
+    /// Whether it runs in the virtual machine of Docker Desktop or WSL.
+    pub is_virtual: bool,
     /// The digest of the image's sources.
     pub image_id: String,
     /// For names and ports that must differ between calls.
@@ -149,9 +151,11 @@ impl Machine {
         let kib = |name: &str| -> Option<u64> {
             memory.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()
         };
+        let kernel = read("/proc/sys/kernel/osrelease");
         Machine {
             free_mib: kib("MemAvailable:").map(|free| (free + kib("SwapFree:").unwrap_or(0)) / 1024),
             is_rootless: read("/proc/self/uid_map").split_whitespace().nth(1).is_some_and(|root| root != "0"),
+            is_virtual: kernel.contains("linuxkit") || kernel.contains("microsoft"),
             image_id: crate::sources::image_id(Path::new("/")),
             random: std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0),
         }

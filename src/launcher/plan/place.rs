@@ -78,14 +78,14 @@ impl Planner {
 
         let kept = Kept { name: keeper_name(&dir), dir };
         self.provide_keeper(&command, &kept, Needed { equipment, paths: command.paths.clone(), replacement })?;
-        if let Some(relay) = self.relay_for_missing(&kept.name, &ports) {
+        for call in self.relay_for_missing(&kept.name, &ports) {
             let retry = match &self.request.stage {
                 Stage::Command(arguments) if may_move_ports => Some(arguments.clone()),
                 _ => None,
             };
-            let purpose = Purpose::Ports(ports);
+            let purpose = Purpose::Ports(ports.clone());
             let failure = Stage::Failure { purpose, keepers: vec![kept.clone()], is_json: command.is_json, retry };
-            self.steps.push(Step::Prepare(relay, Box::new(self.question(failure, &[]))));
+            self.steps.push(Step::Prepare(call, Box::new(self.question(failure, &[]))));
         }
         self.enter(&command, &kept, Session::None);
         self.finish_later(vec![kept]);
@@ -107,8 +107,8 @@ impl Planner {
         let needed = Needed { equipment, paths: command.paths.clone(), replacement: Replacement::Never };
         self.provide_keeper(&command, &kept, needed)?;
         // After a restart of Docker, another program may have a port. That must not prevent `status` or `logs`.
-        if let Some(relay) = self.relay_for_missing(&kept.name, &published_ports(&deployment)) {
-            self.steps.push(Step::Attempt(relay));
+        for call in self.relay_for_missing(&kept.name, &published_ports(&deployment)) {
+            self.steps.push(Step::Attempt(call));
         }
         self.enter(&command, &kept, session);
         Ok(())

@@ -29,6 +29,7 @@ pub fn join(network: &Network) -> Result<(), Error> {
     }
     match kept {
         Some(own) => node::enter(&own)?,
+        None if network.address.is_loopback() => node::enter(&switch)?,
         // The switch was started by an older version, which did not keep the nodes' namespaces.
         None => drop(node::create(network.address, &switch)?),
     }

@@ -20,6 +20,7 @@ mod join;
 mod lose;
 mod mounts;
 mod node;
+mod shield;
 mod switch;
 
 use std::ffi::OsStr;
@@ -37,6 +38,7 @@ pub use disk::Disk;
 pub use join::{Place, enter, join};
 pub use lose::{lose, lost};
 pub use node::is_kept;
+pub use shield::{Allowed, Shield, shield};
 pub use switch::{check, hold};
 
 /// The file with the names of the nodes in the switch's folder.
@@ -52,7 +54,7 @@ pub const NIC: &str = "eth0";
 pub struct Network {
     /// The switch's folder.
     pub switch: PathBuf,
-    /// The node's address, in a /24 network.
+    /// The node's address, in a /24 network. Nodes with loopback addresses all share the switch's own namespace.
     pub address: Ipv4Addr,
 }
 

@@ -49,6 +49,7 @@ pub fn hold(dir: &Path, nodes: &[Ipv4Addr], disks: &[Disk], running: Option<i32>
 /// Checks that this user can create the network of a lab on this machine, by creating one with all its parts. It
 /// disappears when the process ends.
 pub fn check() -> Result<(), Error> {
+    crate::gate::check().map_err(|source| Error::System { what: "find the user of a connection", source })?;
     create(&[TRIED]).map(drop)
 }
 

@@ -18,6 +18,7 @@ mod processes;
 mod recreate;
 pub mod remains;
 mod routes;
+pub mod shield;
 pub mod start_order;
 
 use std::collections::HashMap;

@@ -1,7 +1,6 @@
 //! Whether PostgreSQL's access rules (`pg_hba`) in a lab accept connections from nodes that have their own network.
 //!
-//! On the machine's network, rules for loopback addresses are enough. A lab with such rules, or with those that initdb
-//! writes, must stay on that network.
+//! A lab whose rules are only for loopback addresses, like those that initdb writes, needs nodes with such addresses.
 
 use std::net::Ipv4Addr;
 

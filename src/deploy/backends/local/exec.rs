@@ -112,7 +112,7 @@ fn on_node(deployment: &Deployment, node: &DeployedNode, program: &str) -> Resul
 /// The arguments of `labrun-agent enter` for the node's network. A limited disk is also there while the node is stopped.
 fn place(deployment: &Deployment, node: &DeployedNode) -> Result<Option<Vec<String>>, DeployError> {
     let placement = place_of(deployment)?;
-    if !placement.own_network {
+    if !placement.is_private() {
         return Ok(None);
     }
     if let Some(supervisor) = supervisor::held(dir_of(node)?)? {

@@ -95,6 +95,9 @@ struct Switch<'a> {
 impl<'a> Switch<'a> {
     fn of(deployment: &'a Deployment) -> Result<Option<Switch<'a>>, DeployError> {
         let placement = place_of(deployment)?;
+        if !placement.own_network {
+            return Ok(None);
+        }
         let dir = switch_dir(&placement.nodes_dir());
         Ok(supervisor::held(&dir)?.map(|pid| Switch { placement, dir, pid }))
     }

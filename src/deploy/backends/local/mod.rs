@@ -14,6 +14,7 @@ pub(super) mod exec;
 pub(crate) mod folder;
 mod links;
 mod logs;
+pub mod neighbours;
 pub mod network;
 pub mod node;
 mod processes;
@@ -125,9 +126,9 @@ impl Backend for Local {
                 "its nodes share the machine's network, because this machine allows no other: {why}"
             ),
             None => text!(
-                "его узлы используют сеть этого компьютера; укажите в lab.yaml в разделе `topology` параметр \
+                "у его узлов одна общая сеть; укажите в lab.yaml в разделе `topology` параметр \
                  `network: separate` и разверните лабораторную заново",
-                "its nodes share the machine's network; write `network: separate` under `topology` in lab.yaml, and \
+                "its nodes share one network; write `network: separate` under `topology` in lab.yaml, and \
                  deploy the lab again"
             ),
         })
@@ -166,7 +167,11 @@ async fn start(deployment: &Deployment, node: &DeployedNode) -> Result<(), Deplo
     network::ensure(deployment, placement).await?;
     let LocalPlacement { user, programs, .. } = placement;
     let (user, dir) = (user::known(user.as_deref())?, dir_of(node)?);
-    let env: Vec<_> = service::environment(dir, programs).into_iter().collect();
+    let mut env: Vec<_> = service::environment(dir, programs).into_iter().collect();
+    // The supervisor lets this user connect, too.
+    if let Ok(uid) = std::env::var("SUDO_UID") {
+        env.push(("SUDO_UID".to_owned(), uid));
+    }
     // A service can change the files of all nodes. The supervisor starts as root, so it must not read its user from them.
     let is_untrusted = user.is_some() && deployment.services().next().is_some();
     let plan = deployment.planned(&node.name).filter(|_| is_untrusted);

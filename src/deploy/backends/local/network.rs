@@ -1,7 +1,8 @@
 //! The nodes' own network: the switch. Its faults are in `super::links`.
 //!
 //! The nodes can still be reached from this machine: their supervisors listen on its loopback addresses and forward the
-//! connections from inside the node's network. So labrun can observe a node that is cut off from all others.
+//! connections from inside the node's network. So labrun can observe a node that is cut off from all others,
+//! and the supervisors can refuse other users.
 //!
 //! A node's disk with a limited size is kept by the switch, too. Its data disappears when the switch ends.
 //!
@@ -57,6 +58,9 @@ pub fn keeper_dir(nodes_dir: &Path, address: Ipv4Addr) -> PathBuf {
 
 /// Makes a place for a node in a running switch, and gives all nodes the current names.
 pub fn admit(deployment: &Deployment, nodes_dir: &Path, address: Ipv4Addr) -> Result<(), DeployError> {
+    if address.is_loopback() {
+        return Ok(());
+    }
     let dir = switch_dir(nodes_dir);
     let Some(switch) = supervisor::held(&dir)? else { return Ok(()) };
     node::write_files(&[hosts(deployment)], &dir)?;
@@ -130,12 +134,13 @@ static STARTING: Mutex<()> = Mutex::const_new(());
 
 /// Starts the switch, if the deployment needs one and it is not running.
 pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Result<(), DeployError> {
-    if !placement.own_network {
+    if !placement.is_private() {
         return Ok(());
     }
     let nodes_dir = placement.nodes_dir();
     let dir = switch_dir(&nodes_dir);
-    let addresses = deployment.plan.nodes.iter().map(|node| node.address);
+    // Nodes with loopback addresses use the switch's own namespace.
+    let addresses = deployment.plan.nodes.iter().map(|node| node.address).filter(|address| !address.is_loopback());
     let (own, added): (Vec<_>, Vec<_>) = addresses.partition(|address| keeper_dir(&nodes_dir, *address) == dir);
     let _starting = STARTING.lock().await;
     let switch = match supervisor::held(&dir)? {

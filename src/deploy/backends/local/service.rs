@@ -37,14 +37,14 @@ pub fn spec(
         to: to(port.node_port),
     });
     let mut publish: Vec<Publish> = published.collect();
-    if placement.own_network {
+    if placement.is_private() {
         // This machine also needs the ports that the lab does not publish.
         let own = endpoints(node, placement.block);
         let reached = deployed.addresses().zip(own.all()).map(|(listen, own)| Publish { listen, to: to(own.port()) });
         let additional: Vec<Publish> = reached.filter(|port| !publish.contains(port)).collect();
         publish.extend(additional);
     }
-    let network = placement.own_network.then(|| Network {
+    let network = placement.is_private().then(|| Network {
         switch: network::keeper_dir(dir.parent().unwrap_or(dir), node.address),
         address: node.address,
     });

@@ -26,6 +26,7 @@ mod remaining;
 mod replicas;
 mod result;
 mod services;
+mod shield;
 mod start;
 mod upload;
 mod zookeeper;
@@ -38,6 +39,7 @@ use labrun_attach::{Attachment, check_labels, with_remedy};
 use labrun_compose::project::Project;
 use labrun_deploy::Placement;
 use labrun_deploy::disk::root_of;
+use labrun_deploy::shield::Filters;
 use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
 use labrun_lab::model::Text;
@@ -83,13 +85,15 @@ pub struct Containers {
     /// The folder with the data of all containers, if it is accessible.
     data: Option<PathBuf>,
     own: Option<OwnContainer>,
+    /// Only for the projects of others.
+    filters: Option<Filters>,
     /// Whether the containers of the last attempt stay.
     pub keeps_copy: bool,
     pub(super) progress: Arc<dyn RunProgress>,
 }
 
 impl Containers {
-    /// Finds the engine, `docker` and Compose. The error says what is missing.
+    /// Finds the engine, `docker` and Compose. The error says what is missing. `owner` is empty for the user's own projects.
     pub async fn find(owner: &str) -> Result<Containers, Text> {
         let address = Address::from_env().map_err(Text::of)?;
         let engine = Engine::connect(&address).await.map_err(Text::of)?;
@@ -104,7 +108,12 @@ impl Containers {
         if own.is_none() && reach::has_hidden_networks(&engine).await {
             return Err(out_of_reach());
         }
-        let program = Program::find(&address).await?;
+        let mut program = Program::find(&address).await?;
+        let mut filters = None;
+        if !owner.is_empty() && shield::applies_to(&engine).await {
+            filters = Some(Filters::new(format!("{REPOSITORY}/{owner}-agent:filters")));
+            program.has_build_network = true;
+        }
         let data = root_of(&address).await;
         let first_builds = FirstBuilds::default();
         Ok(Containers {
@@ -115,6 +124,7 @@ impl Containers {
             label: None,
             data,
             own,
+            filters,
             keeps_copy: false,
             progress: Arc::new(Silent),
         })

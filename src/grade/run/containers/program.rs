@@ -40,6 +40,8 @@ pub struct Program {
     shares_proxy: bool,
     /// Since version 23, `docker` needs a plugin for that.
     pub has_buildkit: bool,
+    /// Whether each project has a network for its builds.
+    pub has_build_network: bool,
 }
 
 impl Program {
@@ -52,6 +54,7 @@ impl Program {
                 builds_like_compose: false,
                 shares_proxy: false,
                 has_buildkit: false,
+                has_build_network: false,
             };
             if has_version(program.command()).await {
                 let mut help = program.clean("docker");
@@ -162,6 +165,10 @@ impl Program {
             command.args(names.filter(|name| is_proxy_variable(name)).map(|name| format!("--build-arg={name}")));
         }
         command.args(build.options());
+        // The last `--network` counts.
+        if has_limits && self.has_build_network && build.network.as_deref() != Some("none") {
+            command.args(["--network", &super::shield::build_network(subject.name)]);
+        }
         if let Some(text) = &build.inline {
             std::fs::write(build.dockerfile_path(), text).map_err(|error| Failure::of_files(Text::of(error)))?;
         }

@@ -48,6 +48,10 @@ impl Containers {
         upload::allow_scripts(subject.root);
         let show = |line: &str| self.progress.output(line);
         let step = Step { limit: subject.limit, show: &show };
+        let mut build_network = None;
+        if !builds.is_empty() {
+            build_network = self.create_build_network(subject.name).await.map_err(Failure::Machine)?;
+        }
         for one in &builds {
             self.progress.stage(Stage::Build);
             if !self.program.has_buildkit && BuildKit::of(&one.dockerfile_text()) == BuildKit::Preferred {
@@ -68,6 +72,10 @@ impl Containers {
                 built => built?,
             }
         }
+        if let Some(id) = build_network {
+            // Its addresses may be those that the project asks for. If it stays, it is removed with the project.
+            let _ = self.engine.docker().remove_network(&id).await;
+        }
         if let Some(permit) = subject.permit {
             permit.after_build().await;
         }
@@ -83,6 +91,7 @@ impl Containers {
         let up = |arguments, step| self.program.compose(subject.project, subject.name, &file, arguments, step);
         // This downloads the other images.
         up(&["up", "--no-start", "--no-build"], step).await?;
+        self.shield_networks(subject.name).await.map_err(Failure::Machine)?;
         write(compose.to_string())?;
         let writable =
             if subject.has_writable_mounts { isolate::writable_mounts(&differences.services) } else { Vec::new() };

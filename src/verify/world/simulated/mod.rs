@@ -152,6 +152,7 @@ pub(super) fn deployment(loaded: &Loaded, dir: &Path) -> Deployment {
             user: None,
             block: [127, 60, 1],
             own_network: true,
+            own_loopback: false,
             programs: Programs::default(),
         }),
         nodes: plan.nodes.iter().map(node).collect(),

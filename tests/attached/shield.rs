@@ -1,0 +1,92 @@
+//! A submission cannot reach the services of the instructor's machine.
+
+use std::fs;
+use std::net::{TcpListener, UdpSocket};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::attached::project::{CommandResult, Project, docker, with_base_images};
+use crate::attached::services::write;
+
+pub const TESTS: [super::Test; 1] =
+    [("homework::a_submission_cannot_reach_the_machines_services", a_submission_cannot_reach_the_machines_services)];
+
+const LAB: &str = "
+lab: labrun/v1
+name: job
+title: A job
+topology: {nodes: {job: {kind: service}}}
+parts: [{id: job, title: Job, steps: [{container: {on: job}, expect: [state == 'exited', exit_code == 0], within: 60s}]}]
+";
+
+/// Servers of the test on all addresses, like those that an instructor may have.
+struct Services {
+    tcp: TcpListener,
+    udp: UdpSocket,
+}
+
+impl Services {
+    fn start() -> Services {
+        let tcp = TcpListener::bind("0.0.0.0:0").unwrap();
+        let udp = UdpSocket::bind("0.0.0.0:0").unwrap();
+        tcp.set_nonblocking(true).unwrap();
+        udp.set_nonblocking(true).unwrap();
+        Services { tcp, udp }
+    }
+
+    /// A script for a container. This machine has the first address of the container's network.
+    fn visit(&self) -> String {
+        let tcp = self.tcp.local_addr().unwrap().port();
+        let udp = self.udp.local_addr().unwrap().port();
+        format!(
+            "own=$(hostname -i)\nmachine=${{own%.*}}.1\necho hello >/dev/udp/$machine/{udp}\n\
+             timeout 2 bash -c \"echo hello >/dev/tcp/$machine/{tcp}\"\nexit 0\n"
+        )
+    }
+
+    /// Whether each has had a visitor since the last call.
+    fn were_visited(&self) -> [bool; 2] {
+        [self.tcp.accept().is_ok(), self.udp.recv(&mut [0; 16]).is_ok()]
+    }
+}
+
+fn a_submission_cannot_reach_the_machines_services() {
+    with_base_images();
+    let services = Services::start();
+    docker(&["run", "--rm", "debian:12-slim", "bash", "-c", &services.visit()]);
+    assert_eq!(services.were_visited(), [true; 2], "an ordinary container reaches them");
+
+    let proxy = TcpListener::bind("0.0.0.0:0").unwrap();
+    let machine = docker(&["network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Subnet}}"]).concat();
+    let machine = format!("{}.1", machine.rsplit_once('.').unwrap().0);
+    let port = proxy.local_addr().unwrap().port();
+    let dockerfile = format!(
+        "FROM debian:12-slim\nCOPY visit.sh /\n\
+         RUN bash /visit.sh && timeout 20 bash -c 'echo hello >/dev/tcp/{machine}/{port}'\nCMD bash /visit.sh\n"
+    );
+
+    // Without this capability, root needs a container for the filters, like other users.
+    let mut starters = vec![vec!["env"]];
+    if nix::unistd::Uid::effective().is_root() {
+        starters.push(vec!["setpriv", "--bounding-set", "-net_admin"]);
+    }
+    for starter in starters {
+        let project = Project::new(None);
+        let root = project.output().with_file_name("");
+        write(&root, &[("lab/lab.yaml", LAB)]);
+        let compose = "services: {job: {build: .}}";
+        let files = [("compose.yaml", compose), ("Dockerfile", &dockerfile), ("visit.sh", &services.visit())];
+        write(&root.join("all/anna"), &files);
+
+        let mut command = Command::new(starter[0]);
+        command.args(&starter[1..]).arg(crate::shapes::program()).current_dir(&root);
+        command.args(["grade", "all", "--lab", "lab", "--to", "marks"]);
+        command.env("ALL_PROXY", format!("http://{machine}:{port}"));
+        CommandResult::of(command.output().unwrap()).ends(0);
+
+        let result: Value = serde_json::from_slice(&fs::read(root.join("marks/anna/result.json")).unwrap()).unwrap();
+        assert_eq!(result["points"]["reached"], json!(1), "{result:#}");
+        assert_eq!(services.were_visited(), [false; 2], "{starter:?}");
+    }
+}
