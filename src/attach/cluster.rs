@@ -27,6 +27,8 @@ pub struct Cluster {
     pub topology: Topology,
     /// Its files as the author wrote them.
     pub project: Vec<ConfigFile>,
+    /// What must not leave these files.
+    pub private: crate::public_files::Private,
     /// The folder of these files, if known.
     pub folder: Option<PathBuf>,
     /// How its nodes are stopped and started.

@@ -31,7 +31,7 @@ pub async fn understand(
     folder: Option<&Path>,
     lab: &Topology,
 ) -> Result<Cluster, AttachError> {
-    let Files { mut submission, project, mut notes, running, is_etcd_in_nodes } =
+    let Files { mut submission, project, private, mut notes, running, is_etcd_in_nodes } =
         files::read(engine, containers, folder, lab).await?;
     let lacks_container = |name: &&str| containers.all.iter().all(|found| found.service != *name);
     let mut named = lab.nodes_to_find().map(|(name, _)| name).filter(lacks_container);
@@ -87,6 +87,7 @@ pub async fn understand(
         nodes,
         topology,
         project,
+        private,
         folder: folder.and_then(|folder| std::path::absolute(folder).ok()),
         control: NodeControl::Engine(engine.address().clone()),
         page: page.unwrap_or_default(),

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::containers::{Containers, Found};
 use super::processes::{self, Program};
+use super::public_files::{self, Private};
 use super::{AttachError, added_statistics, service_files};
 use labrun_compose::{Kind, Submission, is_patroni, read_files};
 use labrun_engine::Engine;
@@ -29,8 +30,10 @@ const TELLING: [&str; 9] =
 pub struct Files {
     /// The active versions: files in the containers take precedence.
     pub submission: Submission,
-    /// The author's versions, for the report and the control questions.
+    /// The author's versions of those that are in use, for the report and the control questions.
     pub project: Vec<ConfigFile>,
+    /// What must not leave them.
+    pub private: Private,
     /// Notes about them.
     pub notes: Vec<Text>,
     /// The services whose settings were read from their running servers.
@@ -86,6 +89,7 @@ pub async fn read(
         return Err(Box::new(finding.clone()).into());
     }
     let of_containers = files.split_off(in_folder);
+    files.retain(|file| public_files::is_used(&file.name, &submission, containers));
     files.extend(of_containers.into_iter().filter(|file| is_in_use(file, &submission)));
     let project = files.iter().map(|file| ConfigFile {
         path: file.name.clone(),
@@ -94,7 +98,8 @@ pub async fn read(
     });
     let mut project: Vec<_> = project.collect();
     notes.extend(folder.and_then(|root| service_files::add(&mut project, root, &on_disk.folder, lab)));
-    Ok(Files { submission, project, notes, running, is_etcd_in_nodes })
+    let private = public_files::private(&project, &submission, containers, folder);
+    Ok(Files { submission, project, private, notes, running, is_etcd_in_nodes })
 }
 
 /// The paths and texts of a container's configuration files.

@@ -20,6 +20,7 @@ mod part_files;
 mod plain;
 mod processes;
 mod proxy;
+mod public_files;
 mod service_files;
 mod services;
 mod source;
@@ -255,7 +256,8 @@ fn deployment(
         new_bin_dir: None,
         roles: labrun_topology::RolesPlan::of(&loaded.lab.file),
         clients: loaded.lab.file.topology.client_names(),
-        secrets: services::secrets(loaded, &cluster.nodes),
+        secrets: services::secrets(loaded, &cluster.nodes, &cluster.private.secrets),
+        ignored_files: cluster.private.ignored,
     };
     Deployment {
         edits: Default::default(),

@@ -160,6 +160,7 @@ mod tests {
             nodes,
             topology: empty_topology(),
             project: Vec::new(),
+            private: Default::default(),
             folder: None,
             control: NodeControl::Commands(BTreeMap::new()),
             page: Default::default(),

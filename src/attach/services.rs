@@ -128,8 +128,8 @@ pub fn node(member: &Member, needs: Vec<String>) -> Node {
     Node::Service(Box::new(ServiceNode { needs, ports, ..ServiceNode::default() }))
 }
 
-/// The secrets to hide: those of the lab, and those in the variables that its services have in the cluster.
-pub fn secrets(loaded: &Loaded, members: &[Member]) -> Vec<String> {
+/// The secrets to hide: those of the lab and the project, and those in the variables that its services have in the cluster.
+pub fn secrets(loaded: &Loaded, members: &[Member], of_project: &[String]) -> Vec<String> {
     let mut both = loaded.clone();
     for member in members {
         let Some(Node::Service(node)) = both.lab.file.topology.nodes.get_mut(&member.name) else { continue };
@@ -137,7 +137,7 @@ pub fn secrets(loaded: &Loaded, members: &[Member]) -> Vec<String> {
         let variables = variables.filter(|(_, value)| !labrun_lab::expr::is_template(value));
         node.environment.extend(variables.map(|(name, value)| (name.to_owned(), Scalar::Text(value.to_owned()))));
     }
-    labrun_topology::secrets::of_lab(&both)
+    labrun_topology::secrets::of_lab(&both, of_project)
 }
 
 /// How the lab sees that a service has started, unless that depends on the lab's own program or files.
@@ -180,7 +180,7 @@ mod tests {
         let lab = labrun_lab::load(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/deploy/labs/services")).unwrap();
         let member = web(None, false).unwrap();
         assert_eq!(member.planned().container.unwrap().working_dir.as_deref(), Some("/"));
-        assert_eq!(secrets(&lab, &[member]), ["the-students-own"]);
+        assert_eq!(secrets(&lab, &[member], &[]), ["the-students-own"]);
     }
 
     #[test]

@@ -4,18 +4,21 @@ use super::progress::ProgressDisplay;
 use super::table::boxed;
 use super::{CliError, Globals, exit, output};
 use labrun_engine::{Address, Engine};
-use labrun_images::{Listed, State};
+use labrun_images::{Listed, Names, State};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 
 /// Build, list or remove replacements for the official images, for machines without access to a registry.
 ///
-/// The replacements are built from Debian packages. They have the same names, users, paths and settings as postgres:15,
-/// haproxy:2.4, confluentinc/cp-zookeeper:7.7.1 and quay.io/coreos/etcd:v3.5.21. In them, apt and pip use the same sources as on this machine.
+/// The replacements are built from Debian packages. They have the same users, paths and settings as postgres:15,
+/// haproxy:2.4, confluentinc/cp-zookeeper:7.7.1 and quay.io/coreos/etcd:v3.5.21. Labs use them where the originals are missing.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
     what: Option<What>,
+    /// Use the official names, such as postgres:15, instead of labrun/postgres:15. Compose projects need them, and all your other projects then get these images too.
+    #[arg(long, global = true)]
+    official_names: bool,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -40,10 +43,11 @@ impl Args {
 
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
         let engine = Engine::connect(&Address::from_env()?).await?;
+        let names = if self.official_names { Names::official() } else { Names::prefixed() };
         match self.what.unwrap_or(What::List) {
             What::Build { force } => {
                 let progress = ProgressDisplay::new(globals);
-                let built = labrun_images::build(&engine, force, &progress).await?;
+                let built = labrun_images::build(&engine, &names, force, &progress).await?;
                 progress.finish();
                 if globals.json {
                     output::json(&built)?;
@@ -57,11 +61,11 @@ impl Args {
                 }
             }
             What::List => {
-                let listed = labrun_images::list(&engine).await?;
+                let listed = labrun_images::list(&engine, &names).await?;
                 if globals.json { output::json(&listed)? } else { output::print(&shown(&listed))? }
             }
             What::Remove => {
-                let removed = labrun_images::remove(&engine).await?;
+                let removed = labrun_images::remove(&engine, &names).await?;
                 if globals.json {
                     output::json(&removed)?;
                 } else if removed.is_empty() {

@@ -1,6 +1,6 @@
 //! `labrun init`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{CliError, Globals, exit, output};
 use labrun_course::{Source, ci};
@@ -20,6 +20,9 @@ pub struct Args {
     /// Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer. No file is overwritten.
     #[arg(long, conflicts_with = "course")]
     ci: bool,
+    /// Instead, write the copy of an SQL homework for students: its project and tasks, without the model queries.
+    #[arg(long, value_name = "LAB", conflicts_with_all = ["from", "course", "ci"])]
+    students_of: Option<PathBuf>,
     /// With --ci or --course: the Git repository from which CI jobs build labrun [default: with the launcher, the origin of its clone]
     #[arg(long, value_name = "URL", env = "LABRUN_SOURCE", hide_env_values = true)]
     repository: Option<Source>,
@@ -32,6 +35,9 @@ impl Args {
         }
         if self.ci {
             return self.add_ci(globals);
+        }
+        if let Some(lab) = &self.students_of {
+            return self.copy_for_students(lab, globals);
         }
         let files = labrun_lab::init(&self.dir, &self.from)?;
         if globals.json {
@@ -49,6 +55,18 @@ impl Args {
             let command =
                 if labrun_lab::FOR_GRADING.contains(&self.from.as_str()) { "check PROJECT --lab" } else { "run" };
             output::message!("  labrun validate {lab}\n  labrun {command} {lab}");
+        }
+        Ok(exit::OK)
+    }
+
+    fn copy_for_students(&self, lab: &Path, globals: &Globals) -> Result<u8, CliError> {
+        let files = labrun_lab::students_copy::write(&labrun_lab::load(&lab.display().to_string())?, &self.dir)?;
+        // The topology can need files of the lab that students do not get.
+        labrun_lab::load(&self.dir.join("lab.yaml").display().to_string())?;
+        if globals.json {
+            output::json(&serde_json::json!({ "dir": self.dir, "files": files }))?;
+        } else {
+            output::print(&files.iter().map(|file| format!("{}\n", file.display())).collect::<String>())?;
         }
         Ok(exit::OK)
     }

@@ -20,7 +20,7 @@ pub fn is_shell_script(file: &File) -> bool {
 }
 
 /// Whether a file has variables, and is hidden or a template. The other files with variables are configuration files.
-pub(crate) fn is_env_file(path: &str) -> bool {
+pub fn is_env_file(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     name.starts_with(".env.")
         || made_from(name).is_some_and(|name| name == "env" || name.starts_with("env."))

@@ -18,6 +18,7 @@ pub mod project;
 pub mod restore;
 pub mod routing;
 pub mod runs;
+pub mod secrets;
 pub mod shell;
 pub mod spilo;
 pub mod startup;

@@ -139,5 +139,6 @@ fn plan() -> Plan {
         roles: None,
         clients: Vec::new(),
         secrets: Vec::new(),
+        ignored_files: Vec::new(),
     }
 }

@@ -219,6 +219,13 @@ impl Diagnosis {
         let quoted = self.quotes.iter_mut().flat_map(|quote| &mut quote.lines).chain(&mut self.output);
         quoted.chain(self.places.iter_mut().map(|place| &mut place.text)).for_each(mask);
     }
+
+    /// Of the lines of private files, keeps only where they are.
+    pub fn hide_lines(&mut self, is_private: impl Fn(&str) -> bool) {
+        for place in self.places.iter_mut().filter(|place| is_private(&place.file)) {
+            labrun_lab::steps::MASK.clone_into(&mut place.text);
+        }
+    }
 }
 
 /// Nested errors have their reason at the end, so the middle is left out.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use labrun_compose::files::GitRules;
 use labrun_lab::Diagnostic;
 use labrun_lab::diagnostic::File;
 use labrun_lab::model::Text;
@@ -39,7 +40,7 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
         component,
         ..mistake(&finding.diagnostic())
     };
-    let mistakes =
+    let mut mistakes: Vec<Mistake> =
         found.findings.iter().zip(components(&found.findings, &submission, expected)).map(of_finding).collect();
     let above = dir.strip_prefix(root).map_or(0, |below| below.components().count());
     let all = host::judge(&submission, above);
@@ -48,7 +49,14 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
         found.findings.iter().filter(|finding| finding.is_error() && INVALID_KEY.contains(&finding.rule.name));
     let invalid = Vec::from_iter(invalid.filter_map(|finding| place(&finding.diagnostic())));
     let is_access = |found: &&Diagnostic| place(found).is_none_or(|place| !invalid.contains(&place));
-    let access = Vec::from_iter(all.iter().filter(is_access).map(mistake));
+    let mut access = Vec::from_iter(all.iter().filter(is_access).map(mistake));
+
+    let git = GitRules::of(dir);
+    for mistake in mistakes.iter_mut().chain(&mut access) {
+        if mistake.file.as_ref().is_some_and(|path| git.ignores(path)) {
+            mistake.excerpt.clear();
+        }
+    }
     Ok(Examined { mistakes, has_invalid_key: access.len() < all.len(), access, skipped: found.skipped })
 }
 

@@ -24,6 +24,9 @@ const PLACES: [(&str, &str); 2] =
 /// dpkg's options for files to leave out, which apply from the first package on.
 const DPKG: &str = "dpkg.cfg";
 
+/// The variable in which mmdebstrap's hooks get the logins of apt's sources.
+const LOGINS: &str = "LABRUN_APT_LOGINS";
+
 /// Builds the archive in `folder`.
 pub async fn make(handed_in: &HandedIn, folder: &Path, progress: &dyn Progress) -> Result<PathBuf, ImageError> {
     may_make(Uid::effective().is_root(), &|path| std::fs::read_to_string(path).unwrap_or_default())?;
@@ -31,6 +34,8 @@ pub async fn make(handed_in: &HandedIn, folder: &Path, progress: &dyn Progress) 
     lay_out(handed_in, folder, &tree)?;
     let archive = folder.join("base.tar");
     let mut child = Command::new("mmdebstrap")
+        .args(lend_logins(handed_in))
+        .env(LOGINS, &handed_in.logins.apt_sources)
         .args(["--variant=apt", "--include=ca-certificates", "--format=tar", "--skip=output/mknod"])
         .arg(format!("--dpkgopt={}", folder.join(DPKG).display()))
         .arg(format!("--customize-hook=sync-in {} /", tree.display()))
@@ -60,6 +65,15 @@ pub async fn make(handed_in: &HandedIn, folder: &Path, progress: &dyn Progress) 
         true => Ok(archive),
         false => Err(ImageError::Bootstrap { ended: status.to_string(), last: last.text() }),
     }
+}
+
+/// The hooks that give the logins to apt, and remove them before the system is packed.
+fn lend_logins(handed_in: &HandedIn) -> Vec<String> {
+    if handed_in.logins.apt_sources.is_empty() {
+        return Vec::new();
+    }
+    let file = "\"$1\"/etc/apt/auth.conf";
+    vec![format!("--setup-hook=umask 077; printf %s \"${LOGINS}\" >{file}"), format!("--customize-hook=rm {file}")]
 }
 
 /// Reports every line of its output as progress.
@@ -161,8 +175,11 @@ mod tests {
     #[test]
     fn every_file_of_the_base_has_a_path() {
         let dir = tempfile::tempdir().unwrap();
-        let handed_in =
-            HandedIn { sources: "Types: deb\n".into(), files: vec![("etc/pip.conf".into(), b"[global]\n".to_vec())] };
+        let handed_in = HandedIn {
+            sources: "Types: deb\n".into(),
+            files: vec![("etc/pip.conf".into(), b"[global]\n".to_vec())],
+            ..HandedIn::default()
+        };
         let tree = dir.path().join("tree");
         lay_out(&handed_in, dir.path(), &tree).unwrap();
         for path in

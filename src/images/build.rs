@@ -6,10 +6,10 @@ use bollard::body_full;
 use bollard::query_parameters::{BuildImageOptionsBuilder, InspectImageOptions, RemoveImageOptionsBuilder};
 use futures_util::StreamExt;
 
-use super::host::Host;
+use super::host::{Host, Logins};
 use super::list::{Known, known};
 use super::recipe::{base_digest, is_program};
-use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, StandIn, base, import, name_in_engine, scratch};
+use super::{BASE, ImageError, Names, RECIPE, STAND_IN, STAND_INS, StandIn, base, import, scratch};
 use labrun_engine::Engine;
 use labrun_lab::{Text, localized, text};
 use labrun_operation::file_error::FileAct;
@@ -47,7 +47,12 @@ impl Last {
 }
 
 /// Builds every replacement that is not up to date. With `force`, it also replaces images that labrun did not build.
-pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Result<Vec<Built>, ImageError> {
+pub async fn build(
+    engine: &Engine,
+    names: &Names,
+    force: bool,
+    progress: &dyn Progress,
+) -> Result<Vec<Built>, ImageError> {
     let _turn = scratch::turn(|| {
         progress.stage(&localized!(
             "ожидание другого labrun, который собирает образы",
@@ -60,18 +65,18 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     let base_digest = base_digest(&host);
     let mut wanted = Vec::new();
     for one in STAND_INS {
-        let there = known(engine, one.image).await?;
+        let there = known(engine, names, one.image).await?;
         if let (Known::Foreign, false) = (&there, force) {
             // Earlier versions had no replacement for it, and worked beside the official image.
             if one.image == "postgres:17" {
                 continue;
             }
-            return Err(ImageError::Foreign { image: name_in_engine(one.image) });
+            return Err(ImageError::Foreign { image: names.of(one.image) });
         }
         wanted.push((one, one.digest(&base_digest), there));
     }
     let stale = wanted.iter().any(|(_, digest, there)| !there.is(digest));
-    let there = known(engine, BASE).await?;
+    let there = known(engine, names, BASE).await?;
     let mut done = vec![Built { image: BASE.to_owned(), built: stale && !there.is(&base_digest) }];
     if done[0].built {
         make_base(engine, &host, &base_digest, progress).await?;
@@ -80,16 +85,11 @@ pub async fn build(engine: &Engine, force: bool, progress: &dyn Progress) -> Res
     for (one, digest, there) in wanted {
         let built = !there.is(&digest);
         if built {
-            progress.stage(&localized!(
-                "собирается {} ({})",
-                "building {} ({})",
-                name_in_engine(one.image),
-                one.inside
-            ));
-            build_one(engine, &one, &digest, progress).await?;
+            progress.stage(&localized!("собирается {} ({})", "building {} ({})", names.of(one.image), one.inside));
+            build_one(engine, &one, &names.of(one.image), &digest, &host.logins, progress).await?;
             drop_former(engine, &there).await;
         }
-        done.push(Built { image: name_in_engine(one.image), built });
+        done.push(Built { image: names.of(one.image), built });
     }
     Ok(done)
 }
@@ -113,11 +113,18 @@ async fn make_base(
     import::import(engine, &archive, digest).await
 }
 
-async fn build_one(engine: &Engine, one: &StandIn, digest: &str, progress: &dyn Progress) -> Result<(), ImageError> {
+async fn build_one(
+    engine: &Engine,
+    one: &StandIn,
+    name: &str,
+    digest: &str,
+    logins: &Logins,
+    progress: &dyn Progress,
+) -> Result<(), ImageError> {
     let labels = HashMap::from([(STAND_IN, one.image), (RECIPE, digest)]);
-    let name = name_in_engine(one.image);
-    let options = BuildImageOptionsBuilder::new().t(&name).rm(true).forcerm(true).labels(&labels).build();
-    let context = context(one).map_err(ImageError::io(FileAct::Pack, one.image))?;
+    let (context, arguments) = context(one, logins).map_err(ImageError::io(FileAct::Pack, one.image))?;
+    let options = BuildImageOptionsBuilder::new().t(name).rm(true).forcerm(true);
+    let options = options.labels(&labels).buildargs(&arguments).build();
     let mut last = Last::default();
     let mut stream = engine.docker().build_image(options, None, Some(body_full(context.into())));
     while let Some(message) = stream.next().await {
@@ -142,10 +149,15 @@ async fn build_one(engine: &Engine, one: &StandIn, digest: &str, progress: &dyn 
     Ok(())
 }
 
-/// The build context as a tar archive.
-fn context(one: &StandIn) -> std::io::Result<Vec<u8>> {
+/// The build context as a tar archive, and the build arguments.
+fn context(one: &StandIn, logins: &Logins) -> std::io::Result<(Vec<u8>, HashMap<String, String>)> {
+    let mut arguments = HashMap::new();
     let mut archive = tar::Builder::new(Vec::new());
     for (name, text) in one.files() {
+        let mut text = text.to_owned();
+        if name == "Dockerfile" {
+            (text, arguments) = logins.lend_to(&text);
+        }
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         // Always use the same mode and time, because the engine's build cache compares them.
@@ -153,7 +165,7 @@ fn context(one: &StandIn) -> std::io::Result<Vec<u8>> {
         header.set_mtime(0);
         archive.append_data(&mut header, name, text.as_bytes())?;
     }
-    archive.into_inner()
+    Ok((archive.into_inner()?, arguments))
 }
 
 /// The previous image that labrun built for this name is now untagged. Remove it unless it is in use or has another name.
@@ -199,8 +211,8 @@ mod tests {
     #[test]
     fn the_context_has_every_file_and_its_programs_can_be_executed() {
         for one in STAND_INS {
-            let packed = context(&one).unwrap();
-            assert_eq!(packed, context(&one).unwrap());
+            let (packed, _) = context(&one, &Logins::default()).unwrap();
+            assert_eq!(packed, context(&one, &Logins::default()).unwrap().0);
             let mut archive = tar::Archive::new(packed.as_slice());
             let modes: Vec<_> = archive
                 .entries()

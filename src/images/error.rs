@@ -59,8 +59,7 @@ pub enum ImageError {
         code(LR0855),
         help(
             "{}", localized!(
-                "если это официальный образ, замена не нужна. Чтобы всё же заменить его: labrun images build --force", "if it is the official image, no replacement is needed. To replace it anyway: \
-             labrun images build --force"
+                "если это официальный образ, замена не нужна. Чтобы всё же заменить его, добавьте --force", "if it is the official image, no replacement is needed. To replace it anyway, add --force"
         ))
     )]
     Foreign {

@@ -12,6 +12,7 @@ mod error;
 pub mod host;
 mod import;
 mod list;
+mod names;
 mod recipe;
 mod remove;
 mod scratch;
@@ -19,7 +20,8 @@ mod scratch;
 pub use build::{Built, build};
 pub use error::ImageError;
 pub use list::{Listed, State, list};
-pub use recipe::{BASE, STAND_INS, StandIn, name_in_engine};
+pub use names::{Names, name_in_engine};
+pub use recipe::{BASE, STAND_INS, StandIn};
 pub use remove::remove;
 
 /// The label with the name that an image was built for.

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::host::Host;
 use super::recipe::base_digest;
-use super::{BASE, ImageError, RECIPE, STAND_IN, STAND_INS, name_in_engine};
-use labrun_engine::Engine;
+use super::{BASE, ImageError, Names, RECIPE, STAND_IN, STAND_INS};
+use labrun_engine::{Engine, EngineError};
 use labrun_lab::text;
 
 /// The image that the engine has under a name.
@@ -36,12 +36,12 @@ impl Known {
 }
 
 /// Looks up the image that the engine has under this name.
-pub async fn known(engine: &Engine, image: &str) -> Result<Known, ImageError> {
-    match engine.docker().inspect_image(&name_in_engine(image), None::<InspectImageOptions>).await {
+pub async fn known(engine: &Engine, names: &Names, image: &str) -> Result<Known, EngineError> {
+    match engine.docker().inspect_image(&names.of(image), None::<InspectImageOptions>).await {
         Ok(found) => Ok(meant(image, &found)),
         Err(bollard::errors::Error::DockerResponseServerError { status_code: 404, .. }) => Ok(Known::Missing),
         Err(error) => {
-            Err(engine.failed(text!("проверить образ {image}", "inspect the image {image}"))(error).into())
+            Err(engine.failed(text!("проверить образ {image}", "inspect the image {image}"))(error))
         }
     }
 }
@@ -89,13 +89,13 @@ pub struct Listed {
 }
 
 /// Lists the base and all names that labrun has a replacement for.
-pub async fn list(engine: &Engine) -> Result<Vec<Listed>, ImageError> {
+pub async fn list(engine: &Engine, names: &Names) -> Result<Vec<Listed>, ImageError> {
     let base = base_digest(&Host::this().gather()?);
-    let names = STAND_INS.iter().map(|one| (one.image, one.inside, one.digest(&base)));
-    let names: Vec<_> = std::iter::once((BASE, "Debian 12", base.clone())).chain(names).collect();
+    let images = STAND_INS.iter().map(|one| (one.image, one.inside, one.digest(&base)));
+    let images: Vec<_> = std::iter::once((BASE, "Debian 12", base.clone())).chain(images).collect();
     let mut listed = Vec::new();
-    for (image, inside, digest) in names {
-        let there = known(engine, image).await?;
+    for (image, inside, digest) in images {
+        let there = known(engine, names, image).await?;
         let state = match &there {
             Known::Missing => State::Missing,
             Known::Foreign => State::Foreign,
@@ -106,7 +106,7 @@ pub async fn list(engine: &Engine) -> Result<Vec<Listed>, ImageError> {
             Known::Ours { id, size, .. } => (Some(id), Some(size)),
             _ => (None, None),
         };
-        listed.push(Listed { image: name_in_engine(image), inside, state, id, size });
+        listed.push(Listed { image: names.of(image), inside, state, id, size });
     }
     Ok(listed)
 }

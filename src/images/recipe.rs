@@ -30,15 +30,6 @@ pub const STAND_INS: [StandIn; 7] = [
     StandIn { image: "postgres:17", folder: "postgres-17", inside: "PostgreSQL 17" },
 ];
 
-/// The name under which the engine has an image. `LABRUN_IMAGE_PREFIX` precedes the names that have a replacement.
-pub fn name_in_engine(image: &str) -> String {
-    prefixed(&std::env::var("LABRUN_IMAGE_PREFIX").unwrap_or_default(), image)
-}
-
-fn prefixed(prefix: &str, image: &str) -> String {
-    if STAND_INS.iter().any(|one| one.image == image) { format!("{prefix}{image}") } else { image.to_owned() }
-}
-
 /// A file below `templates/images/`: its name and text.
 type File = (&'static str, &'static str);
 
@@ -113,12 +104,6 @@ mod tests {
             let has_program = files.iter().any(|(_, text)| is_program(text.as_bytes()));
             assert_eq!(has_program, text.contains("\nCOPY "), "{}", one.image);
         }
-    }
-
-    #[test]
-    fn only_the_names_of_replacements_get_the_prefix() {
-        let names = ["postgres:15", "postgres:16", BASE].map(|image| prefixed("mine/", image));
-        assert_eq!(names, ["mine/postgres:15", "postgres:16", BASE]);
     }
 
     #[test]

@@ -3,20 +3,26 @@
 use bollard::query_parameters::RemoveImageOptionsBuilder;
 
 use super::list::{Known, known};
-use super::{BASE, ImageError, STAND_INS, name_in_engine, scratch};
+use super::{BASE, ImageError, Names, STAND_INS, scratch};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::text;
 
 /// Removes all replacements, then the base image, and returns the names of the removed ones. An image that a container
 /// uses is kept and causes an error.
-pub async fn remove(engine: &Engine) -> Result<Vec<String>, ImageError> {
+pub async fn remove(engine: &Engine, names: &Names) -> Result<Vec<String>, ImageError> {
     let _turn = scratch::turn(|| ()).await?;
     let mut removed = Vec::new();
-    for image in STAND_INS.iter().map(|one| one.image).chain([BASE]) {
-        if !matches!(known(engine, image).await?, Known::Ours { .. }) {
+    let mut all = vec![names.clone()];
+    // Without a prefix of the user, those with the official names are meant, too.
+    if Names::of_user().is_none() {
+        all.push(Names::official());
+    }
+    let replacements = all.iter().flat_map(|names| STAND_INS.iter().map(move |one| (names, one.image)));
+    for (names, image) in replacements.chain([(names, BASE)]) {
+        if !matches!(known(engine, names, image).await?, Known::Ours { .. }) {
             continue;
         }
-        let image = &name_in_engine(image);
+        let image = &names.of(image);
         let options = RemoveImageOptionsBuilder::new().force(false).noprune(false).build();
         let answer = engine.docker().remove_image(image, Some(options), None).await;
         match answer.map_err(engine.failed(text!("удалить образ {image}", "remove the image {image}"))) {

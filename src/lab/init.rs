@@ -6,6 +6,7 @@
 //!   checks/*.yaml               its checks, ready to edit
 //!   files/, broken/             the files of its services, and its mutants
 //!   schema/*.schema.json        schemas for editors; the first line of lab and check files refers to them
+//!   students/                   for `sql`: the lab without its model queries
 //!   README.md                   a description of the files and commands
 //! ```
 
@@ -17,7 +18,7 @@ use std::path::{Path, PathBuf};
 use super::diagnostic::{Code, Diagnostic, did_you_mean, nearest};
 use super::library::{LAB_FILE, builtin, builtin_files, builtin_labs};
 use super::load::load;
-use super::{extend, schema};
+use super::{extend, schema, students_copy};
 use crate::{Text, text};
 
 /// The lab from which new labs are created by default.
@@ -26,6 +27,8 @@ pub const REFERENCE: &str = "ha-postgres";
 const SMALL: [&str; 8] = ["cluster", "three-hosts", "fast-hosts", "application", "minimal", "grading", "app-db", "sql"];
 /// Those that only grade projects.
 pub const FOR_GRADING: [&str; 3] = ["grading", "app-db", "sql"];
+/// The one whose file has the solutions.
+const WITH_MODELS: &str = "sql";
 /// The first line of a file for editors, up to the schema's path.
 const MODELINE: &str = "# yaml-language-server: $schema=";
 
@@ -42,7 +45,14 @@ pub struct NewFile {
 /// Creates a copy of the lab `from` in `dir`, which must be empty or not exist yet. Returns the written files.
 pub fn init(dir: &Path, from: &str) -> Result<Vec<PathBuf>, Diagnostic> {
     let files = files(from, &valid_name(dir).unwrap_or_else(|| from.to_owned()))?;
-    into_new_folder(dir, files.into_iter().map(|(path, text)| NewFile { path, text, secret: false }))
+    let mut written =
+        into_new_folder(dir, files.into_iter().map(|(path, text)| NewFile { path, text, secret: false }))?;
+    if from == WITH_MODELS {
+        let lab = load(&dir.join(LAB_FILE).display().to_string());
+        let lab = lab.map_err(|error| Diagnostic::error(Code::NoSuchLab, Text::of(&error)))?;
+        written.extend(students_copy::write(&lab, &dir.join("students"))?);
+    }
+    Ok(written)
 }
 
 /// Writes files to `dir`, which must be empty or not exist yet, so that nothing is overwritten.
@@ -114,9 +124,12 @@ fn files(from: &str, name: &str) -> Result<Vec<(String, String)>, Diagnostic> {
         files.extend(other_files(from, &folder)?);
     }
     files.extend(schema::files().map(|(file, text)| (format!("schema/{file}"), text)));
-    let readme =
-        builtin(if FOR_GRADING.contains(&from) { "templates/init/grading.md" } else { "templates/init/README.md" })
-            .unwrap_or_default();
+    let page = match from {
+        WITH_MODELS => "sql.md",
+        _ if FOR_GRADING.contains(&from) => "grading.md",
+        _ => "README.md",
+    };
+    let readme = builtin(&format!("templates/init/{page}")).unwrap_or_default();
     files.push(("README.md".to_owned(), readme.replace("LAB_NAME", name).replace("LAB_SOURCE", from)));
     Ok(files)
 }
@@ -168,7 +181,7 @@ fn write_new(path: &Path, file: &NewFile) -> io::Result<()> {
     to.write_all(file.text.as_bytes())
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Diagnostic {
+pub(super) fn unwritable(path: &Path, error: &io::Error) -> Diagnostic {
     Diagnostic::error(
         Code::Unwritable,
         text!("не удалось записать {}: {error}", "cannot write {}: {error}", path.display()),

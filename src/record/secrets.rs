@@ -5,11 +5,15 @@ use serde_json::Value;
 use super::{CheckResult, Event, Fact, Run, Source};
 use labrun_lab::expr;
 use labrun_lab::model::Text;
+use labrun_lab::secrets::{EXAMPLES, is_secret, masked};
 use labrun_lab::steps::{MASK, percent_encoded};
 pub use labrun_topology::secrets::SHORTEST;
 
 /// The most secrets that are taken from one request or response.
 const MOST: usize = 1_000;
+
+/// The keys of a topology below which a value can be anything.
+const FREE: [&str; 7] = ["environment", "command", "exec", "text", "password", "patroni", "parameters"];
 
 /// Removes the secrets from a text.
 pub type Mask<'a> = &'a dyn Fn(&mut String);
@@ -67,6 +71,7 @@ impl Secrets {
 
     /// Masks them in the results of a run, and in the values and definitions from which they came.
     pub fn mask_run(&self, run: &mut Run) {
+        mask_lab_by_keys(run);
         if self.forms.is_empty() {
             return;
         }
@@ -90,7 +95,6 @@ impl Secrets {
 
     /// Masks them in a value. Unless it is `free`, only below keys whose values can be anything: names must stay valid.
     fn mask_settings(&self, value: &mut Value, is_free: bool) {
-        const FREE: [&str; 5] = ["environment", "command", "exec", "text", "password"];
         match value {
             Value::Object(map) => map
                 .iter_mut()
@@ -101,6 +105,66 @@ impl Secrets {
             Value::Number(number) if is_free && self.forms.contains(&number.to_string()) => *value = MASK.into(),
             _ => {}
         }
+    }
+}
+
+/// Masks what follows the key of a secret in what was observed, such as a short password, or one that no file of the run has.
+pub fn mask_by_keys(fact: &mut Fact) {
+    let of_transcript = fact.transcript.iter_mut().map(|transcript| &mut transcript.output);
+    for output in of_transcript.chain([&mut fact.output]) {
+        *output = masked("", output, MASK, &EXAMPLES);
+    }
+    // A result keeps its types, so only its texts are masked.
+    mask_value(&mut fact.value, &|text| *text = masked("", text, MASK, &EXAMPLES));
+    mask_fields(&mut fact.value);
+}
+
+fn mask_fields(value: &mut Value) {
+    match value {
+        Value::Object(map) => {
+            for (key, value) in map {
+                if value.as_str().is_some_and(|text| is_secret(key, text) && !EXAMPLES.contains(&text)) {
+                    *value = MASK.into();
+                }
+                mask_fields(value);
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(mask_fields),
+        _ => {}
+    }
+}
+
+/// The same in the run's copy of the topology and of `vars`.
+fn mask_lab_by_keys(run: &mut Run) {
+    let public = labrun_topology::secrets::public(run.backend == "attached");
+    for (name, value) in &mut run.lab.vars {
+        mask_setting_by_key(name, value, true, public);
+    }
+    let Ok(original) = serde_json::to_value(&run.lab.topology) else { return };
+    let mut topology = original.clone();
+    mask_setting_by_key("", &mut topology, false, public);
+    if topology != original
+        && let Ok(topology) = serde_json::from_value(topology)
+    {
+        run.lab.topology = topology;
+    }
+}
+
+fn mask_setting_by_key(key: &str, value: &mut Value, is_free: bool, public: &[&str]) {
+    let is_free = is_free || FREE.contains(&key);
+    match value {
+        Value::Object(map) => map.iter_mut().for_each(|(key, value)| mask_setting_by_key(key, value, is_free, public)),
+        Value::Array(items) => items.iter_mut().for_each(|item| mask_setting_by_key("", item, is_free, public)),
+        Value::String(text) if is_free && is_secret(key, text) && !public.contains(&text.as_str()) => {
+            *value = MASK.into();
+        }
+        // Patroni has logins as `user:password`.
+        Value::String(text) if is_free && ["auth", "digest", "sasl"].contains(&key) && text.contains(':') => {
+            *value = MASK.into()
+        }
+        Value::String(text) => *text = masked("", text, MASK, public),
+        Value::Number(number) if is_free && is_secret(key, &number.to_string()) => *value = MASK.into(),
+        _ => {}
     }
 }
 

@@ -1,15 +1,14 @@
 //! The last protection against secrets in a report. Facts must not contain secrets; if one appears in a log line, an
-//! error or a connection string that a node printed, it is masked here before the report is rendered. The lab's own
-//! files are shown unchanged, because their passwords are part of the lab.
+//! error or a connection string that a node printed, it is masked here before the report is rendered. The project's
+//! files were masked when the run was stored.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use serde_json::Value;
 
 use labrun_lab::steps::MASK;
 use labrun_record::Run;
-use labrun_record::secrets::{SHORTEST, mask_results, mask_value};
+use labrun_record::secrets::{mask_results, mask_value};
 use labrun_topology::ConfigFile;
 
 const KEYS: [&str; 4] = ["password=", "passwd=", "pgpassword=", "sslpassword="];
@@ -22,41 +21,29 @@ pub fn run(run: &Run) -> Run {
     run
 }
 
-/// The passwords in the project's YAML files. A password that is also a user name is an ordinary word, so it is masked only
-/// after `password=` and the like.
+/// The secrets in the project's files. A password that is also a user name is an ordinary word, so it is masked only after
+/// `password=` and the like.
 pub fn secrets(files: &[ConfigFile]) -> Vec<String> {
-    let (mut passwords, mut users) = (BTreeSet::new(), BTreeSet::new());
-    let yaml = files.iter().filter(|file| [".yml", ".yaml"].iter().any(|end| file.path.ends_with(end)));
-    for value in yaml.filter_map(|file| labrun_lab::yaml::value(&file.content).ok()) {
-        gather(&value, &mut passwords, &mut users);
+    let mut found = Vec::new();
+    let mut users = Vec::new();
+    for file in files {
+        found.extend(labrun_lab::secrets::values(&file.path, &file.content));
+        users.extend(file.content.lines().flat_map(user_names));
     }
-    passwords.retain(|password| password.chars().count() >= SHORTEST && !users.contains(password));
-    // The longest first, because one can be the start of another.
-    let mut all: Vec<String> = passwords.into_iter().collect();
-    all.sort_by_key(|password| std::cmp::Reverse(password.len()));
-    all
+    labrun_lab::secrets::distinctive(found, &users)
 }
 
-fn gather(value: &Value, passwords: &mut BTreeSet<String>, users: &mut BTreeSet<String>) {
-    match value {
-        Value::Object(map) => {
-            for (key, value) in map {
-                let key = key.to_ascii_lowercase();
-                let kind = match () {
-                    () if key.ends_with("password") => Some(&mut *passwords),
-                    () if key.ends_with("user") || key == "username" => Some(&mut *users),
-                    () => None,
-                };
-                match (kind, value) {
-                    (Some(known), Value::String(text)) => known.extend([text.clone()]),
-                    (Some(known), Value::Number(number)) => known.extend([number.to_string()]),
-                    _ => gather(value, passwords, users),
-                }
-            }
+/// The words after keys such as `username` and `POSTGRES_USER`.
+fn user_names(line: &str) -> Vec<String> {
+    let words: Vec<&str> = line.split([' ', ':', '=', ',', '{', '}', '"', '\'']).filter(|it| !it.is_empty()).collect();
+    let mut names = Vec::new();
+    for [key, value] in words.array_windows() {
+        let key = key.to_ascii_lowercase();
+        if key.ends_with("user") || key.ends_with("username") {
+            names.push((*value).to_owned());
         }
-        Value::Array(items) => items.iter().for_each(|item| gather(item, passwords, users)),
-        _ => {}
     }
+    names
 }
 
 /// Masks these secrets, and everything that looks like a password.
@@ -165,6 +152,11 @@ mod tests {
     fn a_long_password_of_digits_is_found_with_the_others() {
         let patroni = "a: {password: 12345678901234567890123}\nb: {password: rep-pass}\n";
         assert_eq!(secrets(&[file("patroni.yml", patroni)]), ["12345678901234567890123", "rep-pass"]);
+    }
+
+    #[test]
+    fn a_repeated_key_hides_no_password() {
+        assert_eq!(secrets(&[file("a.yml", "name: a\nname: b\nlogin: {password: plum-tree}\n")]), ["plum-tree"]);
     }
 
     #[test]

@@ -158,10 +158,13 @@ pub fn plan_keeping(loaded: &Loaded, options: &PlanOptions, existing: &[NodePlan
         }
         PlanPlace::Docker => None,
     };
+    // The lab's parts name these files by the order of its nodes.
+    let project = project::files(&new_site(), Purpose::Report)?;
     Ok(Plan {
         roles: super::RolesPlan::of(lab),
         clients: lab.topology.client_names(),
-        secrets: super::secrets::to_hide(&site, folders),
+        secrets: super::secrets::with_project(&site, folders, &project),
+        ignored_files: Vec::new(),
         deployment: options.deployment.clone(),
         lab: lab.name.clone(),
         scope,
@@ -170,8 +173,7 @@ pub fn plan_keeping(loaded: &Loaded, options: &PlanOptions, existing: &[NodePlan
         timing: timing(lab),
         nodes,
         waves: waves.into_iter().map(|wave| wave.into_iter().map(str::to_owned).collect()).collect(),
-        // The lab's parts name these files by the order of its nodes.
-        project: project::files(&new_site(), Purpose::Report)?,
+        project,
         topology: serde_json::to_value(&lab.topology).ok(),
         images,
         certificates: lab.topology.certificates.clone().into_iter().collect(),

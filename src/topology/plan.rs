@@ -44,9 +44,12 @@ pub struct Plan {
     /// The folder with the programs of the new version of PostgreSQL, in a lab with `upgrade`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_bin_dir: Option<String>,
-    /// The secrets of the services, the longest first. labrun hides them in all its output.
+    /// The secrets of the nodes and their files, the longest first. labrun hides them in all its output.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub secrets: Vec<String>,
+    /// The files of an attached `project` that Git ignores. Their text is in no run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored_files: Vec<String>,
     /// How the roles of services are recognized, if the lab defines any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roles: Option<RolesPlan>,

@@ -5,14 +5,12 @@ use std::net::Ipv4Addr;
 use serde_json::Value;
 
 use super::{ConfigFile, Plan};
-use crate::lab::Loaded;
 use crate::lab::kinds::{LocalFolders, Site, postgres};
+pub use crate::lab::secrets::SHORTEST;
+use crate::lab::secrets::{self, EXAMPLES, PLACEHOLDER};
 use crate::lab::steps::{MASK, percent_encoded};
+use crate::lab::{Loaded, localized};
 
-/// The minimum length of a secret that is masked everywhere: shorter ones would garble ordinary words.
-pub const SHORTEST: usize = 6;
-/// What replaces a secret in a file of the project. Asterisks would not be valid YAML.
-const PLACEHOLDER: &str = "hidden-by-labrun";
 /// Example passwords that are also words of the files and of labrun's own texts.
 const WORDS: [&str; 5] = ["password", "secret", "labrun", "hidden", "service"];
 
@@ -21,9 +19,9 @@ pub(crate) fn of_nodes(site: &Site<'_>, folders: Option<LocalFolders<'_>>) -> Ve
     site.nodes().flat_map(|(name, node)| node.described().secrets(site, name, folders)).collect()
 }
 
-/// The secrets that can be masked, the longest first. One that is also the name of a node, a program or a user is an
+/// The secrets that can be masked. One that is also the name of a node, a program or a user is an
 /// ordinary word.
-pub(crate) fn to_hide(site: &Site<'_>, folders: Option<LocalFolders<'_>>) -> Vec<String> {
+fn to_hide(site: &Site<'_>, folders: Option<LocalFolders<'_>>) -> Vec<String> {
     let mut words = WORDS.map(str::to_owned).to_vec();
     words.push(postgres::credentials(site.topology()).superuser);
     for (name, node) in site.nodes() {
@@ -32,14 +30,36 @@ pub(crate) fn to_hide(site: &Site<'_>, folders: Option<LocalFolders<'_>>) -> Vec
     let mut all = of_nodes(site, None);
     all.extend(folders.map(|folders| of_nodes(site, Some(folders))).unwrap_or_default());
     all.retain(|secret| secret.chars().count() >= SHORTEST && !words.contains(secret));
-    all.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
-    all.dedup();
     all
 }
 
-/// The same for nodes that labrun has not started.
-pub fn of_lab(loaded: &Loaded) -> Vec<String> {
-    to_hide(&Site::new(&loaded.lab.file, &loaded.library, Ipv4Addr::UNSPECIFIED), None)
+/// One secret can contain another, so the longer one has to be masked first.
+fn longest_first(mut secrets: Vec<String>) -> Vec<String> {
+    secrets.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
+    secrets.dedup();
+    secrets
+}
+
+/// The same with those in the files of the lab's project, such as Patroni's passwords and a key in `archive_command`.
+pub(crate) fn with_project(site: &Site<'_>, folders: Option<LocalFolders<'_>>, project: &[ConfigFile]) -> Vec<String> {
+    let users = postgres::credentials(site.topology());
+    let mut names = vec![users.superuser, users.replication];
+    names.extend(site.nodes().map(|(name, _)| name).chain(EXAMPLES).map(str::to_owned));
+
+    let in_files = project.iter().flat_map(|file| secrets::values(&file.path, &file.content)).collect();
+    longest_first([to_hide(site, folders), secrets::distinctive(in_files, &names)].concat())
+}
+
+/// The same for nodes that labrun has not started, with those that were found in their project.
+pub fn of_lab(loaded: &Loaded, of_project: &[String]) -> Vec<String> {
+    let mut all = to_hide(&Site::new(&loaded.lab.file, &loaded.library, Ipv4Addr::UNSPECIFIED), None);
+    all.extend_from_slice(of_project);
+    longest_first(all)
+}
+
+/// The passwords that stay in the files and settings of a run. In a user's own project, even these are that user's secrets.
+pub fn public(is_attached: bool) -> &'static [&'static str] {
+    if is_attached { &[] } else { &EXAMPLES }
 }
 
 /// Replaces the secrets, also in the forms that they have in JSON, in a compose file and in URLs.
@@ -58,12 +78,29 @@ impl Plan {
         replace(text, &self.secrets, MASK)
     }
 
-    /// The compose project without them, for runs and reports.
-    pub fn public_project(&self) -> Vec<ConfigFile> {
-        let public = |file: &ConfigFile| ConfigFile {
-            content: replace(&file.content, &self.secrets, PLACEHOLDER),
-            ..file.clone()
-        };
-        self.project.iter().map(public).collect()
+    /// The compose project without them, for runs and reports. Of the `ignored` files, it has only the names.
+    pub fn public_project(&self, is_attached: bool, ignored: &[String]) -> Vec<ConfigFile> {
+        let mut files = self.project.clone();
+        for file in &mut files {
+            file.content = self.public_text(file, is_attached, ignored);
+        }
+        files
+    }
+
+    fn public_text(&self, file: &ConfigFile, is_attached: bool, ignored: &[String]) -> String {
+        if ignored.contains(&file.path) {
+            return localized!(
+                "# {PLACEHOLDER}: Git игнорирует этот файл\n",
+                "# {PLACEHOLDER}: Git ignores this file\n"
+            );
+        }
+        if !secrets::can_be_masked(&file.path, &file.content) {
+            return localized!(
+                "# {PLACEHOLDER}: в этом файле нельзя найти секреты, потому что он не читается как YAML\n",
+                "# {PLACEHOLDER}: the secrets in this file cannot be found, because it is not valid YAML\n"
+            );
+        }
+        let text = secrets::masked(&file.path, &file.content, PLACEHOLDER, public(is_attached));
+        replace(&text, &self.secrets, PLACEHOLDER)
     }
 }

@@ -169,9 +169,7 @@ pub(crate) async fn verify_with(
     }
     let now = Timestamp::now();
     let runs = options.runs.clone().unwrap_or_else(|| deployment.dir.join("runs"));
-    let has_secrets =
-        !deployment.plan.secrets.is_empty() || !crate::runner::finish::written_secrets(&loaded.lab).is_empty();
-    let store = RunStore::create(&runs, now)?.with_lab(&loaded.source_text, has_secrets)?;
+    let store = RunStore::create(&runs, now)?.with_lab(&loaded.source_text)?;
     consumers.insert(0, Box::new(store.events()?));
     // The times of the run are relative to this one. The folder may have taken a while to write.
     let started = Timestamp::now();
@@ -295,7 +293,7 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         nodes: nodes.collect(),
         versions: Default::default(),
         timing: deployment.timing().clone(),
-        project: deployment.plan.public_project(),
+        project: crate::public_project::files(loaded, deployment),
         verdict: Verdict::Inconclusive,
         points: (0, 0),
         parts: Vec::new(),

@@ -14,6 +14,7 @@ pub(crate) mod entry;
 pub mod experiments;
 pub mod faults;
 mod outages;
+mod public_project;
 pub mod recorder;
 mod reserve;
 pub mod roles;

@@ -14,7 +14,7 @@ use super::{Cancel, Canceller, cancellation};
 use labrun_lab::model::Text;
 use labrun_lab::text;
 use labrun_record::run::RoleChange;
-use labrun_record::secrets::Secrets;
+use labrun_record::secrets::{Secrets, mask_by_keys};
 use labrun_record::{Event, Fact, Source, Stamped, Transcript, texts};
 
 /// Receives every event, in order.
@@ -126,7 +126,7 @@ impl Recorder {
     ) -> String {
         let mut state = self.lock();
         let now = self.now_ms();
-        let fact = Fact {
+        let mut fact = Fact {
             id: format!("F{}", state.facts.len() + 1),
             scope: scope.to_owned(),
             at_ms: began_ms,
@@ -138,6 +138,7 @@ impl Recorder {
             value: seen.value,
             transcript,
         };
+        mask_by_keys(&mut fact);
         let id = fact.id.clone();
         state.facts.push(fact.clone());
         state.publish(now, Event::Observed { fact: Box::new(fact) });

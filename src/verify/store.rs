@@ -27,8 +27,8 @@ use labrun_operation::file_error::FileAct;
 use labrun_operation::folder_link;
 use labrun_record::{Run, Stamped};
 
-/// The permissions of a new file, before the umask.
-const PUBLIC: u32 = 0o666;
+/// The permissions of these files. They have the hidden checks, and the lab file has its passwords.
+const PRIVATE: u32 = 0o600;
 
 /// The folder of a run.
 #[derive(Debug)]
@@ -36,8 +36,6 @@ pub struct RunStore {
     id: String,
     dir: PathBuf,
     reserve: Arc<Reserve>,
-    /// The permissions of the copy of the lab file.
-    lab_mode: u32,
 }
 
 /// Why a run cannot be stored.
@@ -75,7 +73,7 @@ impl RunStore {
             match fs::create_dir(&dir) {
                 Ok(()) => {
                     let reserve = Arc::new(Reserve::in_folder(&dir));
-                    let store = RunStore { id, dir, reserve, lab_mode: PUBLIC };
+                    let store = RunStore { id, dir, reserve };
                     store.link_latest(runs)?;
                     return Ok(store);
                 }
@@ -85,15 +83,10 @@ impl RunStore {
         }
     }
 
-    /// Stores the lab file. If it `has_secrets`, only its owner can read the copy.
-    pub fn with_lab(mut self, text: &str, has_secrets: bool) -> Result<RunStore, StoreError> {
-        self.lab_mode = if has_secrets { 0o600 } else { PUBLIC };
+    /// Stores the lab file.
+    pub fn with_lab(self, text: &str) -> Result<RunStore, StoreError> {
         let path = self.dir.join("lab.yaml");
-        replace(&path, text.as_bytes(), self.lab_mode).map_err(|source| StoreError::Io {
-            what: FileAct::Write,
-            path,
-            source,
-        })?;
+        replace(&path, text.as_bytes()).map_err(|source| StoreError::Io { what: FileAct::Write, path, source })?;
         Ok(self)
     }
 
@@ -120,17 +113,17 @@ impl RunStore {
     /// Replaces run.json atomically and syncs it to disk.
     pub fn save(&self, run: &Run) -> io::Result<()> {
         let text = serde_json::to_vec_pretty(run)?;
-        self.reserve.write(|| replace(&self.dir.join("run.json"), &text, PUBLIC))
+        self.reserve.write(|| replace(&self.dir.join("run.json"), &text))
     }
 
     /// Stores the lab file that the run uses from now on.
     pub fn keep_lab(&self, text: &str) -> io::Result<()> {
-        self.reserve.write(|| replace(&self.dir.join("lab.yaml"), text.as_bytes(), self.lab_mode))
+        self.reserve.write(|| replace(&self.dir.join("lab.yaml"), text.as_bytes()))
     }
 
     fn open(&self, name: &str) -> Result<Backed, StoreError> {
         let path = self.dir.join(name);
-        let opened = OpenOptions::new().create_new(true).append(true).open(&path);
+        let opened = OpenOptions::new().create_new(true).append(true).mode(PRIVATE).open(&path);
         let opened = opened.map_err(|source| StoreError::Io { what: FileAct::Create, path, source })?;
         Ok(Backed::new(opened, Arc::clone(&self.reserve)))
     }
@@ -145,17 +138,16 @@ impl RunStore {
 /// Replaces run.json in the folder of a finished run.
 pub fn amend(dir: &Path, run: &Run) -> Result<(), StoreError> {
     let path = dir.join("run.json");
-    let written =
-        serde_json::to_vec_pretty(run).map_err(io::Error::from).and_then(|text| replace(&path, &text, PUBLIC));
+    let written = serde_json::to_vec_pretty(run).map_err(io::Error::from).and_then(|text| replace(&path, &text));
     written.map_err(|source| StoreError::Io { what: FileAct::Write, path, source })
 }
 
 /// Writes a temporary file, syncs it and renames it, so that a reader sees either the old or the new file.
-fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
+fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut new = path.as_os_str().to_owned();
     new.push(".new");
     let written = (|| {
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&new)?;
+        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(PRIVATE).open(&new)?;
         file.write_all(content)?;
         file.sync_all()?;
         fs::rename(&new, path)
@@ -207,8 +199,8 @@ mod tests {
     fn two_runs_in_the_same_second_have_separate_folders() {
         let folder = tempfile::tempdir().unwrap();
         let runs = folder.path().join("runs");
-        let first = RunStore::create(&runs, at()).unwrap().with_lab("lab: labrun/v1\n", false).unwrap();
-        let second = RunStore::create(&runs, at()).unwrap().with_lab("lab: labrun/v1\n", false).unwrap();
+        let first = RunStore::create(&runs, at()).unwrap().with_lab("lab: labrun/v1\n").unwrap();
+        let second = RunStore::create(&runs, at()).unwrap().with_lab("lab: labrun/v1\n").unwrap();
         assert_eq!((first.id(), second.id()), ("20261123T061240Z", "20261123T061240Z-2"));
         assert_eq!(fs::read_link(runs.join("latest")).unwrap(), Path::new("20261123T061240Z-2"));
         assert_eq!(fs::read_to_string(runs.join("latest/lab.yaml")).unwrap(), "lab: labrun/v1\n");
@@ -257,10 +249,10 @@ mod tests {
     fn a_failed_write_keeps_the_old_file_and_removes_the_new_one() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("run.json");
-        replace(&path, b"old", PUBLIC).unwrap();
+        replace(&path, b"old").unwrap();
         // Every write to this file fails with "No space left on device".
         std::os::unix::fs::symlink("/dev/full", folder.path().join("run.json.new")).unwrap();
-        assert_eq!(replace(&path, b"new", PUBLIC).unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(replace(&path, b"new").unwrap_err().kind(), io::ErrorKind::StorageFull);
         assert_eq!(fs::read(&path).unwrap(), b"old");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }

@@ -18,6 +18,7 @@ mod own_assignment;
 pub mod project;
 mod queries;
 mod review;
+mod secrets;
 mod services;
 mod shield;
 mod sql_files;
@@ -189,6 +190,11 @@ pub fn trials() -> Vec<Trial> {
     trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
     trials.extend(crate::trials("attached", project::missing(), shield::TESTS));
     trials.extend(assignments::trials());
+    trials.extend(crate::trials(
+        "attached",
+        project::missing(),
+        [("secrets::no_marker_leaves", secrets::no_marker_leaves)],
+    ));
     // It prints a table and checks nothing, so it runs only on request.
     trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));
     trials

@@ -231,7 +231,7 @@ pub fn with_base_images() {
                 docker(&["pull", "--quiet", image]);
                 assert!(
                     exists(),
-                    "{image} cannot be pulled; `labrun images build` creates a replacement with this name"
+                    "{image} cannot be pulled; `labrun images build --official-names` creates a replacement with this name"
                 );
             }
         }

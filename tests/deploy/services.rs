@@ -158,8 +158,13 @@ fn no_output_and_no_public_file_has_a_secret() {
         assert!(output.contains("ADMIN_PASSWORD=********\n") && !output.contains("Xq7"), "{output}");
     }
     let files = public_files(sandbox.dir());
-    for name in ["run.json", "events.jsonl", "report.en.html", "junit.xml", "evidence.md"] {
+    for name in ["report.en.html", "junit.xml", "evidence.md"] {
         assert!(files.iter().any(|(path, _)| path.ends_with(name)), "{name}");
+    }
+    for name in ["run.json", "events.jsonl"] {
+        assert!(files.iter().all(|(path, _)| !path.ends_with(name)), "{name}");
+        let text = std::fs::read_to_string(sandbox.output.join("secrets/runs/latest").join(name)).unwrap();
+        assert!(!text.contains("Xq7"), "{name}: {text}");
     }
     files.iter().for_each(|(path, text)| assert!(!text.contains("Xq7"), "{}: {text}", path.display()));
     assert!(std::fs::read_to_string(Path::new(&export).join("docker-compose.yml")).unwrap().contains("Xq7-of-url"));

@@ -27,7 +27,7 @@ pub fn taken() {
     let sandbox = Sandbox::new();
     let theirs = sandbox.container("pg-slave");
     let body = ContainerCreateBody {
-        image: Some(labrun::images::name_in_engine("haproxy:2.4")),
+        image: Some(on_engine(async |engine| labrun::images::name_in_engine(&engine, "haproxy:2.4").await.unwrap())),
         labels: Some(HashMap::from([("com.docker.compose.project".to_owned(), "homework".to_owned())])),
         ..Default::default()
     };

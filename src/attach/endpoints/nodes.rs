@@ -87,6 +87,7 @@ pub fn cluster(file: &EndpointsFile, logins: &Logins, name: &str, lab: &Topology
         topology: topology(&nodes),
         nodes,
         project: Vec::new(),
+        private: Default::default(),
         folder: None,
         control: match file.ssh.clone() {
             Some(settings) => NodeControl::Ssh { settings, hosts, commands },

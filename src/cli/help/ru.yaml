@@ -315,6 +315,8 @@
   "Создать курс: папку для студентов с заданиями из встроенных лабораторных и папку для преподавателей с решениями"
 "Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer. No file is overwritten":
   "Только добавить в репозиторий DIR файлы для запуска `labrun check` на GitHub, GitLab и в devcontainer. Существующие файлы не перезаписываются"
+"Instead, write the copy of an SQL homework for students: its project and tasks, without the model queries":
+  "Только записать копию домашней работы по SQL для студентов: проект и задачи без запросов-образцов"
 "With --ci or --course: the Git repository from which CI jobs build labrun [default: with the launcher, the origin of its clone]":
   "С --ci или --course: Git-репозиторий, из которого задания CI собирают labrun [по умолчанию: при запуске через ./labrun — origin его клона]"
 
@@ -695,6 +697,8 @@
 # images
 "Build, list or remove replacements for the official images":
   "Собрать, показать или удалить замены официальных образов"
+"Use the official names, such as postgres:15, instead of labrun/postgres:15. Compose projects need them, and all your other projects then get these images too":
+  "Использовать официальные имена, например postgres:15 вместо labrun/postgres:15. Они нужны проектам compose, но эти образы получат и все остальные ваши проекты"
 
 # images build
 "Build the images that are missing or outdated":

@@ -2,6 +2,7 @@
 //! deep folders.
 
 pub(crate) mod contents;
+mod ignored;
 mod relevance;
 mod search;
 mod spelling;
@@ -17,6 +18,7 @@ use crate::lab::diagnostic::{Code, Diagnostic, File};
 use crate::lab::locale::{Text, lang};
 use crate::lab::text;
 use crate::lab::yaml::MAX_BYTES;
+pub use ignored::GitRules;
 use search::Found;
 pub use spelling::Respelled;
 
@@ -54,7 +56,8 @@ impl Unread {
         Self { path, why, code: Some(Code::Unreadable), is_reported: false }
     }
 
-    pub(crate) fn skipped(path: String, why: Text) -> Self {
+    /// A file that was left out on purpose.
+    pub fn skipped(path: String, why: Text) -> Self {
         Self { path, why, code: None, is_reported: false }
     }
 

@@ -46,7 +46,7 @@ impl TextFiles<'_> {
     }
 
     /// A file's text. Links and paths that lead out of the project have none.
-    pub(super) fn read(self, path: &str) -> Option<String> {
+    pub(crate) fn read(self, path: &str) -> Option<String> {
         let root = self.root.canonicalize().ok()?;
         let file =
             root.join(path).canonicalize().ok().filter(|real| *real == root.join(path) && real.starts_with(&root))?;

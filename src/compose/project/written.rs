@@ -151,7 +151,7 @@ impl Texts<'_> {
     }
 
     fn line(&self, file: &str, number: usize) -> Option<String> {
-        let line = passwords::masked(self.text(file)?.lines().nth(number.checked_sub(1)?)?);
+        let line = crate::lab::secrets::starred(file, self.text(file)?.lines().nth(number.checked_sub(1)?)?);
         Some(format!("{file}:{number}: `{}`", String::from_iter(line.trim().chars().take(LONGEST_LINE))))
     }
 

@@ -1,7 +1,7 @@
 //! Runs a trial in a container engine.
 
 use std::collections::HashMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -89,16 +89,16 @@ impl InEngine {
         HashMap::from([(names::OWNER.to_owned(), self.owner.clone())])
     }
 
-    /// The build context with the edits.
-    fn context(&self) -> Result<(Vec<u8>, Option<&Path>), DeployError> {
+    /// The build context with the edits, and the build arguments.
+    async fn context(&self) -> Result<(Vec<u8>, HashMap<String, String>), DeployError> {
         match &self.origin {
-            Origin::Folder { folder, .. } => {
+            Origin::Folder { folder, args } => {
                 let mut folder = folder.clone();
                 for (file, line) in &self.edits {
                     folder.append(file, line);
                 }
                 let packed = folder.pack().map_err(DeployError::io(FileAct::Pack, &self.subject.dockerfile))?;
-                Ok((packed, None))
+                Ok((packed, args.clone()))
             }
             Origin::Plan { image, base, agent } => {
                 let mut image = image.clone();
@@ -106,7 +106,7 @@ impl InEngine {
                     let edited = image.files.iter_mut().filter(|file| file.path == *name);
                     edited.for_each(|file| file.content.push_str(&format!("\n{line}\n")));
                 }
-                Ok((build::pack(&image, base, agent.as_deref())?, agent.as_deref()))
+                build::pack(&self.engine, &image, base, agent.as_deref()).await
             }
         }
     }
@@ -163,10 +163,10 @@ impl Trial for InEngine {
     }
 
     async fn build(&self) -> Result<Steps, DeployError> {
-        let (context, agent) = self.context()?;
-        let args = match &self.origin {
-            Origin::Folder { args, .. } => args.clone(),
-            Origin::Plan { .. } => HashMap::new(),
+        let (context, args) = self.context().await?;
+        let agent = match &self.origin {
+            Origin::Folder { .. } => None,
+            Origin::Plan { agent, .. } => agent.as_deref(),
         };
         let tag = self.image();
         let recipe = build::Recipe {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use labrun_lab::diagnostic::passwords;
+use labrun_lab::secrets;
 
 use super::words::{has_word, is_misspelling};
 use crate::{Place, plain};
@@ -64,7 +64,7 @@ pub(super) enum Relevance {
 impl SourceFile<'_> {
     /// The line with this number.
     pub fn place(&self, line: usize) -> Option<Place> {
-        let text = passwords::masked(plain(self.text.lines().nth(line.checked_sub(1)?)?).trim());
+        let text = secrets::starred(self.path, plain(self.text.lines().nth(line.checked_sub(1)?)?).trim());
         Some(Place { file: plain(self.path), line, text })
     }
 }

@@ -1,11 +1,13 @@
 //! Copies a student's working folder: what the student would hand in.
 
-use std::fs;
-use std::io::ErrorKind;
+use std::fs::{self, OpenOptions};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use crate::intake::unpack::UnpackError;
+use labrun_compose::files::GitRules;
+
 use crate::intake::unpack::folder::{Budget, copy_file, create_folder, within};
+use crate::intake::unpack::{UnpackError, files};
 use crate::run::containers::is_server_data;
 
 /// Copies the project without labrun's own folder `output`. Returns the folders that a running copy of the project has filled
@@ -41,13 +43,30 @@ pub fn copy(from: &Path, to: &Path, output: &Path) -> Result<Vec<PathBuf>, Unpac
         }
     }
     left_out.sort();
+    keep_ignoring(from, to).map_err(failed(to))?;
     Ok(left_out)
+}
+
+/// The copy lacks the repository and the folders above the project. So it gets a rule for each file that only they ignore.
+fn keep_ignoring(from: &Path, to: &Path) -> io::Result<()> {
+    let of_original = GitRules::of(from);
+    let of_copy = GitRules::of(to);
+    let mut rules = String::new();
+    for file in files(to) {
+        let path = file.strip_prefix(to).unwrap_or(&file).to_string_lossy();
+        if of_original.ignores(&path) && !of_copy.ignores(&path) {
+            rules += &format!("\n/{}", path.replace(['\\', '[', '*', ' '], "?"));
+        }
+    }
+    if rules.is_empty() {
+        return Ok(());
+    }
+    OpenOptions::new().create(true).append(true).open(to.join(".gitignore"))?.write_all(rules.as_bytes())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::intake::unpack::files;
 
     #[test]
     fn data_of_a_running_copy_and_earlier_runs_are_not_copied() {

@@ -4,7 +4,8 @@
 
 pub(crate) mod copy;
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File, Permissions, TryLockError};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -100,6 +101,8 @@ impl OwnProject {
         created.map_err(FileError::of::<GradeError>(FileAct::Create, output))?;
         let output = output.canonicalize().map_err(FileError::of::<GradeError>(FileAct::Find, output))?;
         let folder = Folder::of(&output, NAME);
+        // The copy has the project's private files, with the modes that containers need. A folder of Windows has no modes.
+        let _ = fs::set_permissions(folder.path(), Permissions::from_mode(0o700));
         let locks = Some((of_project, Lock::take(folder.path(), "labrun check")?));
         let mut own = OwnProject { prepared: None, dir, folder, locks };
         let copied = own.work().join("project");

@@ -5,8 +5,10 @@ use std::io::{BufWriter, Write};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
+use labrun_compose::files::GitRules;
+use labrun_compose::project::{Project, TextFiles};
 use labrun_diagnosis::{Diagnosis, Lines, Origin};
-use labrun_lab::diagnostic::passwords;
+use labrun_lab::secrets;
 use labrun_report::redact;
 use labrun_topology::ConfigFile;
 
@@ -27,12 +29,13 @@ pub struct Sources {
     /// Those of all files.
     paths: Vec<String>,
     secrets: Vec<String>,
+    git: GitRules,
 }
 
 impl Sources {
     /// Reads the files in `root`, which is the folder of the project or contains it.
     pub fn read(project: &Path, root: &Path) -> Sources {
-        let mut sources = Sources { project: project.to_owned(), ..Sources::default() };
+        let mut sources = Sources { project: project.to_owned(), git: GitRules::of(project), ..Sources::default() };
         let mut all = files(root);
         all.sort_by_key(|path| !path.starts_with(project));
         let read = all.iter().filter_map(|path| {
@@ -43,7 +46,10 @@ impl Sources {
         sources.files = read.take(MOST_FILES).collect();
         sources.paths = all.iter().map(|path| sources.name_of(path)).collect();
         sources.secrets = redact::secrets(&sources.files);
-        sources.secrets.extend(sources.files.iter().flat_map(|file| variables_with_secrets(&file.content)));
+        let folder = TextFiles { root: project, output: project };
+        let of_services = labrun_compose::secrets::of_services(&Project::read(&sources.files), Some(folder));
+        let names = labrun_compose::read(project).map(|read| labrun_compose::secrets::names(&read)).unwrap_or_default();
+        sources.secrets = secrets::distinctive([sources.secrets, of_services].concat(), &names);
         sources
     }
 
@@ -61,6 +67,7 @@ impl Sources {
         if diagnosis.origin != Origin::Build || diagnosis.places.is_empty() {
             labrun_deploy::locate(diagnosis, &self.files, &self.paths, service, step);
         }
+        diagnosis.hide_lines(|path| self.git.ignores(path));
         diagnosis.mask(&|text| redact::mask(text, &self.secrets));
     }
 
@@ -70,13 +77,6 @@ impl Sources {
         let file = BufWriter::new(File::create(folder.join(format!("{}.log", service.replace('/', "_")))).ok()?);
         Some(LogFile { file, lines: Lines::default(), size: 0, secrets: &self.secrets })
     }
-}
-
-/// The values in lines such as `DB_PASSWORD=value`. The usual `postgres` is also a part of paths and names.
-fn variables_with_secrets(text: &str) -> impl Iterator<Item = String> {
-    let lines = text.lines().filter(|line| line.contains('=') && passwords::masked(line) != *line);
-    let values = lines.filter_map(|line| Some(line.split_once('=')?.1.trim().trim_matches(['"', '\''])));
-    values.filter(|value| value.len() >= labrun_record::secrets::SHORTEST && *value != "postgres").map(str::to_owned)
 }
 
 /// Writes a log as plain text without secrets.
@@ -92,7 +92,7 @@ impl LogFile<'_> {
     pub fn write(&mut self, piece: &[u8]) -> ControlFlow<()> {
         let mut has_failed = false;
         self.lines.push(piece, |line| {
-            let mut line = passwords::masked(&line);
+            let mut line = secrets::starred("", &line);
             redact::mask(&mut line, self.secrets);
             has_failed |= writeln!(self.file, "{line}").is_err();
         });

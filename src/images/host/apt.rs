@@ -1,5 +1,7 @@
 //! apt's sources and proxies.
 
+use percent_encoding::percent_decode_str;
+
 use super::{Host, read};
 use crate::ImageError;
 
@@ -13,6 +15,8 @@ const KEYRING: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
 pub struct Sources {
     /// The sources in deb822 format.
     pub text: String,
+    /// The logins that their addresses had, in the format of `auth.conf`.
+    pub logins: String,
     /// Keyrings that the sources use and that are not part of Debian.
     pub keyrings: Vec<(String, Vec<u8>)>,
 }
@@ -49,7 +53,27 @@ pub fn sources(host: &Host) -> Result<Sources, ImageError> {
     for path in found.iter().filter_map(keyring).filter(|path| *path != KEYRING) {
         keyrings.push((path.trim_start_matches('/').to_owned(), read(&host.path(path))?));
     }
-    Ok(Sources { text: found.iter().map(stanza).collect::<Vec<_>>().join("\n"), keyrings })
+    let mut logins = String::new();
+    for source in &mut found {
+        let uris: Vec<String> = source.uris.split_whitespace().map(|uri| take_login(uri, &mut logins)).collect();
+        source.uris = uris.join(" ");
+    }
+    Ok(Sources { text: found.iter().map(stanza).collect::<Vec<_>>().join("\n"), logins, keyrings })
+}
+
+/// Moves the login of an address to `logins`, and returns the rest.
+fn take_login(uri: &str, logins: &mut String) -> String {
+    let Some((scheme, rest)) = uri.split_once("://") else { return uri.to_owned() };
+    let Some(end) = rest.split('/').next().and_then(|server| server.rfind('@')) else { return uri.to_owned() };
+    let (user, password) = rest[..end].split_once(':').unwrap_or((&rest[..end], ""));
+    let address = format!("{scheme}://{}", &rest[end + 1..]);
+
+    *logins += &format!("machine {address} login {}", percent_decode_str(user).decode_utf8_lossy());
+    if !password.is_empty() {
+        *logins += &format!(" password {}", percent_decode_str(password).decode_utf8_lossy());
+    }
+    logins.push('\n');
+    address
 }
 
 /// Whether a suite is `bookworm`, its updates or its security updates, but not from a third party.

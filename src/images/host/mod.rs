@@ -1,13 +1,15 @@
 //! The settings of this machine that are copied to the images, so that apt and pip work there too: package sources,
-//! proxies and additional trusted certificates.
+//! proxies and additional trusted certificates. What has a login is not copied, but lent to the build.
 
 mod apt;
 mod certificates;
+mod logins;
 mod pip;
 
 use std::path::{Path, PathBuf};
 
 pub use apt::SUITE;
+pub use logins::Logins;
 
 use crate::ImageError;
 use labrun_operation::file_error::FileAct;
@@ -20,10 +22,12 @@ const CERTIFICATES: &str = "usr/local/share/ca-certificates/labrun";
 /// The settings to copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HandedIn {
-    /// apt's sources, as a file in apt's deb822 format.
+    /// apt's sources without their logins, as a file in apt's deb822 format.
     pub sources: String,
     /// Files for the image: path and content.
     pub files: Vec<(String, Vec<u8>)>,
+    /// What must be in no image.
+    pub logins: Logins,
 }
 
 /// The machine whose settings are read.
@@ -43,17 +47,21 @@ impl Host {
     pub fn gather(&self) -> Result<HandedIn, ImageError> {
         let sources = apt::sources(self)?;
         let mut files = sources.keyrings;
-        if let Some(proxies) = apt::proxies(self) {
-            files.push(("etc/apt/apt.conf.d/91host".to_owned(), proxies.into_bytes()));
+        let mut logins = Logins { apt_sources: sources.logins, ..Logins::default() };
+        match apt::proxies(self) {
+            // Later lines replace earlier ones, so they stay together.
+            Some(proxies) if logins::has_login(&proxies) => logins.apt_proxies = proxies,
+            Some(proxies) => files.push(("etc/apt/apt.conf.d/91host".to_owned(), proxies.into_bytes())),
+            None => {}
         }
         let certificates = certificates::own(self);
-        let pip = pip::config(self, !certificates.is_empty())?;
+        let pip = pip::config(self, !certificates.is_empty(), &mut logins)?;
         files.extend(certificates.into_iter().enumerate().map(|(number, text)| {
             let path = format!("{CERTIFICATES}/host-{number:02}.crt");
             (path, text.into_bytes())
         }));
         files.extend(pip);
-        Ok(HandedIn { sources: sources.text, files })
+        Ok(HandedIn { sources: sources.text, files, logins })
     }
 
     fn path(&self, path: &str) -> PathBuf {
@@ -80,6 +88,25 @@ impl Host {
 
 fn read(path: &Path) -> Result<Vec<u8>, ImageError> {
     std::fs::read(path).map_err(ImageError::io(FileAct::Read, path))
+}
+
+#[cfg(test)]
+#[test]
+fn no_login_is_copied() {
+    let dir = tempfile::tempdir().unwrap();
+    let files = [("etc/apt/sources.list", "deb https://ann:plum%40one@mirror/debian bookworm main\n")];
+    let variables = [
+        ("http_proxy", "http://ann:plum-two@proxy:1"),
+        ("PIP_INDEX_URL", "https://plum-three@index/simple"),
+        ("PIP_PROXY", "ann:plum-four@proxy:1"),
+        ("PIP_RETRIES", "2"),
+    ];
+    let found = testing::host(dir.path(), &files, &variables).gather().unwrap();
+    assert_eq!(found.files, [("etc/pip.conf".to_owned(), b"[global]\nretries = 2\n".to_vec())]);
+    assert!(found.sources.contains("URIs: https://mirror/debian\n"), "{}", found.sources);
+    assert_eq!(found.logins.apt_sources, "machine https://mirror/debian login ann password plum@one\n");
+    assert!(found.logins.apt_proxies.contains("plum-two"));
+    assert!(found.logins.pip.contains("plum-three") && found.logins.pip.contains("plum-four"));
 }
 
 #[cfg(test)]

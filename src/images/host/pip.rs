@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::{Host, WHEELS, read};
+use super::logins::has_login;
+use super::{Host, Logins, WHEELS, read};
 use crate::ImageError;
 
 /// The settings that are copied to an image, with their names in pip's files.
@@ -20,8 +21,9 @@ const KEPT: [&str; 9] = [
 /// The certificate bundle of an image, which includes this machine's additional certificates.
 const BUNDLE: &str = "/etc/ssl/certs/ca-certificates.crt";
 
-/// Creates `/etc/pip.conf` for the image, and collects the packages from local folders in the settings.
-pub fn config(host: &Host, certificates: bool) -> Result<Vec<(String, Vec<u8>)>, ImageError> {
+/// Creates `/etc/pip.conf` for the image, and collects the packages from local folders in the settings. Settings
+/// with a login go to `logins` instead.
+pub fn config(host: &Host, certificates: bool, logins: &mut Logins) -> Result<Vec<(String, Vec<u8>)>, ImageError> {
     let mut settings = of_files(host);
     for (name, value) in &host.env {
         if let Some(name) = name.strip_prefix("PIP_") {
@@ -30,13 +32,20 @@ pub fn config(host: &Host, certificates: bool) -> Result<Vec<(String, Vec<u8>)>,
     }
     let mut files = Vec::new();
     let mut text = String::from("[global]\n");
+    let mut with_logins = String::new();
     for (name, value) in &mut settings {
         if name == "find-links" {
             *value = links(host, value, &mut files)?;
         }
-        if !value.is_empty() {
+        // pip accepts a proxy without its scheme.
+        if has_login(value) || (name == "proxy" && value.contains('@')) {
+            with_logins += &format!("{name} = {value}\n");
+        } else if !value.is_empty() {
             text += &format!("{name} = {value}\n");
         }
+    }
+    if !with_logins.is_empty() {
+        logins.pip = format!("[global]\n{with_logins}");
     }
     if certificates {
         text += &format!("cert = {BUNDLE}\n");
@@ -135,7 +144,7 @@ mod tests {
              [list]\nformat = json\n[install]\ntrusted-host: one\n",
         )];
         let env = [("PIP_INDEX_URL", "https://two/simple"), ("PIP_NO_CACHE_DIR", "1")];
-        let made = config(&host(dir.path(), &files, &env), true).unwrap();
+        let made = config(&host(dir.path(), &files, &env), true, &mut Logins::default()).unwrap();
         assert_eq!(
             text(&made),
             "[global]\nextra-index-url = https://a https://b\ntrusted-host = one\nindex-url = https://two/simple\n\
@@ -147,7 +156,9 @@ mod tests {
     fn packages_of_a_local_folder_are_copied_and_empty_folders_are_left_out() {
         let dir = tempfile::tempdir().unwrap();
         let files = [("opt/wheels/p-1-py3-none-any.whl", "w"), ("opt/wheels/readme", "r"), ("opt/empty/readme", "")];
-        let with = |folders: &str| config(&host(dir.path(), &files, &[("PIP_FIND_LINKS", folders)]), false).unwrap();
+        let with = |folders: &str| {
+            config(&host(dir.path(), &files, &[("PIP_FIND_LINKS", folders)]), false, &mut Logins::default()).unwrap()
+        };
         let made = with("/opt/wheels https://x/links /opt/empty");
         assert_eq!(made[0], (format!("{WHEELS}/p-1-py3-none-any.whl"), b"w".to_vec()));
         assert_eq!(text(&made), format!("[global]\nfind-links = /{WHEELS} https://x/links\n"));

@@ -6,6 +6,7 @@ mod member;
 mod merge;
 mod names;
 mod ports;
+mod private;
 mod proxy;
 mod service;
 mod services;

@@ -7,10 +7,12 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 
 use super::Differences;
+use super::private::Private;
+use crate::lab::dockerfile::{copy_arguments, instructions};
 use crate::lab::expr::is_template;
 use crate::lab::library::in_folder;
 use crate::lab::{NewFile, text};
-use labrun_compose::project::{Service, Volume, is_open};
+use labrun_compose::project::{Service, Volume, is_open, matches, within_project};
 use labrun_compose::runs::image;
 use labrun_compose::submission::Submission;
 use labrun_lab::Text;
@@ -50,6 +52,7 @@ pub struct Converter<'a> {
     /// The files that the lab needs for it.
     pub files: &'a mut Vec<NewFile>,
     pub differences: &'a mut Differences,
+    pub private: &'a mut Private,
 }
 
 /// A name for a node, a volume or a folder.
@@ -111,7 +114,7 @@ impl Converter<'_> {
             }
             Some(path) => {
                 let dockerfile = self.read(path)?.text;
-                (self.context(service.context.as_deref().unwrap_or("."))?, dockerfile)
+                (self.context(service.context.as_deref().unwrap_or("."), &dockerfile)?, dockerfile)
             }
             None => match service.image.as_ref().filter(|image| !is_open(image)) {
                 Some(image) if more.is_empty() => return Ok(("image", image.clone())),
@@ -127,10 +130,11 @@ impl Converter<'_> {
         Ok(("build", folder))
     }
 
-    /// The texts in a build context, with their paths in it.
-    fn context(&mut self, folder: &str) -> Result<Vec<NewFile>, Text> {
+    /// The texts that a Dockerfile takes from its build context, with their paths in it.
+    fn context(&mut self, folder: &str, dockerfile: &str) -> Result<Vec<NewFile>, Text> {
         let mut files = Vec::new();
-        for name in self.below(folder)? {
+        let sources = copied_sources(dockerfile);
+        for name in self.below(folder)?.into_iter().filter(|name| is_copied(name, &sources)) {
             let path = format!("{folder}/{name}");
             match self.read(path.trim_start_matches("./")) {
                 Ok(file) => files.push(NewFile { path: name, ..file }),
@@ -148,11 +152,13 @@ impl Converter<'_> {
         }
     }
 
-    /// A text file of the project. One that others cannot read stays private.
-    fn read(&self, path: &str) -> Result<NewFile, Text> {
+    /// A text file of the project, without its secrets. One that others cannot read stays private.
+    fn read(&mut self, path: &str) -> Result<NewFile, Text> {
         let found = self.dir.join(path).metadata().map_err(|error| text!("{path}: {error}"))?;
         let file = in_folder(self.dir).file(path).map_err(|finding| text!("{path}: {}", finding.message))?;
         let text = file.map(|file| file.text.clone()).unwrap_or_default();
+        let text =
+            self.private.copied_text(path, &text, &self.submission.project).map_err(|why| text!("{path} {why}"))?;
         Ok(NewFile { path: path.to_owned(), text, secret: found.permissions().mode() & 0o004 == 0 })
     }
 
@@ -241,7 +247,17 @@ impl Converter<'_> {
         if volume.source.is_none() && volume.is_read_only || volume.is_path && source.contains(['$', '~', '#']) {
             return Err(text!("это не файл проекта", "it is not a file of the project"));
         }
-        let names = if volume.is_path && !is_file { self.below(source)? } else { Vec::new() };
+        let mut names = Vec::new();
+        if volume.is_path && !is_file {
+            for name in self.below(source)? {
+                let path = within_project(&format!("{source}/{name}"));
+                if self.private.is_ignored(&path) {
+                    self.leave_out(&text!("{path} {}", super::private::ignored()));
+                } else {
+                    names.push(name);
+                }
+            }
+        }
         // Docker creates a missing folder, and the service keeps its data there.
         if !is_file && names.is_empty() {
             let name = plain_name(source);
@@ -288,6 +304,32 @@ impl Converter<'_> {
             self.leave_out(&text!("имя хоста `{host}`", "the host name `{host}`"));
         }
     }
+}
+
+/// The sources of `COPY` and `ADD` in all stages. One that is known only during the build stands for the whole context.
+fn copied_sources(dockerfile: &str) -> Vec<String> {
+    let mut sources = Vec::new();
+    for step in instructions(dockerfile) {
+        let (options, mut paths) = copy_arguments(&step.arguments);
+        if step.keyword == "RUN" && options.iter().any(|option| option.starts_with("--mount")) {
+            sources.push(".".to_owned());
+        }
+        if !["COPY", "ADD"].contains(&step.keyword.as_str()) || options.iter().any(|it| it.starts_with("--from")) {
+            continue;
+        }
+        paths.pop();
+        for path in paths {
+            let is_known = !path.contains(['$', '[']);
+            sources.push(if is_known { within_project(&format!("./{path}")) } else { ".".to_owned() });
+        }
+    }
+    sources
+}
+
+/// A pattern can match a file or one of its folders.
+fn is_copied(name: &str, sources: &[String]) -> bool {
+    let mut paths = name.match_indices('/').map(|(end, _)| &name[..end]).chain([name]);
+    paths.any(|path| sources.iter().any(|source| matches(source, path)))
 }
 
 /// Whether a lab accepts this relative path for a file or a volume.

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
+use super::private::{self, Private};
 use super::service::{Converter, plain_name};
 use super::{Differences, Imported, Linter, broken, names, text, to_lab, topology, unread, within_limit, yaml};
 use crate::lab::NewFile;
@@ -26,18 +27,23 @@ pub fn import(
     with_services: bool,
     linter: Linter,
 ) -> Result<(Imported, Vec<NewFile>), Diagnostic> {
-    let submission = &labrun_compose::read(dir)?;
+    let (submission, mut private) = private::read(dir)?;
+    let submission = &submission;
     let services = &submission.project.services;
     let has_cluster = !submission.members.is_empty() || services.iter().any(|service| service.kind == Kind::Patroni);
     let mut files = Vec::new();
-    let imported = match has_cluster || services.is_empty() {
-        true if with_services => beside_cluster(submission, dir, name, linter, &mut files)?,
+    let mut imported = match has_cluster || services.is_empty() {
+        true if with_services => beside_cluster(submission, dir, name, linter, &mut files, &mut private)?,
         true => to_lab(submission, name, linter)?,
-        false => alone(submission, dir, name, &mut files)?,
+        false => alone(submission, dir, name, &mut files, &mut private)?,
     };
     // Several services can mount the same file.
     let mut paths = HashSet::new();
     files.retain(|file| paths.insert(file.path.clone()));
+
+    let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).chain([imported.text.as_str()]).collect();
+    let notes = private.notes(&texts);
+    imported.changed.extend(notes);
     Ok((imported, files))
 }
 
@@ -47,10 +53,11 @@ fn beside_cluster(
     name: &str,
     linter: Linter,
     files: &mut Vec<NewFile>,
+    private: &mut Private,
 ) -> Result<Imported, Diagnostic> {
     let cluster = to_lab(submission, name, linter)?;
     let (mut topology, mut differences) = topology(submission);
-    if add(&mut topology, submission, dir, files, &mut differences) > 0 {
+    if add(&mut topology, submission, dir, files, &mut differences, private) > 0 {
         differences.changed.push(text!(
             "у узлов кластера стандартные порты, а адреса в настройках остальных сервисов не изменены",
             "the cluster's nodes have the standard ports, but the addresses in the settings of other services were not changed"
@@ -70,12 +77,18 @@ fn beside_cluster(
     Ok(Imported { text: text(&topology, name)?, left_out, changed })
 }
 
-fn alone(submission: &Submission, dir: &Path, name: &str, files: &mut Vec<NewFile>) -> Result<Imported, Diagnostic> {
+fn alone(
+    submission: &Submission,
+    dir: &Path,
+    name: &str,
+    files: &mut Vec<NewFile>,
+    private: &mut Private,
+) -> Result<Imported, Diagnostic> {
     if let Some(finding) = broken(submission) {
         return Err(finding);
     }
     let (mut topology, mut differences) = (json!({"nodes": {}}), Differences::default());
-    if add(&mut topology, submission, dir, files, &mut differences) == 0 {
+    if add(&mut topology, submission, dir, files, &mut differences, private) == 0 {
         let message = text!("ни один сервис нельзя перенести", "none of the services can be imported");
         return Err(Diagnostic::error(Code::PartMissing, message).advice(Text::join(&differences.left_out, "\n")));
     }
@@ -95,6 +108,7 @@ fn add(
     dir: &Path,
     files: &mut Vec<NewFile>,
     differences: &mut Differences,
+    private: &mut Private,
 ) -> usize {
     let Some(nodes) = topology["nodes"].as_object_mut() else { return 0 };
     let before = nodes.len();
@@ -104,7 +118,7 @@ fn add(
         differences.left_out.retain(|what| Some(what) != differences.other_services.get(old));
         let node = match nodes.contains_key(&name) {
             true => Err(text!("имя `{name}` занято", "the name `{name}` is taken")),
-            false => Converter { submission, dir, service, files, differences }.node(),
+            false => Converter { submission, dir, service, files, differences, private }.node(),
         };
         match node {
             Ok(node) => {
@@ -209,6 +223,42 @@ volumes: {data: {}}
             assert!(left_out.en().contains(what), "{what}: {left_out}");
         }
         assert_eq!((imported.left_out.len(), imported.changed.len()), (5, 1), "{imported:?}");
+    }
+
+    #[test]
+    fn secrets_become_examples_and_private_files_stay_behind() {
+        let compose = "services:\n  app:\n    build: app\n    env_file: .env\n    command: [run, '${WORD}']\n    \
+                       environment: {DB_PASSWORD: '${WORD}', OTHER_PASSWORD: q1x}\n    ports: ['${PORT}:80']\n    \
+                       volumes: ['./conf:/conf:ro']\n    secrets: [login]\nsecrets: {login: {file: login.txt}}\n";
+        let files = [
+            ("compose.yaml", compose),
+            (".gitignore", ".env\nlocal.*\nlogin.txt\n"),
+            (".env", "WORD=q2x\nPORT=8081\nLICENCE=q3x\nURL=run://app:q2x@app/conf\n"),
+            ("login.txt", "q4x\n"),
+            ("conf/app.conf", "requirepass q2x\n"),
+            ("conf/local.conf", "q5x"),
+            ("app/Dockerfile", "FROM debian\nCOPY start.sh local.txt /\n"),
+            ("app/start.sh", "API_TOKEN=q6x run"),
+            ("app/local.txt", "q7x"),
+            ("app/notes.txt", "q8x"),
+        ];
+        let (imported, loaded, exported) = imported(&files, false);
+        let all = format!("{imported:?} {exported}");
+        for number in 1..=8 {
+            assert!(!all.contains(&format!("q{number}x")), "{number}: {all}");
+        }
+        let app = &json!(loaded.lab.file.topology.nodes)["app"];
+        let word = app["environment"]["DB_PASSWORD"].as_str().unwrap();
+        assert_ne!(app["environment"]["OTHER_PASSWORD"], word);
+        assert_eq!(app["environment"]["URL"], format!("run://app:{word}@app/conf"));
+        assert_eq!(exported["app/conf/app.conf"], format!("requirepass {word}\n"));
+        assert_eq!(app["publish"]["tcp-80"], 8081);
+        assert!(
+            Text::join(&imported.changed, "\n")
+                .en()
+                .contains(&format!("`{word}` instead of the private value in .env"))
+        );
+        assert!(Text::join(&imported.left_out, "\n").en().contains("conf/local.conf was left out: Git ignores it"));
     }
 
     #[test]

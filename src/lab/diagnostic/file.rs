@@ -74,7 +74,7 @@ impl File {
 
     /// The text to show. Its bytes are at the same places as in `text`.
     pub fn without_passwords(&self) -> &str {
-        self.without_passwords.get_or_init(|| super::passwords::masked(&self.text))
+        self.without_passwords.get_or_init(|| crate::secrets::starred(&self.name, &self.text))
     }
 
     /// The line and column of a byte, counted from 1. Columns count characters.

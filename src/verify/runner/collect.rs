@@ -131,6 +131,7 @@ pub(super) async fn diagnose(
     }
     let service = node.map(|node| node.compose_service.as_deref().unwrap_or(&node.name));
     locate(&mut found, &deployment.plan.project, &[], service, step);
+    found.hide_lines(|path| deployment.plan.ignored_files.iter().any(|ignored| ignored == path));
     Some(found)
 }
 

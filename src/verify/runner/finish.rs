@@ -38,7 +38,7 @@ pub(super) fn complete(active_run: &ActiveRun<'_>, run: &mut Run) {
 }
 
 /// The secrets that are known before the first step, so that a run that ends early does not store them either.
-pub(crate) fn written_secrets(lab: &Lab) -> Vec<String> {
+pub(super) fn written_secrets(lab: &Lab) -> Vec<String> {
     let mut secrets = Vec::new();
     for check in lab.parts.iter().flat_map(|part| &part.checks) {
         let context = capabilities::context(lab, check);

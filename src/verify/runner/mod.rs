@@ -233,7 +233,7 @@ impl ActiveRun<'_> {
             parts.push(result);
         }
         run.parts = parts;
-        let values = run.question_values(&facts(&run.project));
+        let values = run.question_values(&facts(&self.world.deployment().plan.project));
         run.answers = answers::grade(&loaded.lab.file.questions, &loaded.answers, &values);
     }
 

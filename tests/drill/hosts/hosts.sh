@@ -32,7 +32,7 @@ eventually() {
 
 build() {
     docker image inspect "$image" >/dev/null 2>&1 && return
-    docker image inspect postgres:15 >/dev/null 2>&1 || { echo 'Run `labrun images build` first.' >&2; exit 1; }
+    docker image inspect postgres:15 >/dev/null 2>&1 || { echo 'Run `labrun images build --official-names` first.' >&2; exit 1; }
     docker build --force-rm --tag "$image" "$here" >"$dir/build.log" 2>&1 || { tail -25 "$dir/build.log" >&2; exit 1; }
 }
 

@@ -90,12 +90,12 @@ async fn provide_image(engine: &Engine, client: &Client) -> Result<String, Deplo
     if !base.is_empty() {
         image::fetch(engine, base, &Quiet).await?;
     }
-    let Some(plan) = &client.image else { return Ok(labrun_images::name_in_engine(base)) };
+    let Some(plan) = &client.image else { return Ok(labrun_images::name_in_engine(engine, base).await?) };
     let found = image::inspect_base(engine, base).await?;
-    let context = context::pack(plan, &found, None)?;
+    let (context, args) = context::pack(engine, plan, &found, None).await?;
     let tag = format!("labrun-client:{}", &image::digest(&[found.id.unwrap_or_default().as_bytes(), &context])[..12]);
     if image::id(engine, &tag).await?.is_none() {
-        let (labels, args) = Default::default();
+        let labels = Default::default();
         let recipe = Recipe { tag: &tag, dockerfile: "Dockerfile", labels, args, context, agent: None };
         build::run(engine, recipe, &mut |_| ()).await?;
     }

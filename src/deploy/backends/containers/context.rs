@@ -1,12 +1,14 @@
 //! Creates the build context of an image as a tar archive: the Dockerfile, the nodes' files, labrun-agent, and this
 //! machine's settings for package sources, so that a build can install packages.
 
+use std::collections::HashMap;
 use std::path::Path;
 
 use bollard::models::ImageInspect;
 
 use super::portable::{self, PortableProgram};
 use crate::DeployError;
+use labrun_engine::{Engine, EngineError};
 use labrun_images::host::{HandedIn, Host};
 use labrun_images::{STAND_IN, name_in_engine};
 use labrun_lab::dockerfile::stages;
@@ -23,14 +25,32 @@ const TRUST: &str = "RUN if command -v update-ca-certificates; then update-ca-ce
                      mkdir -p /etc/ssl/certs && cat /usr/local/share/ca-certificates/labrun/*.crt \
                      >> /etc/ssl/certs/ca-certificates.crt; fi";
 
-/// Creates the context of an image based on `base`. The same content always gives the same bytes.
-pub fn pack(image: &ImagePlan, base: &ImageInspect, agent: Option<&Path>) -> Result<Vec<u8>, DeployError> {
-    // Replacement images already contain these settings, and labrun-agent itself needs no packages.
+/// Creates the context of an image based on `base`, and the build arguments. The same content always gives the same bytes.
+pub async fn pack(
+    engine: &Engine,
+    image: &ImagePlan,
+    base: &ImageInspect,
+    agent: Option<&Path>,
+) -> Result<(Vec<u8>, HashMap<String, String>), DeployError> {
+    // labrun-agent itself needs no packages.
     let uses_apt = image.files.first().is_some_and(|dockerfile| dockerfile.content.contains("apt-get"));
-    let needs_packages = (image.agent == Some(AgentKind::Patroni) || uses_apt) && !is_stand_in(&image.base, base);
-    let handed_in = if needs_packages { Host::this().gather()? } else { HandedIn::default() };
+    let needs_packages = image.agent == Some(AgentKind::Patroni) || uses_apt;
+    let mut handed_in = if needs_packages { Host::this().gather()? } else { HandedIn::default() };
+    // Replacement images already contain these files.
+    if is_stand_in(&image.base, base) {
+        handed_in.files.clear();
+    }
     let agent = agent.map(PortableProgram::read).transpose()?;
-    archive(image, &handed_in, agent.as_ref()).map_err(DeployError::io(FileAct::Pack, &image.name))
+    let has_libraries = agent.as_ref().is_some_and(|agent| !agent.libraries.is_empty());
+
+    let mut image = image.clone();
+    let mut arguments = HashMap::new();
+    if let Some(dockerfile) = image.files.iter_mut().find(|file| file.path == "Dockerfile") {
+        let text = adapted(engine, &dockerfile.content, has_libraries).await?;
+        (dockerfile.content, arguments) = handed_in.logins.lend_to(&text);
+    }
+    let packed = archive(&image, &handed_in, agent.as_ref()).map_err(DeployError::io(FileAct::Pack, &image.name))?;
+    Ok((packed, arguments))
 }
 
 /// Whether labrun built the image. Images that are built from it inherit the label, but do not count.
@@ -44,7 +64,7 @@ fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgr
     let libraries = agent.map(|agent| agent.libraries.as_slice()).unwrap_or_default();
     for file in &image.files {
         let text = match file.path.as_str() {
-            "Dockerfile" => with_handed_in(&adapted(&file.content, !libraries.is_empty()), handed_in),
+            "Dockerfile" => with_handed_in(&file.content, handed_in),
             _ => file.content.clone(),
         };
         // A user's own Dockerfile expects the usual modes. Its `COPY` gives the files to root, and its `USER` must read them.
@@ -73,17 +93,19 @@ fn add(archive: &mut tar::Builder<Vec<u8>>, path: &str, content: &[u8], mode: u3
 }
 
 /// Gives the base of each stage its name in the engine, and copies the libraries of labrun-agent into it.
-fn adapted(dockerfile: &str, has_libraries: bool) -> String {
+async fn adapted(engine: &Engine, dockerfile: &str, has_libraries: bool) -> Result<String, EngineError> {
     let mut adapted = dockerfile.to_owned();
     for stage in stages(dockerfile).into_iter().rev() {
-        let mut from =
-            format!("FROM {}", Vec::from_iter(stage.arguments.split_whitespace().map(name_in_engine)).join(" "));
+        let mut from = "FROM".to_owned();
+        for word in stage.arguments.split_whitespace() {
+            from += &format!(" {}", name_in_engine(engine, word).await?);
+        }
         if has_libraries {
             from += &format!("\nCOPY {LIBRARIES}/ {}/", portable::FOLDER);
         }
         adapted.replace_range(stage.first_line.start..stage.end, &from);
     }
-    adapted
+    Ok(adapted)
 }
 
 /// Inserts the copy of this machine's settings after the first `FROM` of the Dockerfile.

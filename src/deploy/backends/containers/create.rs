@@ -113,7 +113,12 @@ pub async fn container(
     let program = wanted.agent.iter().zip(&agent).flat_map(|(at, agent)| agent.files(at)).collect::<Vec<_>>();
     let node = deployment.known(&plan.name)?;
     let name = names::container(placement, &deployment.plan.lab, &plan.name);
-    let tag = image_of(deployment, placement, wanted);
+    let is_built = deployment.plan.images.iter().any(|image| image.name == wanted.image);
+    let tag = if is_built {
+        names::image(placement, &wanted.image)
+    } else {
+        labrun_images::name_in_engine(engine, &wanted.image).await?
+    };
     let image_id = image::id(engine, &tag).await?.unwrap_or_default();
     let spec = serde_json::to_vec(&(plan, &node.main, &node.side, &image_id, &placement.publish_on));
     let spec = spec
@@ -165,11 +170,6 @@ pub async fn container(
     let paths: Vec<_> = certificates.iter().map(|file| format!("{folder}/{}", file.path)).collect();
     let files = paths.iter().zip(&certificates).map(|(path, file)| (path.as_str(), file.content.as_bytes(), 0o644));
     put(&container, &files.collect::<Vec<_>>(), ROOT).await
-}
-
-fn image_of(deployment: &Deployment, placement: &DockerPlacement, wanted: &ContainerPlan) -> String {
-    let built = deployment.plan.images.iter().any(|image| image.name == wanted.image);
-    if built { names::image(placement, &wanted.image) } else { labrun_images::name_in_engine(&wanted.image) }
 }
 
 fn body(

@@ -1,7 +1,6 @@
 //! Provides the images: pulls base images, and builds the others from the lab's Dockerfiles.
 
 use labrun_lab::{localized, text};
-use std::collections::HashMap;
 use std::path::Path;
 
 use bollard::models::ImageInspect;
@@ -39,7 +38,7 @@ pub async fn ensure(
 pub async fn id(engine: &Engine, image: &str) -> Result<Option<String>, EngineError> {
     match engine
         .docker()
-        .inspect_image(&name_in_engine(image), None::<InspectImageOptions>)
+        .inspect_image(&name_in_engine(engine, image).await?, None::<InspectImageOptions>)
         .await
         .map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
     {
@@ -54,7 +53,7 @@ pub async fn inspect_base(engine: &Engine, image: &str) -> Result<ImageInspect, 
     if image.is_empty() {
         return Ok(ImageInspect::default());
     }
-    let found = engine.docker().inspect_image(&name_in_engine(image), None::<InspectImageOptions>).await;
+    let found = engine.docker().inspect_image(&name_in_engine(engine, image).await?, None::<InspectImageOptions>).await;
     found.map_err(engine.failed(text!("проверить образ {image}", "inspect the image {image}")))
 }
 
@@ -64,7 +63,7 @@ pub async fn fetch(engine: &Engine, image: &str, progress: &dyn Progress) -> Res
         return Ok(());
     }
     let stand_in = STAND_INS.iter().any(|one| one.image == image);
-    let image = &name_in_engine(image);
+    let image = &name_in_engine(engine, image).await?;
     progress.stage(&localized!("скачивается {image}", "pulling {image}"));
     let options = CreateImageOptionsBuilder::new().from_image(&with_tag(image)).build();
     let mut stream = engine.docker().create_image(Some(options), None, None);
@@ -102,14 +101,14 @@ async fn build(
     let tag = names::image(placement, &image.name);
     let agent = agent.filter(|_| image.agent == Some(AgentKind::Labrun));
     let base = inspect_base(engine, &image.base).await?;
-    let context = context::pack(image, &base, agent)?;
+    let (context, args) = context::pack(engine, image, &base, agent).await?;
     let recipe = digest(&[base.id.unwrap_or_default().as_bytes(), &context]);
     if is_from(engine, &tag, placement, &recipe).await? {
         return Ok(());
     }
     progress.stage(&localized!("собирается {tag} на основе {}", "building {tag} on {}", image.base));
     let labels = names::image_labels(placement, &recipe);
-    let recipe = Recipe { tag: &tag, dockerfile: "Dockerfile", labels, args: HashMap::new(), context, agent };
+    let recipe = Recipe { tag: &tag, dockerfile: "Dockerfile", labels, args, context, agent };
     build::run(engine, recipe, &mut |line| progress.waiting(line)).await?;
     Ok(())
 }

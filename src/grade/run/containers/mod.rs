@@ -9,6 +9,7 @@ mod builder;
 mod changes;
 mod creation;
 mod differences;
+mod docker_config;
 mod doubts;
 mod failure;
 mod first_builds;

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -10,13 +11,14 @@ use labrun_diagnosis::SourceFile;
 use labrun_engine::Address;
 use labrun_lab::model::Text;
 use labrun_lab::text;
+use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::build::Build;
 use super::builder::BuildKit;
 use super::failure::{Failure, failed_line, step_number};
 use super::process::Process;
-use super::{Subject, image, outdated};
+use super::{Subject, docker_config, image, outdated};
 
 /// The variables that the programs need to find the engine.
 pub const NEEDED: [&str; 6] =
@@ -38,6 +40,8 @@ pub struct Program {
     builds_like_compose: bool,
     /// Whether the steps of a build get the proxy. A submission could print its password.
     shares_proxy: bool,
+    /// What replaces the user's configuration of Docker, if that has proxies.
+    config: Option<Arc<TempDir>>,
     /// Since version 23, `docker` needs a plugin for that.
     pub has_buildkit: bool,
     /// Whether each project has a network for its builds.
@@ -47,12 +51,21 @@ pub struct Program {
 impl Program {
     /// Finds it.
     pub async fn find(engine: &Address) -> Result<Program, Text> {
+        let config = docker_config::of_user().map(|folder| docker_config::without_proxies(&folder)).transpose();
+        let config = config.map_err(|error| {
+            text!(
+                "не удалось скопировать настройки Docker без прокси: {error}",
+                "cannot copy Docker's configuration without its proxies: {error}"
+            )
+        })?;
+        let config = config.flatten().map(Arc::new);
         for compose in [vec!["docker", "compose"], vec!["docker-compose"]] {
             let program = Program {
                 compose,
                 engine: engine.to_string(),
                 builds_like_compose: false,
                 shares_proxy: false,
+                config: config.clone(),
                 has_buildkit: false,
                 has_build_network: false,
             };
@@ -73,8 +86,14 @@ impl Program {
         self.shares_proxy = true;
     }
 
-    /// A command with only the variables that it needs.
+    /// A command with only the variables that it needs, and without proxies.
     fn clean(&self, program: &str) -> Command {
+        let mut command = self.with_users_config(program);
+        command.envs(self.config.as_ref().map(|folder| ("DOCKER_CONFIG", folder.path())));
+        command
+    }
+
+    fn with_users_config(&self, program: &str) -> Command {
         let mut command = Command::new(program);
         command.env_clear().stdin(Stdio::null()).env("DOCKER_HOST", &self.engine);
         for name in NEEDED {
@@ -147,7 +166,7 @@ impl Program {
         step: Step<'_>,
         has_limits: bool,
     ) -> Result<Option<FailedBuild>, Failure> {
-        let mut command = self.clean("docker");
+        let mut command = if self.shares_proxy { self.with_users_config("docker") } else { self.clean("docker") };
         command
             .envs(std::env::vars_os().filter(|(name, _)| FOR_DOWNLOADS.iter().any(|it| name.eq_ignore_ascii_case(it))));
         command.env("DOCKER_BUILDKIT", if has_limits { "0" } else { "1" });
