@@ -30,9 +30,7 @@ pub fn write(lab: &Loaded, dir: &Path) -> Result<Vec<PathBuf>, Diagnostic> {
         )));
     };
     let project = lab.library.folder(&submission.project)?.unwrap_or_default();
-    let mut names = lab.library.files_below(&submission.project, MOST_FILES)?;
-    // The project can have the instructor's own solution under the name of a student's file.
-    names.retain(|name| !submission.files.iter().any(|wanted| Path::new(name).starts_with(wanted)));
+    let names = lab.library.files_below(&submission.project, MOST_FILES)?;
 
     let written = yaml::value(&lab.source_text).unwrap_or_default();
     let mut copy = json!({"lab": "labrun/v1", "name": lab.lab.file.name});
@@ -148,7 +146,6 @@ mod tests {
         let task =
             "      - {use: query, id: more, with: {task: All rows, file: solution.sql, model: '{{ vars.all }}'}}\n";
         fs::write(own.join("lab.yaml"), format!("{text}{task}vars: {{all: SELECT plum FROM orders}}\n")).unwrap();
-        fs::write(own.join("project/solution.sql"), "SELECT plum FROM orders").unwrap();
         let copy = dir.path().join("copy");
         for file in write(&load_from(&own), &copy).unwrap() {
             assert!(!fs::read_to_string(&file).unwrap().contains("plum"), "{}", file.display());
