@@ -84,7 +84,7 @@ pub fn checks_and_faults_need_no_programs_in_the_images() {
 }
 
 pub fn a_published_port_that_leads_nowhere_gets_no_points() {
-    let (row, feedback) = graded(LAB, &COMPOSE.replace("expose: [8123]", "ports: ['8123:8124']"));
+    let (row, feedback) = graded(LAB, &COMPOSE.replace("[8123]", "[8123], ports: ['8123:8124']"));
     assert!(row.starts_with("anna,,") && feedback.contains("leads to its port 8124"), "{row}{feedback}");
 }
 
