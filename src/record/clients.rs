@@ -71,10 +71,10 @@ fn repair() -> Text {
 
 fn doubt(node: &str) -> Text {
     text!(
-        "неизвестно, отклоняет ли реплика {node} записи: там откатываются транзакции, а её журнал недоступен; его может \
-         выводить команда `log` в файле с адресами",
-        "it is unknown whether the standby {node} refuses writes: transactions are rolled back there, and its log is not \
-         available; a command `log` in an endpoints file can print it"
+        "неизвестно, отклоняет ли реплика {node} записи: её журнал недоступен, а операторы клиентов скрыты или откатываются; \
+         выдайте пользователю labrun роль `pg_read_all_stats` или укажите команду `log` в файле с адресами",
+        "it is unknown whether the standby {node} refuses writes: its log is not available, and the statements of its clients \
+         are hidden or rolled back; grant `pg_read_all_stats` to labrun's user, or give a command `log` in an endpoints file"
     )
 }
 

@@ -107,5 +107,5 @@ fn faults_that_are_not_possible_make_a_drill_of_all_faults_inconclusive() {
     let junit = std::fs::read_to_string(cluster.sandbox.dir().join("drill.xml")).unwrap();
     assert_eq!(junit.matches("<failure type=\"inconclusive\"").count(), 5, "{junit}");
     let report = std::fs::read_to_string(cluster.sandbox.output.join("drill-prod/runs/latest/report.md")).unwrap();
-    assert_says(&report, &["the fault `isolate` is not possible"]);
+    assert_says(&report, &["is not possible: there is no access to the nodes"]);
 }

@@ -38,7 +38,8 @@ pub fn client_that_stays() {
     cluster.on("db1", &format!("(while :; do {session}\nsleep 0.2; done) >/dev/null 2>&1 </dev/null &"));
     cluster.until_sql("db1", "SELECT count(*) FROM pg_stat_activity WHERE application_name = $$shop$$", "1");
 
-    let result = cluster.drill(&format!("https://{{db2}}:8008 {OWN_LOGINS} --json --yes")).ends(0).json();
+    // The drill's user cannot see the statements of a superuser, so it is unknown whether this client writes.
+    let result = cluster.drill(&format!("https://{{db2}}:8008 {OWN_LOGINS} --json --yes")).ends(3).json();
     let clients = result["clients"].as_array().unwrap();
     assert_eq!(clients.len(), 1, "{result:#}");
     assert_eq!(clients[0]["fault"], "switchover");

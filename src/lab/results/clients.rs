@@ -92,7 +92,7 @@ pub struct Clients {
     /// The standbys that have refused writes.
     #[serde(default)]
     pub refusing: Vec<RefusingStandby>,
-    /// The standbys that may have: transactions were rolled back there, and their log is not available.
+    /// The standbys that may have: their log is not available, and statements there are hidden or rolled back.
     #[serde(default)]
     pub doubtful: Vec<String>,
     /// The step's `tolerate`.

@@ -1,7 +1,9 @@
 //! Finds out whether standbys refuse the writes of clients. Their logs say so, but a drill can seldom read those. Then the last
-//! statement of a session can prove a write, and a count of rollbacks that does not grow proves that nothing was refused.
+//! statements of the sessions and the count of rollbacks tell writers from readers.
+//!
+//! The count alone proves nothing: a session reports its rollbacks only when it also uses a table, or ends.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
@@ -15,8 +17,11 @@ const ROLLBACKS: &str = "SELECT datname, CASE WHEN current_setting($$track_count
     FROM pg_stat_database WHERE datname IS NOT NULL AND pg_is_in_recovery()";
 /// The server matches the statements, because they can contain the clients' data. Without `pg_read_all_stats`, it hides those
 /// of other users.
-const WRITERS: &str = r"SELECT usename, datname, application_name FROM pg_stat_activity WHERE pg_is_in_recovery()
-    AND query ~* $$^\s*(/\*[^*]*\*/\s*)*((begin|start)\M[^;]*;\s*)?(insert|update|delete|merge|truncate)\M$$";
+const STATEMENTS: &str = r"SELECT usename, datname, application_name, CASE
+    WHEN query ~* $$^\s*(/\*[^*]*\*/\s*)*((begin|start)\M[^;]*;\s*)?(insert|update|delete|merge|truncate)\M$$ THEN $$write$$
+    WHEN state IS NULL OR state IN ($$disabled$$, $$idle in transaction (aborted)$$)
+        OR query ~* $$\m(rollback|abort|call|do|create|insert|update|delete|merge|nextval|read write)\M$$ THEN $$unclear$$
+    END FROM pg_stat_activity WHERE pg_is_in_recovery()";
 
 /// The number of transactions that a standby has rolled back, by database.
 type Rollbacks = BTreeMap<String, u64>;
@@ -28,6 +33,8 @@ pub(super) struct StandbyWatch {
     rollbacks: Vec<(String, Option<Rollbacks>)>,
     /// The sessions on standbys whose last statement was seen to be a write.
     writers: Vec<Sessions>,
+    /// The standbys with such a client whose last statement was hidden, or may have been a write or its rollback.
+    unclear: BTreeSet<String>,
 }
 
 impl StandbyWatch {
@@ -35,7 +42,7 @@ impl StandbyWatch {
         let logs = RefusedWrites::watch(world).await;
         let counts = join_all(members.iter().map(|node| rollbacks(node, world))).await;
         let names = members.iter().map(|node| (*node).to_owned());
-        StandbyWatch { logs, rollbacks: names.zip(counts).collect(), writers: Vec::new() }
+        StandbyWatch { logs, rollbacks: names.zip(counts).collect(), writers: Vec::new(), unclear: BTreeSet::new() }
     }
 
     /// Looks at the last statements of the clients that are on standbys.
@@ -45,11 +52,15 @@ impl StandbyWatch {
             if here.is_empty() {
                 continue;
             }
-            let writers = rows(node, WRITERS, world).await.unwrap_or_default();
+            let Some(statements) = rows(node, STATEMENTS, world).await else {
+                self.unclear.insert(node.clone());
+                continue;
+            };
             for sessions in here {
-                let client = [&sessions.user, &sessions.database, &sessions.application].map(|it| Some(it.clone()));
-                if writers.iter().any(|row| *row == client) {
+                if has_statement(&statements, sessions, "write") {
                     self.writers.push(sessions.clone());
+                } else if has_statement(&statements, sessions, "unclear") {
+                    self.unclear.insert(node.clone());
                 }
             }
         }
@@ -71,7 +82,8 @@ impl StandbyWatch {
                 clients.refusing.push(RefusingStandby { node: node.clone(), error });
             } else if logged.unread.contains(node) {
                 let now = rollbacks(node, world).await;
-                if may_have_refused(at_first.as_ref().zip(now.as_ref()), &staying, before) {
+                let has_unclear_client = !staying.is_empty() && self.unclear.contains(node);
+                if has_unclear_client || may_have_refused(at_first.as_ref().zip(now.as_ref()), &staying, before) {
                     clients.doubtful.push(node.clone());
                 }
             }
@@ -81,6 +93,12 @@ impl StandbyWatch {
     fn has_written(&self, sessions: &Sessions) -> bool {
         self.writers.iter().any(|writer| writer.node == sessions.node && writer.has_same_client(sessions))
     }
+}
+
+/// Whether the rows of [`STATEMENTS`] have a session of this client with this kind of statement.
+fn has_statement(statements: &[Vec<Option<String>>], client: &Sessions, kind: &str) -> bool {
+    let wanted = [client.user.as_str(), client.database.as_str(), client.application.as_str(), kind].map(Some);
+    statements.iter().any(|row| row.iter().map(Option::as_deref).eq(wanted))
 }
 
 /// Whether the counts at the start and at the end leave room for a refused write. `staying` are the former leader's clients
