@@ -16,7 +16,9 @@ fn lab(mut part: Value) -> Loaded {
     part["id"] = json!("p");
     part["title"] = json!("P");
     let nodes = json!({"zoo": {"kind": "zookeeper"}, "a": {"kind": "postgres"}, "b": {"kind": "postgres"}});
-    let lab = json!({"lab": "labrun/v1", "name": "t", "title": "T", "topology": {"nodes": nodes}, "parts": [part]});
+    let defaults = json!({"postgres": {"patroni": {"bootstrap": {"dcs": {"synchronous_mode": false}}}}});
+    let topology = json!({"preset": "ha", "defaults": defaults, "nodes": nodes});
+    let lab = json!({"lab": "labrun/v1", "name": "t", "title": "T", "topology": topology, "parts": [part]});
     labrun_lab::load_text("t", &lab.to_string()).unwrap()
 }
 
