@@ -61,6 +61,13 @@ impl Cluster {
     }
 }
 
+impl Drop for Cluster {
+    /// A drill keeps the description of its cluster, which `destroy` does not know.
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(self.sandbox.output.join("drill-prod"));
+    }
+}
+
 struct Client(Child);
 
 impl Drop for Client {

@@ -110,12 +110,24 @@ fn a_sample_of_designs_and_programs_is_judged_rightly() {
 
 #[test]
 #[ignore = "slow"]
-fn a_thousand_designs_and_programs_are_judged_rightly() {
-    assert_judged_rightly(1_000..2_000);
+fn more_cases_part_1() {
+    assert_judged_rightly(1_000..1_500);
 }
 
 #[test]
 #[ignore = "slow"]
-fn another_thousand_designs_and_programs_are_judged_rightly() {
-    assert_judged_rightly(2_000..3_000);
+fn more_cases_part_2() {
+    assert_judged_rightly(1_500..2_000);
+}
+
+#[test]
+#[ignore = "slow"]
+fn more_cases_part_3() {
+    assert_judged_rightly(2_000..2_500);
+}
+
+#[test]
+#[ignore = "slow"]
+fn more_cases_part_4() {
+    assert_judged_rightly(2_500..3_000);
 }
