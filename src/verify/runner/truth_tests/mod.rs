@@ -108,6 +108,12 @@ fn a_sample_of_designs_and_programs_is_judged_rightly() {
     assert_judged_rightly(0..40);
 }
 
+/// HAProxy's first check after the switchover comes late, and it does not close sessions.
+#[test]
+fn clients_start_only_when_the_proxy_has_left_the_old_leader() {
+    assert_judged_rightly(2_144..2_145);
+}
+
 #[test]
 #[ignore = "slow"]
 fn more_cases_part_1() {

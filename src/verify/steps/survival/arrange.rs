@@ -13,6 +13,9 @@ impl Trial<'_> {
         let leader = &self.planned.leader;
         if view.leader.as_ref() != Some(leader) {
             self.make_leader(leader, &view).await?;
+            if let Some(old_leader) = &view.leader {
+                self.until_writes_leave(old_leader).await;
+            }
             view = self.until_ready_for_fault().await?;
         }
 

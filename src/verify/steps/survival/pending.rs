@@ -145,6 +145,31 @@ impl Trial<'_> {
         false
     }
 
+    /// Until its next check, an HAProxy looks settled with the old leader. A client that connects then stays on a standby.
+    pub(super) async fn until_writes_leave(&self, old_leader: &str) {
+        let status = text!("ожидание проверок HAProxy", "waiting for HAProxy's checks");
+        let mut wait = self.wait(self.routing_limit());
+        while self.gets_writes(old_leader).await {
+            if !wait.again(&status).await {
+                break;
+            }
+        }
+    }
+
+    async fn gets_writes(&self, node: &str) -> bool {
+        for route in self.design.routes.all() {
+            let check_path = route.balancer.as_ref().and_then(|point| point.selects());
+            if route.is_relay || !check_path.is_some_and(takes_writes) {
+                continue;
+            }
+            let servers = self.servers_of(route).await;
+            if servers.iter().any(|server| server.is_up() && self.checked_node(server, route) == node) {
+                return true;
+            }
+        }
+        false
+    }
+
     /// None for PgBouncer, and for an HAProxy without a page of statistics.
     async fn servers_of(&self, route: &Route) -> Vec<ServerView> {
         let Some(point) = &route.balancer else { return Vec::new() };

@@ -93,7 +93,7 @@ impl Cluster {
                 rows: Vec::new(),
                 published: 0,
                 log: "LOG:  database system is ready\n".to_owned(),
-                waits_for: Some(1).filter(|_| place == 0 && design.is_synchronous),
+                waits_for: (place == 0 && design.is_synchronous).then_some(1),
                 started_at: now,
                 last_contact: now,
                 next_loop: now + design.phase,

@@ -275,6 +275,6 @@ impl World for Modelled {
     }
 
     async fn dcs_role(&self, node: &str) -> Option<String> {
-        Some("follower".to_owned()).filter(|_| !self.cluster.now().down.contains(node))
+        (!self.cluster.now().down.contains(node)).then(|| "follower".to_owned())
     }
 }
