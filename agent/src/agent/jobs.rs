@@ -88,8 +88,8 @@ pub(super) async fn run(context: &Context, job: &Job, planned: Option<PlannedSto
             postmaster::wait_for_orphans(&config.data_dir).await?;
             unarchived::keep(config).await;
             let patroni_removes_it = settings.replace_if_diverged || settings.replace_if_rewind_fails;
-            let unsaved = if patroni_removes_it { datadir::Unsaved::Replaced } else { datadir::Unsaved::Kept };
-            datadir::set_aside(config, unsaved).await
+            let old_data = if patroni_removes_it { datadir::OldData::Removed } else { datadir::OldData::Kept };
+            datadir::set_aside(config, old_data).await
         }
         Job::CopySlots { names, from, follow } => copy_slots(context, names, from, follow).await,
         Job::Restart(how) => restart(context, how, planned).await,

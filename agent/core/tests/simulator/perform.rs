@@ -85,6 +85,7 @@ impl World {
             Effect::ReadWal(positions) => self.after(0, target, Event::WalRead(positions)),
             Effect::StoreVerdict(verdict) => self.nodes[node].data.verdict = verdict,
             Effect::RemoveOldData => {
+                // Where the agent keeps it, this stands for the operator.
                 self.nodes[node].aside.clear();
                 self.changed = true;
             }

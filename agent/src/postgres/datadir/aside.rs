@@ -1,5 +1,5 @@
-//! Old data that is kept for a while: a diverged data directory until its new copy streams, and the remains of the
-//! last failed bootstrap. The directories of the WAL and the tablespaces get the same suffix as the data directory.
+//! Old data that is kept beside the data directory: diverged data, and the remains of the last failed bootstrap. The
+//! directories of the WAL and the tablespaces get the same suffix as the data directory.
 
 use std::path::{Path, PathBuf};
 
@@ -23,18 +23,19 @@ fn config_of(config: &Config, suffix: &str) -> Config {
     Config { data_dir: aside(&config.data_dir, suffix), pgpass: with_suffix(&config.pgpass, suffix), ..config.clone() }
 }
 
-/// What becomes of old data that cannot be renamed.
+/// What becomes of diverged data once it has made room for a new copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unsaved {
-    /// The new copy replaces it, because a setting tells Patroni to remove it too.
-    Replaced,
-    /// It stays until the operator asks for a new copy. It may hold the only copy of some commits.
+pub enum OldData {
+    /// A setting tells Patroni to remove it. It stays until the new copy streams, and not at all if it cannot be renamed.
+    Removed,
+    /// It stays until the operator removes it, because it may hold the only copy of some commits. If it cannot be renamed,
+    /// no copy is made.
     Kept,
 }
 
 /// Renames the data directory to `<data_dir>.diverged`, so that a new copy can be made. Existing directories are never
 /// overwritten.
-pub async fn set_aside(config: &Config, unsaved: Unsaved) -> Result<(), Error> {
+pub async fn set_aside(config: &Config, old_data: OldData) -> Result<(), Error> {
     blocking(config, move |config| {
         let dir = &config.data_dir;
         let Some(suffix) = DIVERGED.into_iter().find(|suffix| !aside(dir, suffix).exists()) else {
@@ -45,15 +46,19 @@ pub async fn set_aside(config: &Config, unsaved: Unsaved) -> Result<(), Error> {
 
         // A new cluster that was never announced has nobody's data.
         let is_worthless = Marker::read(config).is_some_and(|marker| !matches!(marker.state, State::Rewinding { .. }));
-        let mut marker = Marker::new(State::Unfinished { created: None });
-        if unsaved == Unsaved::Kept && !is_worthless {
+        if old_data == OldData::Kept && !is_worthless {
+            // The renamed directory gets no marker, so the agent never removes it.
             rename_or_keep(config, suffix)?;
-        } else {
-            // If this is interrupted, the data directory lacks its WAL or a tablespace, and must not be started.
-            marker.write(config)?;
-            if !rename(dir, suffix)? {
-                return Ok(());
-            }
+            let saved = aside(dir, suffix);
+            tracing::warn!("the old data is saved in {}: remove it when you no longer need it", saved.display());
+            return Marker::remove(config);
+        }
+
+        // If this is interrupted, the data directory lacks its WAL or a tablespace, and must not be started.
+        let mut marker = Marker::new(State::Unfinished { created: None });
+        marker.write(config)?;
+        if !rename(dir, suffix)? {
+            return Ok(());
         }
         marker.write(&config_of(config, suffix))?;
         Marker::remove(config)
@@ -132,24 +137,24 @@ pub async fn keep_failed(config: &Config) -> Result<(), Error> {
     .await
 }
 
-/// The suffixes of the old data directories. An operator may save data under such a name too, but without a marker.
-fn old_data(config: &Config) -> impl Iterator<Item = &'static str> {
+/// The suffixes of the old data directories that the agent may remove. Those without a marker are the operator's.
+fn removable(config: &Config) -> impl Iterator<Item = &'static str> {
     let is_ours = |suffix: &&str| {
         aside(&config.data_dir, suffix).exists() && Marker::unfinished(&config_of(config, suffix)).is_some()
     };
     DIVERGED.into_iter().filter(is_ours)
 }
 
-/// Whether there is an old data directory.
+/// Whether there is an old data directory to remove.
 pub fn is_set_aside(config: &Config) -> bool {
-    old_data(config).next().is_some()
+    removable(config).next().is_some()
 }
 
 /// Removes the old data directories when the new copy is streaming from the leader.
 pub async fn remove_old_data(config: &Config) -> Result<(), Error> {
     let config = config.clone();
     off_the_loop(move || {
-        old_data(&config).try_for_each(|suffix| {
+        removable(&config).try_for_each(|suffix| {
             let old = config_of(&config, suffix);
             remove(&old.data_dir, suffix)?;
             Marker::remove(&old)

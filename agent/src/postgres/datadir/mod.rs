@@ -14,7 +14,7 @@ use std::fmt::Display;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-pub use aside::{Unsaved, is_set_aside, keep_failed, remove_old_data, set_aside};
+pub use aside::{OldData, is_set_aside, keep_failed, remove_old_data, set_aside};
 pub use fill::{Filler, clean_up, fill, remove_unfinished, take_over};
 use marker::{Marker, State};
 pub use places::side_file;

@@ -242,21 +242,33 @@ async fn old_data_is_kept_until_the_new_copy_streams_and_is_never_overwritten() 
     let machine = Machine::new();
     machine.put_linked("data");
     mark_rewinding(&machine.config, false).await.unwrap();
-    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
+    set_aside(&machine.config, OldData::Removed).await.unwrap();
     assert_eq!(machine.list(""), ".data.diverged.labrun data.diverged space space.diverged wal wal.diverged");
     let found = ["wal", "space", "data.diverged/pg_wal", "data.diverged/pg_tblspc/16384"];
     assert_eq!(found.map(|name| machine.list(name)), ["", "PG_14_1", SEGMENT, "PG_15_1"]);
     // The operator has saved this one.
     machine.put_linked("data.diverged.2");
     machine.put(&["data/third"]);
-    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
+    set_aside(&machine.config, OldData::Removed).await.unwrap();
     machine.put(&["data/fourth"]);
-    assert!(set_aside(&machine.config, Unsaved::Kept).await.is_err());
+    assert!(set_aside(&machine.config, OldData::Removed).await.is_err());
     assert!(is_set_aside(&machine.config));
     remove_old_data(&machine.config).await.unwrap();
     let left = ["", "data", "wal", "space"].map(|name| machine.list(name));
     assert_eq!(left, ["data data.diverged.2 space wal", "fourth", SEGMENT, "PG_14_1 PG_15_1"]);
     assert!(!is_set_aside(&machine.config));
+}
+
+#[tokio::test]
+async fn old_data_that_patroni_would_keep_outlives_the_new_copy() {
+    let machine = Machine::new();
+    machine.put_linked("data");
+    mark_rewinding(&machine.config, false).await.unwrap();
+    set_aside(&machine.config, OldData::Kept).await.unwrap();
+
+    remove_old_data(&machine.config).await.unwrap();
+    assert_eq!(machine.list(""), "data.diverged space space.diverged wal wal.diverged");
+    assert_eq!(machine.list("data.diverged/pg_wal"), SEGMENT);
 }
 
 #[tokio::test]
@@ -266,12 +278,12 @@ async fn data_that_cannot_be_saved_is_replaced_only_where_patroni_would_remove_i
     // The operator's folder is where the WAL would go.
     machine.put(&["wal.diverged/notes"]);
 
-    let error = set_aside(&machine.config, Unsaved::Kept).await.unwrap_err().to_string();
+    let error = set_aside(&machine.config, OldData::Kept).await.unwrap_err().to_string();
     assert!(error.contains("the data is kept") && error.contains("reinit"), "{error}");
     assert_eq!(machine.list(""), "data space wal wal.diverged", "no marker allows its removal");
     assert_eq!([machine.list("data/pg_wal"), machine.list("space")], [SEGMENT, "PG_14_1 PG_15_1"]);
 
-    set_aside(&machine.config, Unsaved::Replaced).await.unwrap();
+    set_aside(&machine.config, OldData::Removed).await.unwrap();
     assert_eq!([machine.list("wal"), machine.list("wal.diverged")], ["", "notes"]);
 }
 
@@ -281,7 +293,7 @@ async fn a_data_directory_that_is_a_link_stays_on_its_disk() {
     machine.config.data_dir = machine.path("data/");
     machine.put(&["disk/real/old"]);
     symlink(machine.path("disk/real"), machine.path("data")).unwrap();
-    set_aside(&machine.config, Unsaved::Kept).await.unwrap();
+    set_aside(&machine.config, OldData::Removed).await.unwrap();
     assert_eq!(
         [machine.list("disk"), machine.list("disk/real.diverged")],
         [".real.diverged.labrun real real.diverged", "old"]

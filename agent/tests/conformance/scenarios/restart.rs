@@ -42,8 +42,11 @@ async fn crash_with_unreplicated_wal(stage: &Stage, socket_directory: &str, sign
     assert!(cluster[0].log().contains(sign), "`{sign}` is not in the log");
     let rows = "select count(*) || ' ' || sum(n) from ledger";
     cluster.shows(0, rows, &cluster[1].value(rows).await.unwrap()).await;
-    let old = cluster[0].dir.join("data.diverged");
-    until("the old data directory is removed", async || ensure(!old.exists(), || "it exists".to_owned())).await;
+    // No setting allows the removal of data that pg_rewind has not repaired.
+    assert_eq!(
+        cluster[0].dir.join("data.diverged/PG_VERSION").exists(),
+        cluster[0].log().contains("making a new copy")
+    );
 }
 
 /// A node that is killed during its bootstrap, after it, or while it copies the data starts again.
