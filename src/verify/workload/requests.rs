@@ -70,7 +70,8 @@ impl Expected {
             }
             Err(Failure { error, .. }) => return rejected("connect", mask(english(error))),
         };
-        if self.status.map_or(status >= 400, |wanted| status != wanted) {
+        // A redirect can lead to a login or an error page, so it succeeds only if the lab expects it.
+        if self.status.map_or(status >= 300, |wanted| status != wanted) {
             return rejected(&status.to_string(), format!("status {status}"));
         }
         let node = match self.body.as_ref().map(|pattern| pattern.find(&body)) {
@@ -162,6 +163,12 @@ mod tests {
         assert_eq!([401, 200].map(|status| outcome(&denied, Ok((status, "")))), ["acked ", "200"]);
         let many: BTreeSet<_> = (0..500).map(|number| outcome(&expected, Ok((200, &format!("v{number}"))))).collect();
         assert!(many.len() == MOST_ANSWERS + 1 && many.contains("acked …"));
+    }
+
+    #[test]
+    fn a_redirect_succeeds_only_if_it_is_expected() {
+        assert_eq!(outcome(&Expected::default(), Ok((302, ""))), "302");
+        assert_eq!(outcome(&Expected { status: Some(302), ..Expected::default() }, Ok((302, ""))), "acked ");
     }
 
     #[test]
