@@ -71,10 +71,10 @@ fn repair() -> Text {
 
 fn doubt(node: &str) -> Text {
     text!(
-        "неизвестно, отклоняет ли реплика {node} записи: её журнал недоступен, а операторы клиентов скрыты или откатываются; \
+        "неизвестно, отклоняет ли реплика {node} записи: её журнал недоступен, а по операторам клиентов этого не видно; \
          выдайте пользователю labrun роль `pg_read_all_stats` или укажите команду `log` в файле с адресами",
         "it is unknown whether the standby {node} refuses writes: its log is not available, and the statements of its clients \
-         are hidden or rolled back; grant `pg_read_all_stats` to labrun's user, or give a command `log` in an endpoints file"
+         do not show it; grant `pg_read_all_stats` to labrun's user, or give a command `log` in an endpoints file"
     )
 }
 

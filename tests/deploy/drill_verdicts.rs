@@ -3,6 +3,8 @@
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
+use serde_json::Value;
+
 use crate::support::{CommandResult, Sandbox, until};
 
 /// With the shared network, the members announce loopback addresses.
@@ -20,8 +22,7 @@ parts: [{id: ready, checks: [{use: cluster-ready}]}]
 
 struct Cluster {
     sandbox: Sandbox,
-    /// The address of the leader, which each drill restores.
-    leader: String,
+    deployed: Value,
 }
 
 impl Cluster {
@@ -29,33 +30,41 @@ impl Cluster {
         let sandbox = Sandbox::new();
         std::fs::write(sandbox.dir().join("lab.yaml"), LAB).unwrap();
         let deployed = sandbox.labrun(&["deploy", ".", "--no-publish", "--json"]).ends(0).json();
-        let member = deployed["nodes"].as_array().unwrap().iter().find(|node| node["name"] == "pg-1").unwrap();
-        let (address, _) = member["main"].as_str().unwrap().split_once(':').unwrap();
-        let cluster = Cluster { leader: address.to_owned(), sandbox };
+        let cluster = Cluster { sandbox, deployed };
         cluster.sandbox.labrun(&["sql", "--on", "pg-1", "CREATE TABLE orders (id int)"]).ends(0);
         cluster
     }
 
+    fn address(&self, node: &str) -> &str {
+        let member = self.deployed["nodes"].as_array().unwrap().iter().find(|it| it["name"] == node).unwrap();
+        member["main"].as_str().unwrap().split_once(':').unwrap().0
+    }
+
+    /// pg-1 leads before and after it.
     fn drill(&self, options: &[&str]) -> CommandResult {
-        let api = format!("http://{}:8008", self.leader);
+        let api = format!("http://{}:8008", self.address("pg-1"));
         let mut command = self.sandbox.command(&[&["drill", &api, "--yes"], options].concat());
         CommandResult::of(command.env("PGUSER", "postgres").env("PGPASSWORD", "postgres").output().unwrap())
     }
 
-    /// Starts a client that repeats the statements, always on the node that leads now, and waits for its session.
     fn client(&self, name: &str, statements: &str) -> Client {
+        self.client_on("pg-1", name, statements)
+    }
+
+    /// Starts a client that repeats the statements, always on this node, and waits for its session.
+    fn client_on(&self, node: &str, name: &str, statements: &str) -> Client {
         let script = format!("while :; do while echo '{statements}'; do sleep 0.3; done | psql -X; sleep 0.3; done");
         let mut command = Command::new("sh");
         command.args(["-c", &script]).process_group(0).stdout(Stdio::null()).stderr(Stdio::null());
         command.envs([
-            ("PGHOST", self.leader.as_str()),
+            ("PGHOST", self.address(node)),
             ("PGAPPNAME", name),
             ("PGUSER", "postgres"),
             ("PGPASSWORD", "postgres"),
         ]);
         let client = Client(command.spawn().unwrap());
 
-        let names = ["sql", "--name", "prod", "--on", "pg-1", "SELECT application_name FROM pg_stat_activity"];
+        let names = ["sql", "--name", "prod", "--on", node, "SELECT application_name FROM pg_stat_activity"];
         until("the client has a session", || self.sandbox.labrun(&names).out.contains(name));
         client
     }
@@ -102,6 +111,31 @@ fn a_writer_that_stays_on_a_standby_fails_a_drill_and_a_reader_does_not() {
     let result = cluster.drill(&[]);
     assert!([1, 3].contains(&result.code), "{}", result.all());
     assert_says(&result.out, &["the client careful", "`--tolerate clients`"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_write_in_a_function_or_of_a_client_that_also_reads_from_standbys_does_not_pass() {
+    let cluster = Cluster::deploy();
+    let function = "CREATE FUNCTION place_order() RETURNS void LANGUAGE sql AS 'INSERT INTO orders VALUES (1)'";
+    cluster.sandbox.labrun(&["sql", "--on", "pg-1", function]).ends(0);
+
+    let caller = cluster.client("caller", "SELECT place_order();");
+    assert_says(
+        &cluster.drill(&[]).ends(3).out,
+        &["it is unknown whether the standby pg-1 refuses", "the client caller"],
+    );
+    drop(caller);
+
+    // It has a session on each node, before and after the switchover.
+    let reads = "SELECT max(id) FILTER (WHERE id IN (1, 2)), pg_catalog.now() FROM orders AS own (id);";
+    let _on_standby = cluster.client_on("pg-2", "shop", reads);
+    let on_leader = cluster.client("shop", reads);
+    cluster.drill(&[]).ends(0);
+    drop(on_leader);
+
+    let _writer = cluster.client("shop", "INSERT INTO orders VALUES (1);");
+    assert_says(&cluster.drill(&[]).ends(1).out, &["pg-1 refuses the writes of clients"]);
 }
 
 #[test]

@@ -15,13 +15,9 @@ use labrun_observe::observer::QUESTION_LIMIT;
 /// A primary returns no rows. Without `track_counts`, the counts would never grow.
 const ROLLBACKS: &str = "SELECT datname, CASE WHEN current_setting($$track_counts$$)::bool THEN xact_rollback END \
     FROM pg_stat_database WHERE datname IS NOT NULL AND pg_is_in_recovery()";
-/// The server matches the statements, because they can contain the clients' data. Without `pg_read_all_stats`, it hides those
-/// of other users.
-const STATEMENTS: &str = r"SELECT usename, datname, application_name, CASE
-    WHEN query ~* $$^\s*(/\*[^*]*\*/\s*)*((begin|start)\M[^;]*;\s*)?(insert|update|delete|merge|truncate)\M$$ THEN $$write$$
-    WHEN state IS NULL OR state IN ($$disabled$$, $$idle in transaction (aborted)$$)
-        OR query ~* $$\m(rollback|abort|call|do|create|insert|update|delete|merge|nextval|read write)\M$$ THEN $$unclear$$
-    END FROM pg_stat_activity WHERE pg_is_in_recovery()";
+/// What the last statement of each session on a standby shows. The server decides, because a statement can contain the
+/// client's data.
+const STATEMENTS: &str = include_str!("standby_statements.sql");
 
 /// The number of transactions that a standby has rolled back, by database.
 type Rollbacks = BTreeMap<String, u64>;
@@ -67,7 +63,12 @@ impl StandbyWatch {
     }
 
     /// Adds what the standbys have refused, or may have. `before` has the sessions before the fault.
-    pub async fn end(&self, clients: &mut Clients, before: &[Sessions], world: &dyn World) {
+    pub async fn end(mut self, clients: &mut Clients, before: &[Sessions], world: &dyn World) {
+        // These clients have a reason to stay, so a write that was refused earlier says nothing about their sessions now.
+        let mut suspects = readers_on_former_leader(clients, before);
+        self.look(&suspects, world).await;
+        suspects.extend(clients.on_standby.iter().cloned());
+
         let logged = self.logs.since(world).await;
         clients.is_watched = true;
         for (node, at_first) in &self.rollbacks {
@@ -76,7 +77,7 @@ impl StandbyWatch {
                 continue;
             }
 
-            let staying: Vec<&Sessions> = clients.on_standby.iter().filter(|it| it.node == *node).collect();
+            let staying: Vec<&Sessions> = suspects.iter().filter(|it| it.node == *node).collect();
             let error = logged.on.iter().find(|refusal| refusal.node == *node).map(|refusal| refusal.line.clone());
             if error.is_some() || staying.iter().any(|sessions| self.has_written(sessions)) {
                 clients.refusing.push(RefusingStandby { node: node.clone(), error });
@@ -93,6 +94,18 @@ impl StandbyWatch {
     fn has_written(&self, sessions: &Sessions) -> bool {
         self.writers.iter().any(|writer| writer.node == sessions.node && writer.has_same_client(sessions))
     }
+}
+
+/// The sessions on the former leader of clients that are back on the leader, but also read from standbys. Some of those
+/// sessions may still be meant for writes.
+fn readers_on_former_leader(clients: &Clients, before: &[Sessions]) -> Vec<Sessions> {
+    let mut readers = Vec::new();
+    for now in clients.sessions.iter().filter(|now| now.on_standby && !clients.on_standby.contains(now)) {
+        if before.iter().any(|former| !former.on_standby && former.node == now.node && former.has_same_client(now)) {
+            readers.push(now.clone());
+        }
+    }
+    readers
 }
 
 /// Whether the rows of [`STATEMENTS`] have a session of this client with this kind of statement.
