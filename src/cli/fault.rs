@@ -5,8 +5,9 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use super::node::{resolve_all, resolve_group};
-use super::{CliError, Globals, exit, output};
+use super::{CliError, Globals, exit, gate, output};
 use labrun_deploy::{Deployment, Lock};
+use labrun_drill::gate::AcceptedLosses;
 use labrun_lab::localized;
 use labrun_lab::model::{FaultKind, Span};
 use labrun_verify::faults::act;
@@ -36,12 +37,22 @@ pub struct Args {
     /// For slow: drop this percentage of the packets.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=100))]
     loss: Option<u8>,
+    #[command(flatten)]
+    losses: AcceptedLosses,
 }
 
 impl Args {
     /// A fault of one node or role, without options.
     pub fn to_node(kind: FaultKind, node: String) -> Args {
-        Args { kind, nodes: vec![node], to: Vec::new(), one_way: false, delay: None, loss: None }
+        Args {
+            kind,
+            nodes: vec![node],
+            to: Vec::new(),
+            one_way: false,
+            delay: None,
+            loss: None,
+            losses: AcceptedLosses::default(),
+        }
     }
 
     pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
@@ -72,6 +83,8 @@ impl Args {
         {
             return Err(CliError::NoFault { fault: spec.words(), why });
         }
+        gate::pass_fault(deployment, self.kind, &[spec.nodes.as_slice(), &spec.to].concat(), self.losses).await?;
+
         let failed = |why: String| CliError::NoFault { fault: spec.words(), why };
         let journal = Journal::of(&deployment.dir);
         let others = journal.pending().map_err(|error| failed(error.to_string()))?;

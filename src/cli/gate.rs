@@ -1,9 +1,11 @@
 //! Gets the user's agreement before a drill or a lab damages a cluster that labrun did not start.
 
 use super::{CliError, Globals, output};
-use labrun_deploy::Deployment;
-use labrun_drill::gate::Stakes;
+use labrun_deploy::{BackendKind, Deployment};
+use labrun_drill::gate::{AcceptedLosses, Stakes};
 use labrun_drill::{DrillError, Refusal};
+use labrun_lab::damage::Damage;
+use labrun_lab::model::FaultKind;
 use labrun_operation::launched::Terminals;
 
 /// Succeeds if a lab may run on an attached cluster. If it can do damage, this shows its plan and asks.
@@ -29,6 +31,34 @@ pub async fn pass(
     // The cluster may have changed while labrun waited for the answer.
     let now = declared.in_attached(deployment, |line| output::message!("{line}")).await?;
     Ok(stakes.check_no_further_rows(&now.lost_tables).map_err(DrillError::Harmful)?)
+}
+
+/// Succeeds unless a fault of these nodes, which the user has asked for, would destroy something else in an attached cluster.
+pub async fn pass_fault(
+    deployment: &Deployment,
+    kind: FaultKind,
+    nodes: &[String],
+    losses: AcceptedLosses,
+) -> Result<(), CliError> {
+    if deployment.kind() != BackendKind::Attached {
+        return Ok(());
+    }
+
+    let mut vital: Vec<String> = deployment.dcs_nodes().map(|node| node.name.clone()).collect();
+    for observer in deployment.observers() {
+        let view = observer.look().await;
+        vital.extend(view.primaries().into_iter().map(str::to_owned));
+    }
+    let spares_leader = !nodes.iter().any(|node| vital.contains(node));
+    Ok(Stakes::check_command(deployment, &Damage::of_fault(kind, spares_leader), losses).await?)
+}
+
+/// Succeeds unless labrun's own table would harm an attached cluster.
+pub async fn pass_writes(deployment: &Deployment) -> Result<(), CliError> {
+    if deployment.kind() != BackendKind::Attached {
+        return Ok(());
+    }
+    Ok(Stakes::check_command(deployment, &[Damage::OwnTables], AcceptedLosses::default()).await?)
 }
 
 /// Whether the options or a person agree to the plan that was shown.

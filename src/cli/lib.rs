@@ -119,13 +119,13 @@ enum Command {
     /// Show or change the cluster's dynamic configuration.
     Config(config::Args),
     /// Stop nodes cleanly with SIGTERM, like `docker stop`.
-    Stop(node::Args),
+    Stop(node::StopArgs),
     /// Start stopped nodes.
     Start(node::Args),
     /// Kill all processes of nodes with SIGKILL.
-    Kill(node::Args),
+    Kill(node::StopArgs),
     /// Stop nodes cleanly, then start them again.
-    Restart(node::Args),
+    Restart(node::StopArgs),
     /// Inject any other fault.
     Fault(fault::Args),
     /// Undo every fault that is still in effect.
@@ -221,7 +221,7 @@ impl Command {
             Command::Sql(args) => args.run(globals).await,
             Command::Config(args) => args.run(globals).await,
             Command::Stop(args) => args.run(globals, node::Act::Stop).await,
-            Command::Start(args) => args.run(globals, node::Act::Start).await,
+            Command::Start(args) => args.start(globals).await,
             Command::Kill(args) => args.run(globals, node::Act::Kill).await,
             Command::Restart(args) => args.run(globals, node::Act::Restart).await,
             Command::Fault(args) => args.run(globals).await,

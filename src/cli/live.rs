@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::process::Command;
 use tokio::sync::mpsc;
 
-use super::{CliError, Globals, exit, fault, heal, output, step};
+use super::{CliError, Globals, exit, fault, gate, heal, output, step};
 use labrun_deploy::Deployment;
 use labrun_lab::model::{FaultKind, Lang};
 use labrun_lab::{locale, localized};
@@ -100,18 +100,11 @@ async fn settings(deployment: &Deployment, token: Token) -> Result<Settings, Cli
 /// Does what a button means. The answer is in the language of its page.
 async fn carry_out(globals: &Globals, writing: &Writing, act: Act, lang: Lang) -> Result<String, String> {
     let done = match act {
-        Act::StartWrites | Act::StopWrites => {
-            let is_on = act == Act::StartWrites;
-            return writing.set(is_on).await.map_err(|why| why.get(lang).to_owned()).map(|()| {
-                locale::within(lang, || match is_on {
-                    true => localized!(
-                        "Клиенты пишут через HAProxy и напрямую.",
-                        "Clients are writing through HAProxy and directly."
-                    ),
-                    false => localized!("Клиенты остановлены.", "The clients have stopped."),
-                })
-            });
-        }
+        Act::StartWrites => match may_write(globals).await {
+            Ok(()) => return set_writing(writing, true, lang).await,
+            Err(refusal) => Err(refusal),
+        },
+        Act::StopWrites => return set_writing(writing, false, lang).await,
         Act::Fault { fault, node } => inject(globals, fault, node, lang).await,
         Act::Heal => undo(globals, lang).await,
         Act::Step => step::request(globals, Request::Step).await.map(|outcome| after_step(globals, &outcome, lang)),
@@ -123,6 +116,20 @@ async fn carry_out(globals: &Globals, writing: &Writing, act: Act, lang: Lang) -
             format!("{error}{}", help.unwrap_or_default())
         })
     })
+}
+
+async fn may_write(globals: &Globals) -> Result<(), CliError> {
+    gate::pass_writes(&globals.deployment_to_look()?).await
+}
+
+async fn set_writing(writing: &Writing, is_on: bool, lang: Lang) -> Result<String, String> {
+    writing.set(is_on).await.map_err(|why| why.get(lang).to_owned())?;
+    Ok(locale::within(lang, || match is_on {
+        true => {
+            localized!("Клиенты пишут через HAProxy и напрямую.", "Clients are writing through HAProxy and directly.")
+        }
+        false => localized!("Клиенты остановлены.", "The clients have stopped."),
+    }))
 }
 
 async fn inject(globals: &Globals, fault: FaultKind, node: String, lang: Lang) -> Result<String, CliError> {

@@ -3,8 +3,9 @@
 use jiff::Timestamp;
 
 use super::progress::ProgressDisplay;
-use super::{CliError, Globals, exit, output};
+use super::{CliError, Globals, exit, gate, output};
 use labrun_deploy::{Backend, DeployError, Deployment, Lock, NodeStatus, Progress};
+use labrun_drill::gate::AcceptedLosses;
 use labrun_lab::model::FaultKind;
 use labrun_lab::{clusters, localized, places, pooler};
 use labrun_operation::file_error::FileAct;
@@ -18,6 +19,15 @@ pub struct Args {
     /// host:NAME and zone:NAME mean all nodes there.
     #[arg(required = true, value_name = "NODE")]
     nodes: Vec<String>,
+}
+
+/// Stop, kill or restart nodes.
+#[derive(Debug, clap::Args)]
+pub struct StopArgs {
+    #[command(flatten)]
+    nodes: Args,
+    #[command(flatten)]
+    losses: AcceptedLosses,
 }
 
 /// The action.
@@ -55,8 +65,18 @@ impl Act {
     }
 }
 
-impl Args {
+impl StopArgs {
     pub async fn run(self, globals: &Globals, act: Act) -> Result<u8, CliError> {
+        self.nodes.run(globals, act, self.losses).await
+    }
+}
+
+impl Args {
+    pub async fn start(self, globals: &Globals) -> Result<u8, CliError> {
+        self.run(globals, Act::Start, AcceptedLosses::default()).await
+    }
+
+    async fn run(self, globals: &Globals, act: Act, losses: AcceptedLosses) -> Result<u8, CliError> {
         let deployment = globals.deployment()?;
         let verb = act.verb();
         let _lock = Lock::take(&deployment.dir, &format!("labrun {verb}"))?;
@@ -66,6 +86,10 @@ impl Args {
             nodes.extend(resolve_group(&deployment, asked, act == Act::Start).await?);
             selectors.resize(nodes.len(), asked);
         }
+        if act != Act::Start {
+            gate::pass_fault(&deployment, FaultKind::Stop, &nodes, losses).await?;
+        }
+
         let (backend, began) = (deployment.backend(), Timestamp::now());
         if act == Act::Kill {
             // No node may react to the end of another one.

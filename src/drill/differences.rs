@@ -19,9 +19,9 @@ pub(crate) fn damage(kind: &str, text: impl Fn() -> String) -> Difference {
     Difference { needs_action: true, ..change(kind, text) }
 }
 
-/// All differences. `delayed` has the members that are delayed on purpose, with their delays in seconds.
+/// All differences, except in unlogged tables. `delayed` has the members that are delayed on purpose, with their delays in seconds.
 pub(crate) fn between(before: &Inventory, after: &Inventory, delayed: &[(String, u64)]) -> Vec<Difference> {
-    let others = [slots, consumers, settings, data].map(|compare| compare(before, after));
+    let others = [slots, consumers, settings].map(|compare| compare(before, after));
     [leader(before, after), members(before, after, delayed), others.concat()].concat()
 }
 
@@ -197,18 +197,26 @@ fn settings(before: &Inventory, after: &Inventory) -> Vec<Difference> {
     all
 }
 
-fn data(before: &Inventory, after: &Inventory) -> Vec<Difference> {
-    let smaller = before
-        .unlogged
-        .iter()
-        .filter_map(|(name, was)| Some((name, after.unlogged.get(name).filter(|now| *now < was)?)));
-    let text = |name: &str, bytes: u64| match bytes {
-        0 => localized!("Нежурналируемая таблица {name} теперь пуста.", "The unlogged table {name} is now empty."),
-        _ => {
-            localized!("Нежурналируемая таблица {name} стала меньше.", "The unlogged table {name} has become smaller.")
-        }
-    };
-    smaller.map(|(name, bytes)| change("unlogged", || text(name, *bytes))).collect()
+/// The unlogged tables that have lost rows. `is_accepted` is whether the user has agreed to that.
+pub(crate) fn unlogged_tables(before: &Inventory, after: &Inventory, is_accepted: bool) -> Vec<Difference> {
+    let mut all = Vec::new();
+    for (name, former_bytes) in &before.unlogged {
+        let Some(bytes) = after.unlogged.get(name).filter(|bytes| *bytes < former_bytes) else { continue };
+        let difference = if *bytes > 0 {
+            change("unlogged", || {
+                localized!(
+                    "Нежурналируемая таблица {name} стала меньше.",
+                    "The unlogged table {name} has become smaller."
+                )
+            })
+        } else {
+            change("unlogged", || {
+                localized!("Нежурналируемая таблица {name} теперь пуста.", "The unlogged table {name} is now empty.")
+            })
+        };
+        all.push(Difference { needs_action: *bytes == 0 && !is_accepted, ..difference });
+    }
+    all
 }
 
 #[cfg(test)]
@@ -250,6 +258,18 @@ mod tests {
         assert_eq!(after(|now| primary(now).slots[1].wal_status = Some("lost".into())), "slot!");
         assert_eq!(after(|now| primary(now).subscriptions.clear()), "subscription!");
         assert_eq!(after(|now| primary(now).is_archiver_failing = true), "archive!");
+    }
+
+    #[test]
+    fn a_table_that_was_emptied_without_agreement_needs_action() {
+        let mut before = example();
+        before.unlogged.insert("carts (shop)".to_owned(), 8192);
+        let mut now = before.clone();
+        now.unlogged.insert("carts (shop)".to_owned(), 0);
+
+        assert!(unlogged_tables(&before, &now, false)[0].needs_action);
+        assert!(!unlogged_tables(&before, &now, true)[0].needs_action);
+        assert!(unlogged_tables(&before, &before, false).is_empty());
     }
 
     #[test]

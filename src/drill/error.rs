@@ -123,8 +123,8 @@ pub enum DrillError {
     #[error("{}", localized!("учения не начаты: {}", "the drill was not started: {}", .0))]
     #[diagnostic(code(LR0890), help("{}", remedy(_0)))]
     Refused(Refusal),
-    /// The checks of a lab would harm an attached cluster.
-    #[error("{}", localized!("проверки не начаты: {}", "the checks were not started: {}", .0))]
+    /// The checks of a lab, or a command, would harm an attached cluster.
+    #[error("{}", localized!("labrun ничего не изменил: {}", "labrun has changed nothing: {}", .0))]
     #[diagnostic(code(LR0890), help("{}", remedy_for_lab(_0)))]
     Harmful(Refusal),
     /// The certificate of a server in an endpoints file is not trusted, or the server rejects labrun's.

@@ -143,7 +143,8 @@ impl Begun<'_> {
             tokio::time::sleep(2 * PAUSE).await;
         };
         after.add_unlogged(&servers, credentials).await;
-        Ok(between(&after))
+        let tables = differences::unlogged_tables(&self.before, &after, drill.stakes.accepts_row_loss());
+        Ok([between(&after), tables].concat())
     }
 }
 

@@ -46,7 +46,7 @@ impl Theirs {
         for node in deployed["nodes"].as_array().unwrap().iter().filter(|node| node["name"] != "etcd") {
             let name = &node["name"];
             file += &format!(
-                "  {name}: {{kind: postgres, member: {name}, sql: {}, rest: {}}}\n",
+                "  {name}: {{kind: postgres, member: {name}, sql: {}, rest: {}, commands: {{stop: [echo], start: [echo]}}}}\n",
                 node["main"], node["side"]
             );
             api = format!("http://{}", node["side"].as_str().unwrap());
@@ -126,6 +126,12 @@ fn nothing_is_damaged_without_agreement() {
     assert_says(&theirs.run(&drill).ends(0).err, &["add --yes --allow-row-loss"]);
     for line in [VERIFY, &drill] {
         let refused = theirs.run(&format!("{line} --yes")).ends(4).err;
+        assert_says(&refused, &["LR0890", "sessions (postgres)", "--allow-row-loss"]);
+    }
+
+    // A command agrees to what it names, but not to the loss of rows.
+    for line in ["kill leader", "restart leader", "fault stop leader"] {
+        let refused = theirs.run(&format!("{line} --name theirs")).ends(4).err;
         assert_says(&refused, &["LR0890", "sessions (postgres)", "--allow-row-loss"]);
     }
 

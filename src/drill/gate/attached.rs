@@ -15,7 +15,7 @@ use labrun_observe::SqlError;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::Stakes;
+use super::{AcceptedLosses, Consent, Stakes};
 use crate::checks::{self, Server};
 use crate::inventory::Inventory;
 use crate::prepare::check_standbys;
@@ -40,7 +40,32 @@ impl Asked<'_> {
 
 impl Stakes {
     /// Adds what is at stake in an attached cluster, or refuses the lab. `tell` gets a line about a wait.
-    pub async fn in_attached(mut self, deployment: &Deployment, tell: impl Fn(String)) -> Result<Stakes, DrillError> {
+    pub async fn in_attached(self, deployment: &Deployment, tell: impl Fn(String)) -> Result<Stakes, DrillError> {
+        self.look_into(deployment, PATIENCE, tell).await
+    }
+
+    /// Refuses a command such as `labrun kill leader` if it would cost more than it says. The command itself is the user's
+    /// agreement to its `damage`.
+    pub async fn check_command(
+        deployment: &Deployment,
+        damage: &[Damage],
+        losses: AcceptedLosses,
+    ) -> Result<(), DrillError> {
+        let damage = damage.iter().map(|kind| (*kind, Vec::new())).collect();
+        let declared = Stakes::new(damage, Consent { yes: true, losses });
+
+        // An earlier command may have stopped the primary, so nothing waits for one.
+        let stakes = declared.look_into(deployment, Duration::ZERO, |_| ()).await?;
+        stakes.is_agreed_by_options().map_err(DrillError::Harmful)?;
+        Ok(())
+    }
+
+    async fn look_into(
+        mut self,
+        deployment: &Deployment,
+        patience: Duration,
+        tell: impl Fn(String),
+    ) -> Result<Stakes, DrillError> {
         if has_endpoints_file(deployment) {
             check_certificates(deployment).await?;
         }
@@ -48,7 +73,7 @@ impl Stakes {
             return Ok(self);
         }
 
-        let servers = wait_for_primary(deployment, tell).await;
+        let servers = wait_for_primary(deployment, patience, tell).await;
         if self.disturbs_servers() && servers.iter().all(|server| server.as_primary().is_none()) {
             self.effects.push(localized!(
                 "Основной сервер не ответил, поэтому labrun не смог поискать нежурналируемые таблицы, слоты и публикации.",
@@ -169,7 +194,7 @@ async fn check_certificates(deployment: &Deployment) -> Result<(), DrillError> {
     Ok(())
 }
 
-async fn wait_for_primary(deployment: &Deployment, tell: impl Fn(String)) -> Vec<Asked<'_>> {
+async fn wait_for_primary(deployment: &Deployment, patience: Duration, tell: impl Fn(String)) -> Vec<Asked<'_>> {
     let started = Instant::now();
     let mut has_told = false;
     loop {
@@ -177,7 +202,7 @@ async fn wait_for_primary(deployment: &Deployment, tell: impl Fn(String)) -> Vec
         let has_primary = servers.iter().any(|server| server.as_primary().is_some());
         // Waiting does not correct a password.
         let is_rejected = servers.iter().all(|server| server.answer.as_ref().is_err_and(SqlError::is_about_access));
-        if has_primary || is_rejected || started.elapsed() >= PATIENCE {
+        if has_primary || is_rejected || started.elapsed() >= patience {
             return servers;
         }
         if !has_told {

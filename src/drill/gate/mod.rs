@@ -20,6 +20,13 @@ pub struct Consent {
     /// damage.
     #[arg(long)]
     pub yes: bool,
+    #[command(flatten)]
+    pub losses: AcceptedLosses,
+}
+
+/// The certain losses that the user accepts. They need an option of their own, because nobody expects them.
+#[derive(Debug, Clone, Copy, Default, clap::Args)]
+pub struct AcceptedLosses {
     /// Go on even if the faults delete the rows of unlogged tables.
     #[arg(long)]
     pub allow_row_loss: bool,
@@ -64,7 +71,7 @@ impl Stakes {
 
         // Without agents, the leader changes only if a step promotes a standby.
         let moves_leader = self.has(if found.cluster.has_agents() { Damage::Failover } else { Damage::Promotion });
-        if !self.consent.allow_slot_loss {
+        if !self.consent.losses.allow_slot_loss {
             slots::check_consumers(found, moves_leader)?;
         }
         self.effects.extend(effects::of_faults(found, self.has(Damage::Failover), delayed));
@@ -82,7 +89,7 @@ impl Stakes {
     /// Whether the options agree to the plan, so that nobody has to be asked. With `--yes`, nobody reads the plan, so it does
     /// not accept the loss of rows that labrun has seen.
     pub fn is_agreed_by_options(&self) -> Result<bool, Refusal> {
-        if self.consent.yes && !self.consent.allow_row_loss && !self.lost_tables.is_empty() {
+        if self.consent.yes && !self.consent.losses.allow_row_loss && !self.lost_tables.is_empty() {
             return Err(Refusal::LosesRows(listed(&self.lost_tables)));
         }
         Ok(self.consent.yes)
@@ -90,7 +97,11 @@ impl Stakes {
 
     /// The options that would agree to the plan.
     pub fn agreeing_options(&self) -> &'static str {
-        if self.lost_tables.is_empty() || self.consent.allow_row_loss { "--yes" } else { "--yes --allow-row-loss" }
+        if self.lost_tables.is_empty() || self.consent.losses.allow_row_loss {
+            "--yes"
+        } else {
+            "--yes --allow-row-loss"
+        }
     }
 
     /// The question to a person. It repeats the certain loss, which is easy to miss in a long plan.
@@ -105,9 +116,14 @@ impl Stakes {
         )
     }
 
+    /// Whether the user has agreed to lose the rows of unlogged tables, by an option or with the plan.
+    pub(crate) fn accepts_row_loss(&self) -> bool {
+        self.consent.losses.allow_row_loss || self.has(Damage::Failover)
+    }
+
     /// Refuses unlogged tables that have got rows since the plan was made. An answer can take long.
     pub fn check_no_further_rows<'a>(&self, filled: impl IntoIterator<Item = &'a String>) -> Result<(), Refusal> {
-        if self.consent.allow_row_loss || !self.has(Damage::Failover) {
+        if self.consent.losses.allow_row_loss || !self.has(Damage::Failover) {
             return Ok(());
         }
         let further: BTreeSet<String> =
@@ -147,7 +163,8 @@ mod tests {
         let mut found = crate::inventory::example();
         found.unlogged.extend([("carts (shop)".to_owned(), 8192), ("empty (shop)".to_owned(), 0)]);
         let damage = lab(&[fault], Limits::default(), &SpecialNodes::default()).unwrap().lab.damage(None);
-        let mut stakes = Stakes::new(damage, Consent { yes, allow_row_loss, allow_slot_loss: true });
+        let mut stakes =
+            Stakes::new(damage, Consent { yes, losses: AcceptedLosses { allow_row_loss, allow_slot_loss: true } });
         stakes.add(&found, "shop", &[]).unwrap();
         stakes
     }

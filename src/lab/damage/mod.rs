@@ -83,7 +83,7 @@ impl Damage {
     }
 
     /// What a fault can do. `spares_leader` is whether it is known to hit neither a possible leader nor the store.
-    pub(crate) fn of_fault(kind: FaultKind, spares_leader: bool) -> Vec<Damage> {
+    pub fn of_fault(kind: FaultKind, spares_leader: bool) -> Vec<Damage> {
         if !kind.hits() {
             return Vec::new();
         }
