@@ -85,6 +85,9 @@ enum Command {
         /// Instead, keep the containers on some bridges from this machine's services. The bridges are given as JSON.
         #[arg(long, value_name = "JSON", value_parser = shield, conflicts_with_all = ["addresses", "look"])]
         shield: Option<supervise::network::Shield>,
+        /// Instead, keep other users from the containers of a lab, until this process ends. The addresses are given as JSON.
+        #[arg(long, value_name = "JSON", value_parser = reservation, conflicts_with_all = ["addresses", "look", "shield"])]
+        reserve: Option<supervise::network::Reservation>,
     },
     /// Run a program in the network namespace of a process, and with its mounts.
     Enter {
@@ -110,6 +113,10 @@ fn disk(text: &str) -> Result<supervise::network::Disk, String> {
 }
 
 fn shield(text: &str) -> Result<supervise::network::Shield, String> {
+    serde_json::from_str(text).map_err(|error| error.to_string())
+}
+
+fn reservation(text: &str) -> Result<supervise::network::Reservation, String> {
     serde_json::from_str(text).map_err(|error| error.to_string())
 }
 
@@ -179,6 +186,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         }
         (Some(Command::Delay { what }), _) => supervised(supervise::network::delay(&what)),
         (Some(Command::Lose { shield: Some(shield), .. }), _) => supervised(supervise::network::shield(&shield)),
+        (Some(Command::Lose { reserve: Some(wanted), .. }), _) => supervised(supervise::network::reserve(&wanted)),
         (Some(Command::Lose { addresses, look, .. }), _) => supervised(lose(&addresses, look)),
         (Some(Command::Enter { pid, node, admin, user, argv }), _) => {
             let place = node.map_or(Place::Process(pid), |address| Place::Node(pid, address));

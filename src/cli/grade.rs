@@ -16,7 +16,9 @@ use labrun_grade::merge::merge;
 use labrun_grade::review::Tally;
 use labrun_grade::run::Place;
 use labrun_grade::run::admission::Jobs;
-use labrun_grade::{Changed, GradeError, Grading, Options, Partition, Report, Results, corrections, grade, total};
+use labrun_grade::{
+    Changed, GradeError, Grading, Options, Partition, Report, Results, corrections, create_private_folder, grade, total,
+};
 use labrun_lab::model::Lang;
 use labrun_lab::{locale, localized};
 use labrun_lint::Expected;
@@ -78,6 +80,9 @@ pub struct Args {
     /// Where clusters run: docker (in the containers of the project) or local (no image is built) [default: docker]
     #[arg(long, value_name = "BACKEND")]
     pub backend: Option<BackendKind>,
+    /// Also run the submissions that labrun cannot keep from this computer's services.
+    #[arg(long, conflicts_with_all = ["course", "lint_only", "merge"])]
+    trust: bool,
     /// Combine the results of several machines instead.
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["submissions", "again", "partition", "lint_only"])]
     pub merge: Vec<PathBuf>,
@@ -90,6 +95,7 @@ impl Args {
             None if !self.merge.is_empty() => Partition::ALL,
             None => Partition::of_job(|name| std::env::var(name).ok(), Partition::stored(&self.to))?,
         };
+        create_private_folder(&self.to).map_err(GradeError::with_advice_for_results)?;
         partition.store(&self.to).map_err(GradeError::with_advice_for_results)?;
         let has_semicolon = self.separator.as_ref().map_or(locale::lang() == Lang::Ru, |sign| sign == ";");
         let options = Options {
@@ -105,6 +111,7 @@ impl Args {
             jobs: self.jobs.map_or(Jobs::ByLoad, |jobs| Jobs::Fixed(jobs.into())),
             limit: Duration::from_secs(self.limit * 60),
             in_containers: self.backend != Some(BackendKind::Local),
+            is_trusted: self.trust,
             expected: labrun_lab::for_projects(&self.lab)
                 .and_then(|lab| labrun_lab::load(&lab))
                 .map(|lab| Expected::for_lab(&lab.lab))

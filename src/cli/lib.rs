@@ -176,6 +176,10 @@ enum Command {
 
 /// Parse the command line, run the command, and return its exit code.
 pub fn main(commit: Option<&str>) -> ExitCode {
+    if let Err(source) = labrun_launcher::inside::separation::create_files_for_user() {
+        let what = localized!("создавать файлы от имени пользователя", "create files for the user");
+        return CliError::Io { what, source }.report(&Globals::usual(labrun_lab::locale::lang()));
+    }
     labrun_agent::name_lookup::prepare();
     let matches = match help::grouped(Cli::command().version(labrun_agent::cli::version(commit))).try_get_matches() {
         Ok(matches) => matches,

@@ -58,6 +58,8 @@ impl Args {
             jobs: jobs.map_or(Jobs::ByLoad, |jobs| Jobs::Fixed(jobs.into())),
             limit: LIMIT,
             in_containers: true,
+            // The solution is the user's own.
+            is_trusted: true,
             expected: Expected::default(),
             lang: locale::lang(),
         };

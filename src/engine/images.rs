@@ -12,7 +12,22 @@ use crate::{Engine, EngineError};
 impl Engine {
     /// Creates an image that has only the files of an archive.
     pub async fn import(&self, name: &str, archive: bytes::Bytes) -> Result<(), EngineError> {
-        let options = CreateImageOptionsBuilder::new().from_src("-").repo(name).build();
+        self.import_with(name, archive, Vec::new()).await
+    }
+
+    /// The same with the name and the value of a label.
+    pub async fn import_with_label(
+        &self,
+        name: &str,
+        archive: bytes::Bytes,
+        (label, value): (&str, &str),
+    ) -> Result<(), EngineError> {
+        let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('$', "\\$");
+        self.import_with(name, archive, vec![format!("LABEL {label}=\"{value}\"")]).await
+    }
+
+    async fn import_with(&self, name: &str, archive: bytes::Bytes, changes: Vec<String>) -> Result<(), EngineError> {
+        let options = CreateImageOptionsBuilder::new().from_src("-").repo(name).changes(changes).build();
         let answers = self.docker.create_image(Some(options), Some(body_full(archive)), None);
         let imported = answers.try_collect::<Vec<_>>().await;
         imported.map(drop).map_err(self.failed(text!("загрузить {name}", "import {name}")))

@@ -32,6 +32,14 @@ pub struct Engine {
 }
 
 impl Engine {
+    /// Whether the engine keeps its networks where programs outside of containers cannot reach them: Docker Desktop in a virtual
+    /// machine, a rootless engine in a namespace.
+    pub async fn has_hidden_networks(&self) -> bool {
+        let Ok(info) = self.docker.info().await else { return false };
+        info.operating_system.is_some_and(|system| system.contains("Docker Desktop"))
+            || info.security_options.iter().flatten().any(|option| option.contains("rootless"))
+    }
+
     /// Connects to the engine at `address` with the newest API version that both sides support.
     pub async fn connect(address: &Address) -> Result<Engine, EngineError> {
         let mut ssh_messages = None;

@@ -49,10 +49,7 @@ impl Engine {
         labels: HashMap<String, String>,
     ) -> Result<Ran, EngineError> {
         let what = text!("запустить программу в сети компьютера", "run a program in the machine's network");
-        // An engine that remaps users gives the machine's network only to a container that it does not remap.
-        let host = Some("host".to_owned());
-        let network = HostConfig { network_mode: host.clone(), userns_mode: host, ..Default::default() };
-        self.run_visitor(visitor(Some(image.to_owned()), network, args, labels), None, what).await
+        self.run_visitor(visitor(Some(image.to_owned()), on_machine(), args, labels), None, what).await
     }
 
     async fn run_visitor(
@@ -97,7 +94,15 @@ impl Engine {
     }
 }
 
-fn visitor(
+/// The settings for a container in the network of the engine's machine.
+pub fn on_machine() -> HostConfig {
+    // An engine that remaps users gives the machine's network only to a container that it does not remap.
+    let host = Some("host".to_owned());
+    HostConfig { network_mode: host.clone(), userns_mode: host, ..Default::default() }
+}
+
+/// A container that runs [`PROGRAM`], and may change nothing but its network.
+pub fn visitor(
     image: Option<String>,
     network: HostConfig,
     args: &[String],

@@ -47,6 +47,14 @@ pub enum GradeError {
         "запустите Docker или установите его с docker compose; проекты с Patroni можно проверить и с `--backend local`, но без сборки образов",
         "start Docker, or install it with docker compose; `--backend local` can grade projects with Patroni, but builds none of their images")))]
     NoContainers(Text),
+    /// The engine's networks cannot get a filter.
+    #[error("{}", localized!(
+        "в Podman контейнерам работ были бы доступны службы этого компьютера",
+        "with Podman, the containers of submissions could reach this computer's services"))]
+    #[diagnostic(code(LR0908), help("{}", localized!(
+        "проверяйте работы в Docker; если вы им доверяете, добавьте --trust",
+        "grade with Docker; if you trust the submissions, add --trust")))]
+    Unconfined,
     /// The folder for the results cannot be written.
     #[error("{0}")]
     #[diagnostic(code(LR0306), help("{}", localized!(

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use labrun_compose::files::GitRules;
 use labrun_lab::Diagnostic;
 use labrun_lab::diagnostic::File;
 use labrun_lab::model::Text;
 use labrun_lint::{Component, Expected, Finding, components, lint_for_lab};
 
 use crate::host;
+use crate::ignored::Ignored;
 use crate::mark::Mistake;
 
 /// The number of lines before and after the line of a mistake.
@@ -51,13 +51,13 @@ pub fn examine(dir: &Path, root: &Path, expected: &Expected) -> Result<Examined,
     let is_access = |found: &&Diagnostic| place(found).is_none_or(|place| !invalid.contains(&place));
     let mut access = Vec::from_iter(all.iter().filter(is_access).map(mistake));
 
-    let git = GitRules::of(dir);
+    let ignored = Ignored::of(dir, &submission);
     for mistake in mistakes.iter_mut().chain(&mut access) {
-        if mistake.file.as_ref().is_some_and(|path| git.ignores(path)) {
-            mistake.excerpt.clear();
-        }
+        ignored.remove_from(mistake);
     }
-    Ok(Examined { mistakes, has_invalid_key: access.len() < all.len(), access, skipped: found.skipped })
+    let mut skipped = found.skipped;
+    skipped.iter_mut().for_each(|note| ignored.mask(note));
+    Ok(Examined { mistakes, has_invalid_key: access.len() < all.len(), access, skipped })
 }
 
 /// Converts a finding to the form in which a mark stores it.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use labrun_deploy::Lock;
-use labrun_lab::model::{Lang, Text};
+use labrun_lab::model::Lang;
 use labrun_lint::Expected;
 use labrun_operation::file_error::{FileAct, FileError};
 use labrun_verify::Cancel;
@@ -66,6 +66,8 @@ pub struct Options {
     pub limit: Duration,
     /// Whether projects run in their containers. Otherwise their settings run as processes of this machine.
     pub in_containers: bool,
+    /// Whether to build and run also what labrun cannot keep from the services of this machine.
+    pub is_trusted: bool,
     /// What the projects must contain if only their files are checked. Otherwise, the lab of the course says so.
     pub expected: Expected,
     /// The language of the pages.
@@ -215,11 +217,11 @@ pub async fn grade(
         }
     }
 
-    let place = match find_place(in_containers, &owner).await {
+    let place = match find_place(in_containers, &owner, options.is_trusted).await {
         Ok(place) => Some(place),
         // Applying the instructor's points to stored results needs no engine.
         Err(_) if running.is_empty() => None,
-        Err(why) => return Err(GradeError::NoContainers(why)),
+        Err(error) => return Err(error),
     };
     if let Some(place) = &place
         && course.is_some_and(|course| course.work == Work::Project)
@@ -326,11 +328,11 @@ fn chosen(wanted: &[String], deliveries: &[Delivery], names: &[String]) -> Resul
 
 /// Where clusters run. Local processes never stand in for a missing engine: they build no image, so a project with a broken
 /// Dockerfile would get full marks.
-async fn find_place(in_containers: bool, owner: &str) -> Result<Place, Text> {
+async fn find_place(in_containers: bool, owner: &str, is_trusted: bool) -> Result<Place, GradeError> {
     if !in_containers {
         return Ok(Place::Local);
     }
-    Ok(Place::Containers(Box::new(Containers::find(owner).await?)))
+    Ok(Place::Containers(Box::new(Containers::for_submissions(owner, is_trusted).await?)))
 }
 
 /// Stores a result, unless it would change a mark and this is not wanted. Returns the current result. `with_entries` adds the

@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::io::ErrorKind;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use labrun_operation::file_error::{FileAct, FileError};
 use labrun_report::{ReportError, put};
 
+use crate::GradeError;
 use crate::course::digest;
 use crate::intake::unpack::files;
 use crate::mark::{FORMAT, Outcome};
@@ -16,6 +18,14 @@ const NEXT: &str = "next.json";
 /// The runs of a student, and the link to the one that decided.
 const RUNS: &str = "runs";
 const RUN: &str = "run";
+
+/// Creates the folder of the results, unless it exists. It gets the submissions, the marks and the hidden checks, which
+/// are not for the machine's other users.
+pub fn create_private_folder(to: &Path) -> Result<(), GradeError> {
+    let above = to.parent().map_or(Ok(()), fs::create_dir_all);
+    let created = above.and_then(|()| fs::DirBuilder::new().recursive(true).mode(0o700).create(to));
+    created.map_err(FileError::of(FileAct::Create, to))
+}
 
 /// The folder of a student.
 #[derive(Debug, Clone)]

@@ -62,6 +62,11 @@ pub struct User {
     pub groups: Vec<u32>,
 }
 
+impl User {
+    /// The user with which a container starts.
+    pub const ROOT: User = User { uid: 0, gid: 0, groups: Vec::new() };
+}
+
 /// The user's computer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Computer {

@@ -25,6 +25,9 @@ pub struct Keeper {
     pub equipment: Equipment,
     /// Who runs the commands.
     pub user: User,
+    /// Whether root runs them for that user, so that the nodes can run as somebody else.
+    #[serde(default)]
+    pub is_root_for_user: bool,
     /// The digest of the sources of its image.
     pub image_id: String,
 }

@@ -7,6 +7,7 @@ use labrun_lab::expr;
 use labrun_lab::model::Text;
 use labrun_lab::secrets::{EXAMPLES, is_secret, masked};
 use labrun_lab::steps::{MASK, percent_encoded};
+use labrun_topology::secrets::PrivateWords;
 pub use labrun_topology::secrets::SHORTEST;
 
 /// The most secrets that are taken from one request or response.
@@ -23,6 +24,10 @@ pub type Mask<'a> = &'a dyn Fn(&mut String);
 pub struct Secrets {
     /// Each in the forms that it has in URLs and in JSON, too. The longest come first, because one can contain another.
     forms: Vec<String>,
+    /// Values of files that Git ignores. One can be the name of a table, so they stay in what servers have answered.
+    words: PrivateWords,
+    /// The text of the lab, whose words are no secrets of a project.
+    lab_text: String,
 }
 
 impl Secrets {
@@ -42,6 +47,17 @@ impl Secrets {
         self.forms.sort_by_key(|form| std::cmp::Reverse(form.len()));
     }
 
+    /// Exempts the words of the lab from [`Secrets::add_words`].
+    pub fn set_lab_text(&mut self, text: &str) {
+        text.clone_into(&mut self.lab_text);
+    }
+
+    /// Adds words that a step `container` has read.
+    pub fn add_words(&mut self, mut words: PrivateWords) {
+        words.forget(&self.lab_text);
+        self.words.add(words);
+    }
+
     /// Masks them in a text.
     pub fn mask(&self, text: &mut String) {
         for form in &self.forms {
@@ -53,9 +69,10 @@ impl Secrets {
 
     /// Masks them in an event.
     pub fn mask_event(&self, event: &mut Event) {
-        let mask: Mask<'_> = &|text| self.mask(text);
+        let mask: Mask<'_> = &|text| self.mask_with_words(text);
         match event {
-            Event::Observed { fact } => mask_fact(fact, mask),
+            Event::Observed { fact } if is_of_container(fact) => mask_fact(fact, mask),
+            Event::Observed { fact } => mask_fact(fact, &|text| self.mask(text)),
             Event::CheckStarted { title: text, .. }
             | Event::StepStarted { title: text, .. }
             | Event::Progress { text, .. }
@@ -72,6 +89,11 @@ impl Secrets {
     /// Masks them in the results of a run, and in the values and definitions from which they came.
     pub fn mask_run(&self, run: &mut Run) {
         mask_lab_by_keys(run);
+        if !self.words.is_empty() {
+            let mask: Mask<'_> = &|text| self.words.mask(text);
+            run.facts.iter_mut().filter(|fact| is_of_container(fact)).for_each(|fact| mask_fact(fact, mask));
+            mask_conclusions(run, mask);
+        }
         if self.forms.is_empty() {
             return;
         }
@@ -91,6 +113,11 @@ impl Secrets {
         for value in run.lab.vars.values_mut().chain(used).chain(checks) {
             self.mask_settings(value, true);
         }
+    }
+
+    fn mask_with_words(&self, text: &mut String) {
+        self.mask(text);
+        self.words.mask(text);
     }
 
     /// Masks them in a value. Unless it is `free`, only below keys whose values can be anything: names must stay valid.
@@ -171,6 +198,14 @@ fn mask_setting_by_key(key: &str, value: &mut Value, is_free: bool, public: &[&s
 /// Masks the facts, reasons and notes of a run.
 pub fn mask_results(run: &mut Run, mask: Mask<'_>) {
     run.facts.iter_mut().for_each(|fact| mask_fact(fact, mask));
+    mask_conclusions(run, mask);
+}
+
+fn is_of_container(fact: &Fact) -> bool {
+    matches!(&fact.source, Source::Step { action, .. } if action == "container")
+}
+
+fn mask_conclusions(run: &mut Run, mask: Mask<'_>) {
     run.notes.iter_mut().for_each(|note| note.mask(mask));
     run.warnings.iter_mut().for_each(|warning| mask_text(&mut warning.message, mask));
     for mistake in &mut run.mistakes {

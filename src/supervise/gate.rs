@@ -101,7 +101,7 @@ pub(crate) fn check() -> Result<()> {
 }
 
 /// The user of this process, and the person behind it: after `sudo labrun deploy`, the browser does not run as root.
-pub(crate) fn own_users() -> Vec<u32> {
+pub fn own_users() -> Vec<u32> {
     let mut users = vec![Uid::effective().as_raw()];
     let logged_in = std::fs::read_to_string("/proc/self/loginuid").ok();
     for text in [logged_in, std::env::var("SUDO_UID").ok()].into_iter().flatten() {

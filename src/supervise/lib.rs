@@ -26,7 +26,7 @@ mod status;
 mod stubs;
 
 pub use error::Error;
-pub use gate::Gate;
+pub use gate::{Gate, own_users};
 pub use private::read_private;
 pub use processes::{
     Process, all_pids, descendants, live, parent, pids_below, pids_in, processes_in, start_time, working_dir,

@@ -42,6 +42,13 @@ impl NetlinkDeserializable for Message {
     }
 }
 
+/// A [`Message`] with the flags of its header.
+pub(crate) struct Request {
+    pub kind: u16,
+    pub body: Vec<u8>,
+    pub flags: u16,
+}
+
 /// A netlink socket. It stays in the network namespace in which it was opened.
 #[derive(Debug)]
 pub(crate) struct Kernel(OwnedFd);
@@ -55,11 +62,18 @@ impl Kernel {
 
     /// Sends a request and returns the answers. `flags` must ask for a dump or an acknowledgement, which marks their end.
     pub fn ask(&mut self, kind: u16, body: Vec<u8>, flags: u16) -> Result<Vec<Vec<u8>>> {
-        let message = NetlinkPayload::InnerMessage(Message { kind, body });
-        let mut request = NetlinkMessage::new(NetlinkHeader::default(), message);
-        request.header.flags = NLM_F_REQUEST | flags;
+        self.ask_together(vec![Request { kind, body, flags }])
+    }
+
+    /// The same for requests that must arrive in one packet. The answers end with the first error or acknowledgement.
+    pub fn ask_together(&mut self, requests: Vec<Request>) -> Result<Vec<Vec<u8>>> {
         let mut bytes = Vec::new();
-        request.emit(&mut bytes).map_err(invalid)?;
+        for Request { kind, body, flags } in requests {
+            let message = NetlinkPayload::InnerMessage(Message { kind, body });
+            let mut request = NetlinkMessage::new(NetlinkHeader::default(), message);
+            request.header.flags = NLM_F_REQUEST | flags;
+            request.emit(&mut bytes).map_err(invalid)?;
+        }
         send(self.0.as_raw_fd(), &bytes, MsgFlags::empty())?;
 
         let mut answers = Vec::new();

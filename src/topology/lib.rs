@@ -6,6 +6,7 @@ mod containers;
 pub mod edit;
 mod make;
 pub mod plan;
+mod private_words;
 mod project;
 pub mod secrets;
 mod timing;

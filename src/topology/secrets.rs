@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use serde_json::Value;
 
+pub use super::private_words::PrivateWords;
 use super::{ConfigFile, Plan};
 use crate::lab::kinds::{LocalFolders, Site, postgres};
 pub use crate::lab::secrets::SHORTEST;
@@ -76,6 +77,13 @@ impl Plan {
     /// A text without the secrets of the nodes.
     pub fn masked(&self, text: &str) -> String {
         replace(text, &self.secrets, MASK)
+    }
+
+    /// The values that only the ignored files of its project have.
+    pub fn private_words(&self) -> PrivateWords {
+        PrivateWords::of(
+            self.project.iter().map(|file| (file.content.as_str(), self.ignored_files.contains(&file.path))),
+        )
     }
 
     /// The compose project without them, for runs and reports. Of the `ignored` files, it has only the names.

@@ -288,7 +288,7 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         started: now.to_string(),
         took_ms: 0,
         ready_after_ms: deployment.ready_after_ms,
-        lab: loaded.lab.file.clone(),
+        lab: crate::public_topology::lab(&loaded.lab.file, &deployment.plan),
         lab_sha256: loaded.sha256.clone(),
         nodes: nodes.collect(),
         versions: Default::default(),

@@ -15,6 +15,7 @@ pub mod experiments;
 pub mod faults;
 mod outages;
 mod public_project;
+mod public_topology;
 pub mod recorder;
 mod reserve;
 pub mod roles;

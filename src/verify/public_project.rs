@@ -11,7 +11,7 @@ pub(crate) fn files(loaded: &Loaded, deployment: &Deployment) -> Vec<ConfigFile>
     if deployment.kind() == BackendKind::Attached {
         return plan.public_project(true, &plan.ignored_files);
     }
-    plan.public_project(false, &made_from_ignored_files(loaded, &plan.project))
+    plan.public_project(false, &[made_from_ignored_files(loaded, &plan.project), plan.ignored_files.clone()].concat())
 }
 
 /// The paths in the project whose sources in the lab's folder Git ignores.

@@ -16,6 +16,7 @@ use labrun_lab::text;
 use labrun_record::run::RoleChange;
 use labrun_record::secrets::{Secrets, mask_by_keys};
 use labrun_record::{Event, Fact, Source, Stamped, Transcript, texts};
+use labrun_topology::secrets::PrivateWords;
 
 /// Receives every event, in order.
 pub trait Consumer: Send {
@@ -92,6 +93,16 @@ impl Recorder {
     /// From now on, these secrets are masked in all events.
     pub fn hide(&self, secrets: impl IntoIterator<Item = String>) {
         self.lock().secrets.add(secrets);
+    }
+
+    /// The same for values of files that Git ignores, which a step `container` has read.
+    pub fn hide_words(&self, words: PrivateWords) {
+        self.lock().secrets.add_words(words);
+    }
+
+    /// The words of this text are never among those.
+    pub fn set_lab_text(&self, text: &str) {
+        self.lock().secrets.set_lab_text(text);
     }
 
     /// The secrets so far.

@@ -6,6 +6,7 @@
 //! messages.
 
 mod assignments;
+mod confined;
 mod found;
 mod graded;
 mod homework;
@@ -47,7 +48,7 @@ const LIVE: [Test; 59] = [
         queries::a_group_has_only_queries_that_are_wrong_in_the_same_way,
     ),
     ("review::a_start_script_and_a_second_primary_are_named", review::a_start_script_and_a_second_primary_are_named),
-    ("review::a_missing_buildx_is_named", review::a_missing_buildx_is_named),
+    ("review::what_only_buildkit_builds_needs_trust", review::what_only_buildkit_builds_needs_trust),
     ("review::each_task_finds_its_query", review::each_task_finds_its_query),
     (
         "review::decisions_settle_groups_and_checks_without_a_run",
@@ -189,11 +190,16 @@ pub fn trials() -> Vec<Trial> {
     trials.extend(crate::trials("attached", project::missing(), LIVE));
     trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
     trials.extend(crate::trials("attached", project::missing(), shield::TESTS));
+    trials.extend(crate::trials("attached", project::missing(), confined::TESTS));
     trials.extend(assignments::trials());
     trials.extend(crate::trials(
         "attached",
         project::missing(),
-        [("secrets::no_marker_leaves", secrets::no_marker_leaves)],
+        [
+            ("secrets::no_marker_leaves", secrets::no_marker_leaves),
+            ("secrets::no_value_of_an_ignored_file_leaves", secrets::no_value_of_an_ignored_file_leaves),
+            ("graded::an_ignored_file_of_patroni_stays_private", secrets::an_ignored_file_of_patroni_stays_private),
+        ],
     ));
     // It prints a table and checks nothing, so it runs only on request.
     trials.push(crate::trial("attached::live::twelve".to_owned(), live::twelve).with_ignored_flag(true));

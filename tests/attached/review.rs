@@ -22,7 +22,12 @@ pub(super) struct Marks {
 
 impl Marks {
     pub fn grade(project: &Project, root: &Path) -> Marks {
-        let output = project.labrun(&["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"]).all();
+        Marks::grade_with(project, root, &[])
+    }
+
+    pub fn grade_with(project: &Project, root: &Path, options: &[&str]) -> Marks {
+        let usual = ["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"];
+        let output = project.labrun(&[&usual, options].concat()).all();
         let folder = root.join("marks");
         let all = serde_json::from_slice(&fs::read(folder.join("marks.json")).expect(&output)).unwrap();
         Marks { output, folder, all }
@@ -136,7 +141,7 @@ pub fn the_error_of_a_script_stands_beside_a_later_failure() {
     marks.file_has("blank/feedback.html", &["solution.sql is not filled in"]);
 }
 
-/// Without BuildKit, neither command can build this.
+/// The legacy builder can build this only as `grade` writes it.
 pub fn check_and_grade_give_the_same_mark() {
     let (project, root) = with_lab("minimal");
     let parts = json!([
@@ -161,12 +166,10 @@ pub fn check_and_grade_give_the_same_mark() {
 
     let marks = Marks::grade(&project, &root);
     marks.file_has("anna/feedback.html", &["<code>.env.example</code> was used"]);
-    let outcome = &marks.all["outcomes"][0];
-    let reached = outcome["points"]["reached"].as_u64().or(outcome["provisional"]["reached"].as_u64()).unwrap();
+    marks.are(json!({"anna": 2}));
     let checked = project.labrun(&["check", "all/anna", "--lab", "lab", "--lang", "en"]).all();
+    let reached = if has_buildx() { 2 } else { 1 };
     assert!(checked.contains(&format!(" {reached} of 2 points")), "{checked}");
-
-    assert_eq!(reached, if has_buildx() { 2 } else { 1 }, "{}", marks.output);
 }
 
 fn has_buildx() -> bool {
@@ -202,7 +205,7 @@ pub fn a_start_script_and_a_second_primary_are_named() {
 }
 
 /// Only BuildKit copies several files to a path that does not end with a slash.
-pub fn a_missing_buildx_is_named() {
+pub fn what_only_buildkit_builds_needs_trust() {
     let (project, root) = with_lab("minimal");
     let parts = json!([{"id": "runs", "title": "Runs", "steps": [{"exec": {"on": "app", "argv": ["true"]}, "expect": ["code == 0"]}]}]);
     let lab = json!({"lab": "labrun/v1", "name": "lab", "title": "Lab", "topology": {"nodes": {"app": {"kind": "service"}}}, "parts": parts});
@@ -215,6 +218,10 @@ pub fn a_missing_buildx_is_named() {
     );
 
     let marks = Marks::grade(&project, &root);
+    marks.are(json!({"anna": null}));
+    assert!(marks.output.contains("repeat the command with --trust"), "{}", marks.output);
+
+    let marks = Marks::grade_with(&project, &root, &["--trust"]);
     let has_buildx = has_buildx();
     marks.are(json!({"anna": if has_buildx { json!(1) } else { json!(null) }}));
     assert_eq!(marks.output.contains("install Docker Buildx and repeat"), !has_buildx, "{}", marks.output);

@@ -202,6 +202,7 @@ fn of_a_project(sandbox: &Sandbox) {
     let result: serde_json::Value = serde_json::from_str(&result).unwrap();
     assert_eq!(result["checks"][0]["verdict"], "pass", "{result:#}");
     assert_none_in(&root.join("written"), &["marks/anna/files/"]);
+    assert_eq!(root.join("written/marks").metadata().unwrap().permissions().mode() & 0o077, 0);
     assert_none_in(&sandbox.output, &[]);
 }
 
@@ -215,7 +216,7 @@ fn of_an_image(sandbox: &Sandbox) {
     run(command).ends(0);
     assert_none_in(&sandbox.output.join(&sandbox.name).join("runs"), &[]);
 
-    let images = docker(&["images", "--quiet", &format!("{}/*", sandbox.name)]);
+    let images = docker(&["images", "--quiet", &format!("{}/*app*", sandbox.name)]);
     assert_eq!(images.len(), 1, "{images:?}");
     let mut saved = Command::new("docker").args(["save", &images[0]]).stdout(Stdio::piped()).spawn().unwrap();
     let mut search = Command::new("grep");
@@ -248,4 +249,102 @@ fn of_a_homework(sandbox: &Sandbox) {
     fs::write(&lab, fs::read_to_string(&lab).unwrap().replace("DISTINCT city", "DISTINCT city AS zq7")).unwrap();
     run(sandbox.command(&["init", "handed-out", "--students-of", "homework"])).ends(0);
     assert_none_in(&sandbox.dir().join("handed-out"), &[]);
+}
+
+/// Its values have no keys that would reveal them. Each leads to a field of `container`.
+const WITH_IGNORED_VALUES: [(&str, &str); 4] = [
+    (".gitignore", ".env\ncompose.override.yaml\n"),
+    (".env", "HOST=zq7-host.example\nFILE=zq7f\n"),
+    (
+        "compose.yaml",
+        "\
+services:
+  web:
+    image: haproxy:2.4
+    command: sleep 999
+    stop_signal: SIGKILL
+    healthcheck: {test: 'test -n ${HOST}'}
+    volumes: ['./${FILE}.conf:/etc/own.conf:ro']
+",
+    ),
+    (
+        "compose.override.yaml",
+        "services:\n  web:\n    environment: {GREETING: zq7-override}\n    ports: ['80'] # zq7-comment\n",
+    ),
+];
+/// The linter finds a value of an ignored file in another file, and a mistake in an ignored file.
+const WITH_IGNORED_MISTAKES: [(&str, &str); 6] = [
+    ("boris/.gitignore", ".env\n"),
+    ("boris/.env", "FOLDER=zq7g\n"),
+    ("boris/compose.yaml", "services:\n  web:\n    build: ./${FOLDER}-web\n"),
+    ("vera/.gitignore", "compose.override.yaml\n"),
+    ("vera/compose.yaml", "services:\n  web:\n    image: haproxy:2.4\n"),
+    ("vera/compose.override.yaml", "services:\n  web:\n    zq7-key: 1\n"),
+];
+/// Its conditions see the real values, and its reasons would name them.
+const CONTAINER: &str = "\
+lab: labrun/v1
+name: settings
+title: Settings
+topology: {nodes: {web: {kind: service}}}
+parts:
+  - {id: real, title: Real, steps: [{container: {on: web}, expect: ['healthcheck | length == 24']}]}
+  - {id: health, title: Health, steps: [{container: {on: web}, expect: [\"healthcheck == 'true'\"]}]}
+  - {id: variables, title: Variables, steps: [{container: {on: web}, expect: [\"environment.GREETING == 'hello'\"]}]}
+  - {id: volumes, title: Volumes, steps: [{container: {on: web}, expect: ['volumes | length + ports | length == 0']}]}
+";
+
+pub fn no_value_of_an_ignored_file_leaves() {
+    with_base_images();
+    let sandbox = Sandbox::new();
+    let root = sandbox.dir();
+    write(&root.join("class/anna"), &WITH_IGNORED_VALUES);
+    write(root, &[("lab/lab.yaml", CONTAINER)]);
+    write(&root.join("class"), &WITH_IGNORED_MISTAKES);
+    for student in ["class/boris", "class/vera"] {
+        let linted = sandbox.labrun(&["lint", student]).all();
+        assert!(linted.contains(MARKER), "only the terminal of `lint` has the details: {linted}");
+    }
+
+    let checked = run(sandbox.command(&["check", "class/anna", "--lab", "./lab", "--to", "written/report"])).all();
+    assert!(checked.contains("1 of 4 points") && checked.contains("test -n ********"), "{checked}");
+    run(sandbox.command(&["grade", "class", "--lab", "./lab", "--to", "written/marks"]));
+    for (student, shown) in
+        [("anna", "compose.override.yaml:4"), ("boris", "********-web"), ("vera", "compose.override.yaml:3")]
+    {
+        let feedback = fs::read_to_string(root.join("written/marks").join(student).join("feedback.html")).unwrap();
+        assert!(feedback.contains(shown), "{feedback}");
+    }
+    assert_none_in(&root.join("written"), &["/files/"]);
+    assert_none_in(&sandbox.output, &[]);
+}
+
+pub fn an_ignored_file_of_patroni_stays_private() {
+    with_base_images();
+    let sandbox = Sandbox::new();
+    let project = sandbox.dir().join("class/anna");
+    let parameters = "max_connections: 50\n        application_name: zq7-setting\n        zq7.key: 1";
+    for name in ["Dockerfile", "compose.yaml", "haproxy.cfg", "patroni.yml"] {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/projects/working/etcd").join(name);
+        let text = fs::read_to_string(source).unwrap().replace("max_connections: 50", parameters);
+        write(&project, &[(name, &text.replace("retry_timeout: 5", "retry_timeout: 5\n    synchronous_mode: true"))]);
+    }
+    write(&project, &[(".gitignore", "patroni.yml\n")]);
+    let nodes = "{store: {kind: etcd}, a: {kind: postgres}, b: {kind: postgres}}";
+    let parts = "[{id: up, title: Up, steps: [{sql: {on: leader, run: SELECT 1}, within: 60s, expect: [count == 1]}]}]";
+    let lab =
+        format!("lab: labrun/v1\nname: up\ntitle: Up\ntopology: {{preset: ha, nodes: {nodes}}}\nparts: {parts}\n");
+    write(sandbox.dir(), &[("lab/lab.yaml", &lab)]);
+
+    for backend in ["docker", "local"] {
+        let to = format!("written/{backend}");
+        run(sandbox.command(&["grade", "class", "--lab", "./lab", "--to", &to, "--backend", backend])).ends(0);
+        let run_folder = format!("{to}/anna/run");
+        run(sandbox.command(&["report", &run_folder, "--to", &format!("{to}-report")])).ends(0);
+        let stored = fs::read(sandbox.dir().join(run_folder).join("run.json")).unwrap();
+        let stored: serde_json::Value = serde_json::from_slice(&stored).unwrap();
+        let settings = &stored["lab"]["topology"]["defaults"]["postgres"]["patroni"];
+        assert_eq!(settings["bootstrap"]["dcs"]["synchronous_mode"], true, "{settings:#}");
+    }
+    assert_none_in(&sandbox.dir().join("written"), &["anna/files/"]);
 }

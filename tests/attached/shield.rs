@@ -61,9 +61,10 @@ fn a_submission_cannot_reach_the_machines_services() {
     let machine = docker(&["network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Subnet}}"]).concat();
     let machine = format!("{}.1", machine.rsplit_once('.').unwrap().0);
     let port = proxy.local_addr().unwrap().port();
+    // With this mount, a trusted project would be built by BuildKit.
     let dockerfile = format!(
         "FROM debian:12-slim\nCOPY visit.sh /\n\
-         RUN bash /visit.sh && timeout 20 bash -c 'echo hello >/dev/tcp/{machine}/{port}'\nCMD bash /visit.sh\n"
+         RUN --mount=type=cache,target=/cache bash /visit.sh && timeout 20 bash -c 'echo hello >/dev/tcp/{machine}/{port}'\nCMD bash /visit.sh\n"
     );
 
     // Without this capability, root needs a container for the filters, like other users.

@@ -22,7 +22,8 @@ pub fn whole() {
     assert!(doctor.out.contains("postgres:15") && doctor.out.contains("can run the lab"), "{}", doctor.out);
     let first = run(&sandbox, LAB);
     assert!(first.err.contains("building") && first.err.contains("is ready after"), "{}\n{}", first.err, first.out);
-    assert_eq!(sandbox.in_engine().len(), 4 + 1 + 4 + 1, "{:?}", sandbox.in_engine());
+    // The nodes, their network, volumes and image, and the gate with its image.
+    assert_eq!(sandbox.in_engine().len(), 4 + 1 + 4 + 1 + 2, "{:?}", sandbox.in_engine());
     containers_match_the_lab(&sandbox);
     the_same_again_changes_nothing(&sandbox);
     a_changed_proxy_is_only_reloaded(&sandbox);

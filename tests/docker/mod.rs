@@ -8,6 +8,7 @@ mod engine;
 mod faults;
 mod labs;
 mod life;
+mod other_users;
 mod passes;
 mod remote;
 pub mod support;
@@ -34,5 +35,9 @@ const TESTS: [(&str, fn()); 15] = [
 
 pub fn trials() -> Vec<Trial> {
     let missing = (!support::engine_answers()).then_some("no container engine answers");
-    crate::trials("docker", missing, TESTS)
+    let mut trials = crate::trials("docker", missing, TESTS);
+    let lacks_root = (!nix::unistd::Uid::effective().is_root()).then_some("only root can be another user");
+    let as_others: [(&str, fn()); 1] = [("life::other_users_are_refused", other_users::are_refused)];
+    trials.extend(crate::trials("docker", missing.or(lacks_root), as_others));
+    trials
 }

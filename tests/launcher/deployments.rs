@@ -77,6 +77,28 @@ pub fn life() {
     docker(&["rmi", &student.image]);
 }
 
+/// On macOS, as in WSL, every user of the computer can connect to the published ports.
+pub fn behind_open_ports() {
+    let student = Student::new();
+    let port = student.create_lab("labrun");
+    student.run(r"printf '#!/bin/sh\necho Darwin\n' >~/bin/uname && chmod +x ~/bin/uname").ends(0);
+    // The mode stops nobody, as in the folders that Docker Desktop shares.
+    student.run("echo made-up >private.txt && chmod 666 private.txt && labrun deploy my").ends(0);
+    assert!(postgres_answers(port));
+
+    let file = student.folder().join("private.txt").display().to_string();
+    let query = format!("SELECT pg_read_file('{}')", file.replace('\'', "''"));
+    std::fs::write(student.folder().join("query.sql"), query).unwrap();
+    let refused = student.run("labrun sql --file query.sql; rm -f query.sql").all();
+    assert!(refused.contains("Permission denied") && !refused.contains("made-up"), "{refused}");
+
+    student.run("labrun restart pg-2 && labrun deploy my && labrun exec pg-1 -- true").ends(0);
+    student.run("labrun verify && labrun report --to hand-in").ends(0);
+    assert!(student.owns_everything());
+    student.run("labrun destroy").ends(0);
+    assert_eq!(student.docker_objects("my"), NOTHING);
+}
+
 /// The image under test with the identity of other sources.
 fn newer_image(tag: &str) -> String {
     let name = format!("labrun/tested:{tag}");

@@ -18,11 +18,12 @@ pub fn trials() -> Vec<Trial> {
         ("a_release_optimises_its_programs_only_once", scripts::release_without_layer_of_libraries),
         ("the_ci_job_of_a_course_gets_a_new_enough_rust", scripts::old_rust),
     ];
-    let with_engine: [(&str, fn()); 6] = [
+    let with_engine: [(&str, fn()); 7] = [
         ("a_deployment_keeps_its_data_until_it_is_destroyed", deployments::life),
         ("commands_get_input_signals_and_pages", deployments::interaction),
         ("a_taken_port_and_a_deleted_folder_leave_nothing", deployments::leftovers),
         ("labs_get_their_rights_and_packages", deployments::special_labs),
+        ("a_node_with_open_ports_cannot_reach_the_folder", deployments::behind_open_ports),
         ("a_lab_runs_in_containers", deployments::in_containers),
         ("from_the_sources_to_a_report_and_marks", journey::with_only_docker),
     ];

@@ -403,6 +403,8 @@
   "Сколько минут может длиться запуск"
 "Where clusters run: docker (in the containers of the project) or local (no image is built) [default: docker]":
   "Где запускать кластеры: docker (в контейнерах проекта) или local (образы не собираются) [по умолчанию: docker]"
+"Also run the submissions that labrun cannot keep from this computer's services":
+  "Запускать и те работы, от которых labrun не может закрыть службы этого компьютера"
 "Combine the results of several machines instead":
   "Только объединить результаты с нескольких компьютеров"
 "Grade compose projects for the reference lab":

@@ -211,6 +211,17 @@ fn on_linux_the_relay_admits_only_the_user() {
 }
 
 #[test]
+fn behind_open_ports_the_nodes_run_as_another_user() {
+    let mut fixture = Fixture::new();
+    for is_virtual in [false, true] {
+        fixture.machine.is_virtual = is_virtual;
+        let Step::Prepare(start, _) = &fixture.steps("deploy")[0] else { panic!("no keeper") };
+        let Work::Keep(keeper) = work(start) else { panic!("{start:?}") };
+        assert_eq!((keeper.user.uid, keeper.is_root_for_user), (1000, is_virtual));
+    }
+}
+
+#[test]
 fn ports_are_published_on_loopback_only() {
     let fixture = Fixture::new();
     let moved = fixture.calls("deploy --port-offset 100");

@@ -112,7 +112,7 @@ pub async fn mutate(
     shown: &impl Mutating,
     cancel: &Cancel,
 ) -> Result<Findings, GradeError> {
-    let containers = Containers::find("").await.map_err(CheckError::NoContainers)?;
+    let containers = Containers::find().await.map_err(CheckError::NoContainers)?;
     fs::create_dir_all(&experiment.dir).map_err(FileError::of::<GradeError>(FileAct::Create, &experiment.dir))?;
     let dir = experiment.dir.canonicalize().map_err(FileError::of::<GradeError>(FileAct::Find, &experiment.dir))?;
     let _lock = labrun_deploy::Lock::take(&dir, "labrun mutate")?;

@@ -20,8 +20,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 
 use super::message::{Request, receive_streams};
-use super::{SOCKETS, account, commands_socket, ports_socket, relay};
+use super::{SOCKETS, account, commands_socket, ports_socket, relay, separation};
 use crate::call::Invocation;
+use crate::computer::User;
 use crate::containers::Keeper;
 
 /// The exit code if labrun cannot be started.
@@ -43,6 +44,9 @@ enum Activity {
 /// Serves clients and relays until Docker stops the container.
 pub async fn keep(keeper: Keeper) -> io::Result<()> {
     account::create(&keeper.user)?;
+    if keeper.equipment.access.is_for_local_nodes() && (keeper.user.uid == 0 || keeper.is_root_for_user) {
+        separation::close(&keeper.folders)?;
+    }
     let volume = Path::new(VOLUME);
     let _ = fs::remove_dir_all(volume.join(SOCKETS));
     DirBuilder::new().mode(0o700).create(volume.join(SOCKETS))?;
@@ -97,12 +101,12 @@ async fn run(
     [input, output, errors]: [OwnedFd; 3],
     client: &mut BufReader<UnixStream>,
 ) -> io::Result<u8> {
-    let mut child = tokio::process::Command::from(account::command(invocation, &keeper.user, inherited)?)
-        .stdin(input)
-        .stdout(output)
-        .stderr(errors)
-        .process_group(0)
-        .spawn()?;
+    let command = match keeper.is_root_for_user {
+        true => separation::for_user(account::command(invocation, &User::ROOT, inherited)?, &keeper.user),
+        false => account::command(invocation, &keeper.user, inherited)?,
+    };
+    let mut child =
+        tokio::process::Command::from(command).stdin(input).stdout(output).stderr(errors).process_group(0).spawn()?;
     let group = Pid::from_raw(child.id().ok_or(io::ErrorKind::NotFound)? as i32);
 
     let mut has_client = true;

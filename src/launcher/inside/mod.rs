@@ -8,6 +8,7 @@ pub mod client;
 pub mod keeper;
 mod message;
 pub mod relay;
+pub mod separation;
 
 use std::path::{Path, PathBuf};
 

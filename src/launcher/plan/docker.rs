@@ -170,6 +170,10 @@ impl Planner {
         // The keeper stops the nodes cleanly.
         arguments.extend(words(["--stop-timeout", "40", "--volume", &format!("{name}:{VOLUME}")]));
         arguments.extend(self.equipped(&keeper.equipment, &keeper.folders));
+        if keeper.is_root_for_user {
+            // The kernel hides the folders and namespaces of the processes that such a root starts.
+            arguments.extend(words(["--cap-add", "SYS_PTRACE"]));
+        }
         arguments.extend(self.entry(image, Work::Keep(keeper.clone())));
         arguments
     }
@@ -182,11 +186,16 @@ impl Planner {
         arguments
     }
 
+    /// Whether a container can listen in the computer's own network, where the kernel knows the user of a connection.
+    pub(super) fn can_refuse_other_users(&self) -> bool {
+        self.computer().system == System::Linux && !self.machine.is_rootless && !self.machine.is_virtual
+    }
+
     /// The calls that start a relay for the ports of nodes, through which other users would get the user's folder. Behind
     /// `--publish`, all connections come from Docker, so only a relay that listens on the computer itself can refuse them.
     pub(super) fn run_private_relay(&self, name: &str, keeper: &str, ports: &[Port]) -> Vec<Arguments> {
         let computer = self.computer();
-        if computer.system != System::Linux || self.machine.is_rootless || self.machine.is_virtual {
+        if !self.can_refuse_other_users() {
             return vec![self.run_relay(name, keeper, ports)];
         }
 

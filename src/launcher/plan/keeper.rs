@@ -6,7 +6,7 @@ use std::path::Path;
 
 use labrun_deploy::lock::LOCK_FILE;
 use labrun_deploy::state::{self, STATE_FILE};
-use labrun_deploy::{Deployment, location};
+use labrun_deploy::{Deployment, Placement, location};
 use labrun_lab::{Text, text};
 use labrun_operation::launched;
 
@@ -79,10 +79,12 @@ impl Planner {
             }
         }
 
+        let user = found.map_or_else(|| self.owner(&kept.dir), |(_, former)| former.user);
         let keeper = Keeper {
             dir: kept.dir.clone(),
             folders: self.mounts_for(&needed.paths)?,
-            user: found.map_or_else(|| self.owner(&kept.dir), |(_, former)| former.user),
+            is_root_for_user: user.uid != 0 && self.separates_nodes(kept, &needed.equipment),
+            user,
             equipment: needed.equipment,
             image_id: self.machine.image_id.clone(),
         };
@@ -119,6 +121,15 @@ impl Planner {
 
     fn prepare_keeper(&mut self, command: &Command, arguments: Arguments) {
         self.steps.push(Step::Prepare(arguments, self.on_failure(Purpose::Keeper, &[], command)));
+    }
+
+    /// Whether the nodes run as another user, who cannot reach the folders. They have to if everybody can connect to them.
+    fn separates_nodes(&self, kept: &Kept, equipment: &Equipment) -> bool {
+        match self.stored(&kept.dir).map(|deployment| deployment.placement) {
+            // Their data has its owner already.
+            Some(Placement::Local(placement)) => placement.user.is_some(),
+            _ => equipment.access.is_for_local_nodes() && !self.can_refuse_other_users(),
+        }
     }
 
     /// The user who has deployed in `dir` owns the data in the volume.

@@ -20,6 +20,7 @@ mod join;
 mod lose;
 mod mounts;
 mod node;
+mod reserve;
 mod shield;
 mod switch;
 
@@ -38,6 +39,7 @@ pub use disk::Disk;
 pub use join::{Place, enter, join};
 pub use lose::{lose, lost};
 pub use node::is_kept;
+pub use reserve::{RESERVED, Reservation, reserve};
 pub use shield::{Allowed, Shield, shield};
 pub use switch::{check, hold};
 

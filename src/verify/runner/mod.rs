@@ -113,6 +113,7 @@ impl ActiveRun<'_> {
         let mut done = Vec::new();
         self.update_parts(only, &done, run);
         self.recorder.hide(self.world.deployment().plan.secrets.clone());
+        self.recorder.set_lab_text(&self.lab.get().source_text);
         self.recorder.hide(finish::written_secrets(&self.lab.get().lab));
         self.recorder.secrets().mask_run(run);
         self.save(run, save);
@@ -217,7 +218,7 @@ impl ActiveRun<'_> {
     /// Puts the results of the completed checks in their places; all others have not been reached.
     fn update_parts(&self, only: Option<usize>, done: &[CheckResult], run: &mut Run) {
         let loaded = self.lab.get();
-        run.lab.clone_from(&loaded.lab.file);
+        run.lab = crate::public_topology::lab(&loaded.lab.file, &self.world.deployment().plan);
         run.lab_sha256.clone_from(&loaded.sha256);
         let mut done = done.iter();
         let mut parts: Vec<PartResult> = Vec::new();

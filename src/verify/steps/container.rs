@@ -39,6 +39,13 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -
     };
     written.image.user = user(&facts.image_user).to_owned();
     written.image.size_mb = (facts.image_bytes + 500_000) / 1_000_000;
+    for line in written.written.values_mut().flatten() {
+        keep_only_place_if_ignored(line, &plan.ignored_files);
+    }
+    // In JSON, a word after a line break would seem to begin with `n`.
+    let texts = json!([written, facts.user]).to_string().replace("\\n", " ");
+    env.recorder.hide_words(plan.private_words().among(&texts));
+
     let value = json!(ContainerResult {
         node: node.clone(),
         user: user(&facts.user).to_owned(),
@@ -52,6 +59,14 @@ pub(super) async fn run(step: &ContainerStep, whole: &Step, env: &StepEnv<'_>) -
     let observation =
         Observation { output: output(&value, whole), value, node: Some(target.node), role: target.role, source };
     Ok(ActionResult { reply: Reply::Answer, answer: None, caveat: None, unmet: None, observation })
+}
+
+/// `line` is like ``compose.yaml:7: `restart: always` ``.
+fn keep_only_place_if_ignored(line: &mut String, ignored_files: &[String]) {
+    let is_ignored = ignored_files.iter().any(|path| line.starts_with(&format!("{path}:")));
+    if let Some(end) = line.find(": `").filter(|_| is_ignored) {
+        line.truncate(end);
+    }
 }
 
 fn user(setting: &str) -> &str {

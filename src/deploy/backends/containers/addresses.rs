@@ -112,7 +112,7 @@ pub async fn nodes(
 /// Whether this machine can reach the engine's networks directly, because their bridges are interfaces of this machine.
 /// This is not the case for an engine on another machine, in a virtual machine, or in its own network namespace
 /// (rootless).
-async fn networks_are_here(engine: &Engine) -> Result<bool, EngineError> {
+pub(super) async fn networks_are_here(engine: &Engine) -> Result<bool, EngineError> {
     if !matches!(engine.address(), Address::Unix(_)) {
         return Ok(false);
     }

@@ -6,7 +6,7 @@ use bollard::query_parameters::RemoveVolumeOptions;
 
 use super::files::{ROOT, put, put_beside};
 use super::lifecycle::{agent_for, place_of};
-use super::{Containers, addresses, client, create, image, inherited, names};
+use super::{Containers, addresses, client, create, gate, image, inherited, names};
 use crate::backends::editable::Editable;
 use crate::{Backend, DeployError, DeployedNode, Progress, no_container};
 use labrun_engine::EngineError;
@@ -18,7 +18,8 @@ impl Editable for Containers {
     async fn prepare(&self, wanted: &Plan, progress: &dyn Progress) -> Result<(), DeployError> {
         let (engine, placement) = (self.engine().await?, place_of(&self.deployment)?);
         image::ensure(engine, placement, wanted, agent_for(wanted)?.as_deref(), progress).await?;
-        create::network(engine, placement).await
+        create::network(engine, placement).await?;
+        gate::provide(engine, placement, &[&self.deployment.plan, wanted]).await
     }
 
     async fn locate(&self, plan: &NodePlan) -> Result<DeployedNode, DeployError> {

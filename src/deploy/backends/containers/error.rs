@@ -64,6 +64,20 @@ pub enum DockerError {
         /// The engine's error message.
         why: Text,
     },
+    /// The firewall cannot keep the machine's other users from the nodes.
+    #[error("{}", localized!(
+        "другие пользователи компьютера (например, владелец {}) получили бы через узлы файлы и данные лабораторной: {why}",
+        "other users of this machine, such as the owner of {}, would get the lab's files and data through the nodes: {why}",
+        home.display()))]
+    #[diagnostic(code(LR0333), help("{}", localized!(
+        "для этого нужен Linux 5.12 или новее с nftables; если вы доверяете всем пользователям, укажите `network: shared` в разделе `topology`",
+        "labrun needs Linux 5.12 or later with nftables for this; if you trust all users, write `network: shared` under `topology`")))]
+    OpenToOthers {
+        /// The home folder of one of them.
+        home: std::path::PathBuf,
+        /// The error of the firewall.
+        why: Text,
+    },
     /// The engine is on another machine, so this machine cannot reach the nodes.
     #[error("{}", localized!(
         "движок {engine} работает на другой машине, и порты на его адресе loopback отсюда недоступны", 

@@ -9,7 +9,7 @@ use labrun_lab::{localized, text};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::{Containers, create, image, names, remains};
+use super::{Containers, create, gate, image, names, remains};
 use crate::backends::local::programs::Search;
 use crate::backends::local::{Remains, take_down};
 use crate::trial::{self, InEngine, Origin, Subject, Trial};
@@ -29,6 +29,7 @@ pub async fn create_all(containers: &Containers, progress: &dyn Progress) -> Res
         "creating the network, volumes and containers"
     ));
     create::network(engine, placement).await?;
+    gate::provide(engine, placement, &[plan]).await?;
     for node in &plan.nodes {
         create::container(engine, deployment, (placement, agent.as_deref()), node, progress).await?;
     }

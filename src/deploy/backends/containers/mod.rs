@@ -9,6 +9,7 @@ mod editable;
 mod error;
 mod facts;
 pub mod files;
+mod gate;
 mod image;
 mod inherited;
 mod lifecycle;

@@ -13,16 +13,21 @@ const NOBODY: u32 = 65534;
 /// those of a directory service, which is where a university keeps them.
 pub fn other_home() -> Option<PathBuf> {
     // Root's nodes never run with root's rights. And a container of the launcher has a network of its own.
-    let own = Uid::effective();
-    if own.is_root() || labrun_operation::launched::get().is_some() {
+    if Uid::effective().is_root() || labrun_operation::launched::get().is_some() {
         return None;
     }
-    let homes = std::fs::read_dir(std::env::home_dir()?.parent()?).ok()?;
-    homes.flatten().map(|entry| entry.path()).find(|folder| is_of_other_person(folder, own))
+    home_of_other_person()
 }
 
-fn is_of_other_person(folder: &Path, own: Uid) -> bool {
+/// The home folder of anybody else.
+pub fn home_of_other_person() -> Option<PathBuf> {
+    let own = labrun_supervise::own_users();
+    let homes = if Uid::effective().is_root() { "/home".into() } else { std::env::home_dir()?.parent()?.to_owned() };
+    std::fs::read_dir(homes).ok()?.flatten().map(|entry| entry.path()).find(|folder| is_of_other_person(folder, &own))
+}
+
+fn is_of_other_person(folder: &Path, own: &[u32]) -> bool {
     let Ok(found) = folder.metadata() else { return false };
     let owner = found.uid();
-    found.is_dir() && owner >= FIRST_PERSON && owner != NOBODY && owner != own.as_raw()
+    found.is_dir() && owner >= FIRST_PERSON && owner != NOBODY && !own.contains(&owner)
 }

@@ -20,7 +20,7 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use nix::unistd::{Uid, User};
+use nix::unistd::{Uid, User, setfsuid};
 
 use super::{place_of, user};
 use crate::deployment::NODES;
@@ -133,7 +133,7 @@ fn own_agent(run_dir: &Path) -> PathBuf {
 /// Finds run folders whose `origin` is the deployment in `dir`. Only folders owned by the current user are trusted.
 pub fn of_origin(dir: &Path) -> Vec<PathBuf> {
     let own = |path: &Path| {
-        std::fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir() && meta.uid() == Uid::effective().as_raw())
+        std::fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir() && meta.uid() == owner_of_new_files())
     };
     let folders = bases().iter().filter_map(|base| std::fs::read_dir(base).ok()).flatten().flatten();
     folders
@@ -163,11 +163,17 @@ fn make_dir(dir: &Path, mode: u32) -> Result<(), DeployError> {
             std::fs::set_permissions(dir, Permissions::from_mode(mode)).map_err(DeployError::io(FileAct::Open, dir))
         }
         Err(error) if error.kind() == ErrorKind::AlreadyExists => match std::fs::symlink_metadata(dir) {
-            Ok(meta) if meta.is_dir() && meta.uid() == Uid::effective().as_raw() => Ok(()),
+            Ok(meta) if meta.is_dir() && meta.uid() == owner_of_new_files() => Ok(()),
             _ => Err(DeployError::io(FileAct::Create, dir)(error)),
         },
         Err(error) => Err(DeployError::io(FileAct::Create, dir)(error)),
     }
+}
+
+/// In a container of the launcher, root can create files for the user.
+fn owner_of_new_files() -> u32 {
+    // With an invalid number, the call only returns the current one.
+    setfsuid(Uid::from_raw(u32::MAX)).as_raw()
 }
 
 fn unforeseen() -> Result<u64, DeployError> {

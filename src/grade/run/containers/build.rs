@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
+use labrun_lab::{Text, text};
 use serde_json::{Value, json};
 
+use super::{Failure, Subject};
 use crate::course::digest;
 
 /// An image to build.
@@ -93,6 +95,19 @@ impl Build {
         let mut others =
             folder.into_iter().flatten().flatten().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
         others.find_map(|entry| Some(entry.path()).filter(is_same_name)).unwrap_or(path)
+    }
+
+    /// Makes sure that there is a file at that path.
+    pub fn provide_dockerfile(&self, subject: &Subject<'_>) -> Result<(), Failure> {
+        if let Some(text) = &self.inline {
+            std::fs::write(self.dockerfile_path(), text).map_err(|error| Failure::of_files(Text::of(error)))?;
+        }
+        if self.dockerfile_path().is_file() {
+            return Ok(());
+        }
+        let path = subject.sources.name_of(&self.dockerfile_path());
+        let why = text!("образ не собирается: файла `{path}` нет", "the image cannot be built: there is no `{path}`");
+        Err(Failure::of_files(why).certain())
     }
 
     /// Its content; empty if it cannot be read, which the builder then reports.

@@ -1,4 +1,4 @@
-//! Selects Docker's builder for a Dockerfile. Students build with BuildKit, but only the legacy builder has limits for
+//! Selects Docker's builder for the Dockerfile of a trusted author. Students build with BuildKit, but only the legacy builder has limits for
 //! memory and processors. So that one is used unless its image could be different, or it fails.
 
 use labrun_diagnosis::Diagnosis;
@@ -13,7 +13,7 @@ const NEW_SYNTAX: [&str; 8] =
 const AUTOMATIC_ARGUMENTS: [&str; 4] = ["TARGETARCH", "TARGETOS", "TARGETPLATFORM", "BUILDARCH"];
 /// The volume of PostgreSQL's image. The legacy builder discards what `RUN` changes in a volume, such as the mode 700
 /// without which no standby starts.
-const POSTGRES_VOLUME: [&str; 2] = ["/var/lib/postgresql", "PGDATA"];
+pub const POSTGRES_VOLUME: [&str; 2] = ["/var/lib/postgresql", "PGDATA"];
 
 /// How much a Dockerfile depends on BuildKit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -11,7 +11,6 @@ use labrun_lab::model::{Text, Topology};
 use labrun_lab::text;
 use serde_json::{Map, Value};
 
-use super::builder::missing_buildkit_note;
 use super::isolate::Copied;
 use super::limits;
 
@@ -27,7 +26,10 @@ pub struct Differences {
     pub services: Map<String, Value>,
     /// The files that were copied instead of mounted. One that labrun has changed has no source.
     pub files: Vec<Copied>,
-    pub lacks_buildkit: bool,
+    /// Why a failure can be due to the legacy builder.
+    pub doubt_about_builder: Option<Text>,
+    /// Whether the files of `RUN --mount` are in the layers of an image.
+    pub has_mounts_in_image: bool,
     /// Whether the legacy builder has rejected a Dockerfile, and the machine has no other.
     pub has_rejected_dockerfile: bool,
     pub has_external_network: bool,
@@ -78,7 +80,7 @@ impl Differences {
         let is_about_network =
             diagnosis.is_some_and(|it| (it.origin == Origin::Network && !it.is_refusal()) || is_about_address(it));
         let of_network = (self.has_external_network && is_about_network).then_some(of_network);
-        of_node.or(of_network).or_else(|| self.lacks_buildkit.then(missing_buildkit_note))
+        of_node.or(of_network).or_else(|| self.doubt_about_builder.clone())
     }
 
     /// Whether the node's error is about the permissions of a mounted file or folder.

@@ -6,6 +6,7 @@ use labrun_diagnosis::{Diagnosis, Origin};
 use labrun_lab::text;
 use labrun_record::{Run, Verdict};
 
+use super::confined::with_trust_advice;
 use crate::run::MOST_ORDERS;
 use crate::run::assess::{Doubt, Explains};
 
@@ -105,6 +106,25 @@ pub fn of_command(run: &Run) -> Option<Doubt> {
         "a command of the lab failed on {}, but the project's container can have another user and other folders",
         node.name
     )))
+}
+
+/// A failed step about the size of an image, for a project whose build has left the files of its mounts in a layer.
+pub fn of_image_size(run: &Run) -> Option<Doubt> {
+    let mut nodes = Vec::new();
+    for step in run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps) {
+        let reads_size = step.definition.as_ref().is_some_and(|definition| definition.to_string().contains("size_mb"));
+        if step.verdict == Verdict::Fail && reads_size {
+            let facts = run.facts.iter().filter(|fact| step.facts.contains(&fact.id));
+            nodes.extend(facts.filter_map(|fact| fact.node.clone()));
+        }
+    }
+    if nodes.is_empty() {
+        return None;
+    }
+    Some(Explains::Choice(nodes).because(with_trust_advice(&text!(
+        "без BuildKit в образе остаются файлы из `RUN --mount`, поэтому он больше, чем у автора",
+        "without BuildKit, the files of `RUN --mount` stay in the image, so it is larger than the author's"
+    ))))
 }
 
 /// A diagnosis whose node has the project's name.

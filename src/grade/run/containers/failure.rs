@@ -52,6 +52,8 @@ pub enum Failure {
     Machine(Text),
     /// It may run, but the lab's nodes are not known in it.
     Unmapped(Text),
+    /// It may be right, but labrun cannot keep its build from the machine's services.
+    Unconfined(Text),
 }
 
 impl From<Diagnosis> for Failure {

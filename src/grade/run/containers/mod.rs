@@ -7,10 +7,12 @@ mod addresses;
 mod build;
 mod builder;
 mod changes;
+mod confined;
 mod creation;
 mod differences;
 mod docker_config;
 mod doubts;
+mod failed_build;
 mod failure;
 mod first_builds;
 mod first_copies;
@@ -48,6 +50,7 @@ use labrun_lab::{Loaded, text};
 use labrun_verify::{Cancel, Options};
 
 use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
+use crate::GradeError;
 use crate::course::{Course, digest};
 use crate::intake::assemble::text_file;
 use build::Build;
@@ -58,6 +61,7 @@ use program::Program;
 use reach::OwnContainer;
 use result::Seen;
 use services::Services;
+use shield::Networks;
 
 pub use upload::is_server_data;
 
@@ -88,14 +92,16 @@ pub struct Containers {
     own: Option<OwnContainer>,
     /// Only for the projects of others.
     filters: Option<Filters>,
+    /// Whether builds may use BuildKit and any server.
+    is_trusted: bool,
     /// Whether the containers of the last attempt stay.
     pub keeps_copy: bool,
     pub(super) progress: Arc<dyn RunProgress>,
 }
 
 impl Containers {
-    /// Finds the engine, `docker` and Compose. The error says what is missing. `owner` is empty for the user's own projects.
-    pub async fn find(owner: &str) -> Result<Containers, Text> {
+    /// Finds the engine, `docker` and Compose. The error says what is missing.
+    pub async fn find() -> Result<Containers, Text> {
         let address = Address::from_env().map_err(Text::of)?;
         let engine = Engine::connect(&address).await.map_err(Text::of)?;
         if !engine.address().is_here() {
@@ -106,35 +112,45 @@ impl Containers {
             ));
         }
         let own = OwnContainer::find(&engine).await;
-        if own.is_none() && reach::has_hidden_networks(&engine).await {
+        if own.is_none() && engine.has_hidden_networks().await {
             return Err(out_of_reach());
         }
-        let mut program = Program::find(&address).await?;
-        let mut filters = None;
-        if !owner.is_empty() && shield::applies_to(&engine).await {
-            filters = Some(Filters::new(format!("{REPOSITORY}/{owner}-agent:filters")));
-            program.has_build_network = true;
-        }
+        let program = Program::find(&address).await?;
         let data = root_of(&address).await;
         let first_builds = FirstBuilds::default();
         Ok(Containers {
             engine,
             program,
             first_builds,
-            owner: owner.to_owned(),
+            owner: String::new(),
             label: None,
             data,
             own,
-            filters,
+            filters: None,
+            is_trusted: true,
             keeps_copy: false,
             progress: Arc::new(Silent),
         })
     }
 
+    /// For the projects of others. Unless they are trusted, an engine on which labrun cannot confine them is refused.
+    pub async fn for_submissions(owner: &str, is_trusted: bool) -> Result<Containers, GradeError> {
+        let mut found = Containers::find().await.map_err(GradeError::NoContainers)?;
+        match Networks::of(&found.engine).await {
+            Networks::Bridges => {
+                found.filters = Some(Filters::new(format!("{REPOSITORY}/{owner}-agent:filters")));
+                found.program.has_build_network = true;
+            }
+            Networks::OfPodman if !is_trusted => return Err(GradeError::Unconfined),
+            Networks::OfPodman | Networks::Hidden => {}
+        }
+        Ok(Containers { owner: owner.to_owned(), is_trusted, ..found })
+    }
+
     /// For the user's own project in the folder `project`: the progress is shown, and images are built without limits.
     /// The owner then is the same for each call about this folder, wherever it is mounted.
     pub async fn for_author(project: &Path, progress: Arc<dyn RunProgress>) -> Result<Containers, Text> {
-        let mut found = Containers::find("").await?;
+        let mut found = Containers::find().await?;
         found.program.trust_builds().await;
         let outside = found.own.as_ref().and_then(|own| own.path_outside(project));
         let place = digest(outside.as_deref().unwrap_or(project).as_os_str().as_encoded_bytes());

@@ -1,22 +1,23 @@
 //! The programs `docker` and `docker compose` (or `docker-compose`). Both run without the variables of this machine, so that
 //! a compose file cannot read them.
 
+use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use labrun_diagnosis::SourceFile;
 use labrun_engine::Address;
 use labrun_lab::model::Text;
 use labrun_lab::text;
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 use tokio::process::Command;
 
 use super::build::Build;
 use super::builder::BuildKit;
-use super::failure::{Failure, failed_line, step_number};
+use super::failed_build::FailedBuild;
+use super::failure::{Failure, step_number};
 use super::process::Process;
 use super::{Subject, docker_config, image, outdated};
 
@@ -134,7 +135,7 @@ impl Program {
         outdated::version(&String::from_utf8_lossy(&output.stdout))
     }
 
-    /// Builds an image.
+    /// Builds an image of an author whom the user trusts.
     pub async fn build(
         &self,
         build: &Build,
@@ -157,7 +158,6 @@ impl Program {
         failed.map_or(Ok(()), |failed| Err(failed.explained(build, subject)))
     }
 
-    /// Only the legacy builder has limits.
     async fn build_once(
         &self,
         build: &Build,
@@ -166,46 +166,76 @@ impl Program {
         step: Step<'_>,
         has_limits: bool,
     ) -> Result<Option<FailedBuild>, Failure> {
-        let mut command = if self.shares_proxy { self.with_users_config("docker") } else { self.clean("docker") };
-        command
-            .envs(std::env::vars_os().filter(|(name, _)| FOR_DOWNLOADS.iter().any(|it| name.eq_ignore_ascii_case(it))));
-        command.env("DOCKER_BUILDKIT", if has_limits { "0" } else { "1" });
-        command.args(["build", "--force-rm", "--tag", &image(subject.name, build)]);
+        build.provide_dockerfile(subject)?;
+        let mut command = self.builder(&image(subject.name, build), has_limits);
         command.args(label.iter().flat_map(|label| ["--label", label]));
-        if has_limits {
-            let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
-            let quota = BUILD_PERIOD_US as usize * cores.div_ceil(2);
-            command.args(["--memory", BUILD_MEMORY, "--memory-swap", BUILD_MEMORY]);
-            command.args(["--cpu-period", &BUILD_PERIOD_US.to_string(), "--cpu-quota", &quota.to_string()]);
-        }
         if self.shares_proxy {
             // Without a value, Docker takes it from the environment, so the password is in no command line.
             let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
             command.args(names.filter(|name| is_proxy_variable(name)).map(|name| format!("--build-arg={name}")));
         }
         command.args(build.options());
-        // The last `--network` counts.
-        if has_limits && self.has_build_network && build.network.as_deref() != Some("none") {
-            command.args(["--network", &super::shield::build_network(subject.name)]);
+        if has_limits && self.has_build_network {
+            // The last `--network` counts.
+            command.args(["--network", &self.network_of(build, subject)]);
         }
-        if let Some(text) = &build.inline {
-            std::fs::write(build.dockerfile_path(), text).map_err(|error| Failure::of_files(Text::of(error)))?;
+        command.arg("--file").arg(build.dockerfile_path()).arg(&build.context);
+        step.run_build(command).await
+    }
+
+    /// Builds an image from a Dockerfile that labrun has written, which ends with the wanted stage.
+    pub async fn build_rewritten(
+        &self,
+        build: &Build,
+        dockerfile: &str,
+        subject: &Subject<'_>,
+        step: Step<'_>,
+    ) -> Result<Option<FailedBuild>, Failure> {
+        let of_machine = |error| Failure::Machine(Text::of(error));
+        let mut file = NamedTempFile::with_prefix("labrun-dockerfile-").map_err(of_machine)?;
+        file.write_all(dockerfile.as_bytes()).map_err(of_machine)?;
+
+        let mut command = self.builder(&image(subject.name, build), true);
+        let network = Some(self.network_of(build, subject));
+        command.args(Build { target: None, network, ..build.clone() }.options());
+        command.arg("--file").arg(file.path()).arg(&build.context);
+        step.run_build(command).await
+    }
+
+    /// Downloads an image for a build.
+    pub async fn pull(
+        &self,
+        image: &str,
+        platform: Option<&str>,
+        step: Step<'_>,
+    ) -> Result<Option<FailedBuild>, Failure> {
+        let mut command = self.clean("docker");
+        command.arg("pull").args(platform.map(|platform| format!("--platform={platform}"))).args(["--", image]);
+        step.run_build(command).await
+    }
+
+    /// The filtered network, or none.
+    fn network_of(&self, build: &Build, subject: &Subject<'_>) -> String {
+        if !self.has_build_network || build.network.as_deref() == Some("none") {
+            return "none".to_owned();
         }
-        let dockerfile = build.dockerfile_path();
-        if !dockerfile.is_file() {
-            let path = subject.sources.name_of(&dockerfile);
-            let why =
-                text!("образ не собирается: файла `{path}` нет", "the image cannot be built: there is no `{path}`");
-            return Err(Failure::of_files(why).certain());
+        super::shield::build_network(subject.name)
+    }
+
+    /// The start of `docker build`. Only the legacy builder has limits.
+    fn builder(&self, tag: &str, has_limits: bool) -> Command {
+        let mut command = if self.shares_proxy { self.with_users_config("docker") } else { self.clean("docker") };
+        command
+            .envs(std::env::vars_os().filter(|(name, _)| FOR_DOWNLOADS.iter().any(|it| name.eq_ignore_ascii_case(it))));
+        command.env("DOCKER_BUILDKIT", if has_limits { "0" } else { "1" });
+        command.args(["build", "--force-rm", "--tag", tag]);
+        if has_limits {
+            let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
+            let quota = BUILD_PERIOD_US as usize * cores.div_ceil(2);
+            command.args(["--memory", BUILD_MEMORY, "--memory-swap", BUILD_MEMORY]);
+            command.args(["--cpu-period", &BUILD_PERIOD_US.to_string(), "--cpu-quota", &quota.to_string()]);
         }
-        command.arg("--file").arg(&dockerfile).arg(&build.context);
-        let last_step = AtomicUsize::new(0);
-        let show = |line: &str| {
-            last_step.fetch_max(step_number(line).unwrap_or(0), Ordering::Relaxed);
-            (step.show)(line);
-        };
-        let output = Step { show: &show, ..step }.run(command).await?;
-        Ok(output.map(|output| FailedBuild { output, last_step: last_step.into_inner() }))
+        command
     }
 
     /// Runs a command of Compose for the project `name`.
@@ -224,34 +254,6 @@ impl Program {
     }
 }
 
-struct FailedBuild {
-    /// The end of the builder's output.
-    output: Vec<String>,
-    /// The number of the legacy builder's last step.
-    last_step: usize,
-}
-
-impl FailedBuild {
-    fn may_be_due_to_builder(&self) -> bool {
-        let was_killed = self.output.iter().any(|line| line.contains("non-zero code: 137") || line.contains("Killed"));
-        !was_killed && matches!(Failure::of_build(&self.output), Failure::Project(_))
-    }
-
-    fn explained(self, build: &Build, subject: &Subject<'_>) -> Failure {
-        let FailedBuild { output, last_step } = self;
-        if let Some(mut file) = subject.sources.log_file(subject.logs, "build") {
-            let _ = file.write(output.join("\n").as_bytes());
-        }
-        let mut failure = Failure::of_build(&output);
-        if let (Failure::Project(found), None) = (&mut failure, &build.inline) {
-            let (path, text) = (&subject.sources.name_of(&build.dockerfile_path()), &build.dockerfile_text());
-            let line = failed_line(&output, Some(last_step), text);
-            found.places.extend(line.and_then(|line| SourceFile { path, text }.place(line)));
-        }
-        failure
-    }
-}
-
 /// How long a program may take, and who sees its output.
 #[derive(Clone, Copy)]
 pub struct Step<'a> {
@@ -264,6 +266,16 @@ impl Step<'_> {
     async fn run(self, command: Command) -> Result<Option<Vec<String>>, Failure> {
         let (status, lines) = within(self.limit, async { Process::start(command)?.follow(self.show).await }).await?;
         Ok((!status.success()).then_some(lines))
+    }
+
+    async fn run_build(self, command: Command) -> Result<Option<FailedBuild>, Failure> {
+        let last_step = AtomicUsize::new(0);
+        let show = |line: &str| {
+            last_step.fetch_max(step_number(line).unwrap_or(0), Ordering::Relaxed);
+            (self.show)(line);
+        };
+        let output = Step { show: &show, ..self }.run(command).await?;
+        Ok(output.map(|output| FailedBuild { output, last_step: last_step.into_inner() }))
     }
 }
 

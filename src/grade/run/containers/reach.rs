@@ -66,14 +66,6 @@ impl OwnContainer {
     }
 }
 
-/// Whether the engine keeps its networks where programs outside of containers cannot reach them: Docker Desktop in a virtual
-/// machine, a rootless engine in a namespace.
-pub async fn has_hidden_networks(engine: &Engine) -> bool {
-    let Ok(info) = engine.docker().info().await else { return false };
-    info.operating_system.is_some_and(|system| system.contains("Docker Desktop"))
-        || info.security_options.iter().flatten().any(|option| option.contains("rootless"))
-}
-
 /// Whether an address belongs to a network to which this machine is connected directly. Otherwise, packets for a container
 /// would go to the default gateway, and a correct cluster would look dead.
 pub fn is_neighbour(address: Ipv4Addr) -> bool {

@@ -10,6 +10,7 @@ use labrun_record::{Run, Verdict};
 use super::builder::buildx_advice;
 use super::{Caveats, Differences, Failure, Ran, Services, Subject, doubts};
 use crate::course::Course;
+use crate::ignored::Ignored;
 use crate::run::assess::Explains;
 use crate::run::outline::passes_name_their_nodes;
 
@@ -38,6 +39,7 @@ impl Seen<'_> {
                 Ran::Unmapped { why, diagnosis: found.map(|found| self.with_lines(found)) }
             }
             Failure::Machine(why) => Ran::Failed(why),
+            Failure::Unconfined(why) => Ran::Unsuitable(why),
         }
     }
 
@@ -68,6 +70,9 @@ impl Seen<'_> {
             }
             caveats = Caveats { orders: found.orders, ..self.of_failures(&failures) };
             caveats.doubts.extend(doubts::of_mapping(found, of_checks.first()));
+            if self.differences.has_mounts_in_image {
+                caveats.doubts.extend(doubts::of_image_size(run));
+            }
             caveats.doubts.extend(self.services.unfinished_job.iter().map(|name| {
                 Explains::Answers.because(text!(
                     "к началу проверок сервис `{name}` ещё работал и, возможно, не успел загрузить данные",
@@ -137,6 +142,11 @@ impl Seen<'_> {
         let folders = [subject.project, subject.root, subject.runs].map(|folder| folder.display().to_string());
         found.mask(&|text| folders.iter().for_each(|it| *text = text.replace(&format!("{it}/"), "").replace(it, ".")));
         subject.sources.complete(&mut found, service.as_deref(), None);
+        // Unlike a server, Compose and the builder quote the project's settings.
+        if let (None, Ok(submission)) = (service, labrun_compose::read(subject.project)) {
+            let ignored = Ignored::of(subject.project, &submission);
+            found.mask(&|text| ignored.words.mask(text));
+        }
         Box::new(found)
     }
 

@@ -11,17 +11,31 @@ use labrun_engine::project::PROJECT;
 use labrun_lab::{Text, text};
 use serde_json::Value;
 
-use super::{Containers, reach};
+use super::Containers;
 
 /// The option of a network with the largest size of a packet.
 const MTU: &str = "com.docker.network.driver.mtu";
 
-/// Whether the engine's networks are bridges on the user's machine that exist before their containers start. Those of Docker
-/// Desktop and of a rootless engine end elsewhere, and Podman creates a bridge only with its first container.
-pub async fn applies_to(engine: &Engine) -> bool {
-    let components = engine.docker().version().await.ok().and_then(|version| version.components);
-    let is_podman = components.into_iter().flatten().any(|component| component.name.contains("Podman"));
-    !is_podman && !reach::has_hidden_networks(engine).await
+/// What an engine's networks allow labrun to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Networks {
+    /// Bridges on the user's machine that exist before their containers start, so that they can get a filter.
+    Bridges,
+    /// Those of Docker Desktop and of a rootless engine. One without a way out does not reach the user's machine. In any other,
+    /// a program of the engine forwards the connections, and no filter can tell which of them end on that machine.
+    Hidden,
+    /// A bridge exists only while one of its containers runs.
+    OfPodman,
+}
+
+impl Networks {
+    pub async fn of(engine: &Engine) -> Networks {
+        let components = engine.docker().version().await.ok().and_then(|version| version.components);
+        if components.into_iter().flatten().any(|component| component.name.contains("Podman")) {
+            return Networks::OfPodman;
+        }
+        if engine.has_hidden_networks().await { Networks::Hidden } else { Networks::Bridges }
+    }
 }
 
 /// The name of the network in which the legacy builder runs the steps of a project. BuildKit accepts no such network.

@@ -8,10 +8,12 @@ use labrun_diagnosis::{Diagnosis, Origin, Process};
 use labrun_lab::model::Text;
 use serde_json::Value;
 
-use super::builder::{BuildKit, is_rejected_by_builder};
+use super::build::Build;
+use super::builder::{BuildKit, is_rejected_by_builder, missing_buildkit_note};
 use super::differences::Differences;
 use super::isolate::{self, Isolated};
 use super::program::Step;
+use super::result::has_only_containers_of_lab;
 use super::{
     COMPOSE_FILE, Containers, Failure, Services, addresses, creation, image, out_of_reach, reach, replicas, upload,
 };
@@ -45,6 +47,10 @@ impl Containers {
         let Isolated { mut compose, builds, files, original } = isolated;
         (differences.services, differences.files) = (original, files.clone());
         differences.copied = isolate::copied_files(&compose, &files);
+        // The images of a homework that only steps run are the instructor's choice.
+        if !self.is_trusted && !has_only_containers_of_lab(subject, course, project, differences) {
+            self.check_registries(&compose).await?;
+        }
         upload::allow_scripts(subject.root);
         let show = |line: &str| self.progress.output(line);
         let step = Step { limit: subject.limit, show: &show };
@@ -54,14 +60,8 @@ impl Containers {
         }
         for one in &builds {
             self.progress.stage(Stage::Build);
-            if !self.program.has_buildkit && BuildKit::of(&one.dockerfile_text()) == BuildKit::Preferred {
-                differences.lacks_buildkit = true;
-            }
-            let build = self.program.build(one, subject, self.label.as_deref(), step);
-            let built = self.first_builds.run(&one.dockerfile_text(), build).await;
-            if let Err(Failure::Project(found)) = &built {
-                differences.has_rejected_dockerfile |= !self.program.has_buildkit && is_rejected_by_builder(found);
-            }
+            let build = self.build(one, subject, step, differences);
+            let built = self.first_builds.run(&one.dockerfile_text(), Box::pin(build)).await;
             match built {
                 Err(Failure::Project(found))
                     if !(has_patroni && is_image_of_all_members(&image(subject.name, one), project, &compose)) =>
@@ -133,6 +133,27 @@ impl Containers {
             }
         }
         self.join(subject.name).await.map_err(Failure::Machine)
+    }
+
+    async fn build(
+        &self,
+        build: &Build,
+        subject: &Subject<'_>,
+        step: Step<'_>,
+        differences: &mut Differences,
+    ) -> Result<(), Failure> {
+        if !self.is_trusted {
+            return self.build_confined(build, subject, step, differences).await;
+        }
+
+        if !self.program.has_buildkit && BuildKit::of(&build.dockerfile_text()) == BuildKit::Preferred {
+            differences.doubt_about_builder = Some(missing_buildkit_note());
+        }
+        let built = self.program.build(build, subject, self.label.as_deref(), step).await;
+        if let Err(Failure::Project(found)) = &built {
+            differences.has_rejected_dockerfile |= !self.program.has_buildkit && is_rejected_by_builder(found);
+        }
+        built
     }
 
     /// Makes the containers reachable. They have started before, so labrun cannot take an address that one of them asks for.

@@ -11,6 +11,7 @@ use labrun_verify::{Blocked, Cancel};
 use super::{Ran, Silent, Subject, check, commands, services};
 use crate::course::{Course, Work};
 use crate::handed_lab;
+use crate::ignored::Ignored;
 
 /// Runs the cluster.
 pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
@@ -28,7 +29,13 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
         command: "labrun grade",
     };
     match deploy(request, &Silent, cancel.cancelled()).await {
-        Ok(deployed) => {
+        Ok(mut deployed) => {
+            if course.work == Work::Project && has_ignored_settings(subject) {
+                // The files of the nodes are made from those settings.
+                let plan = &mut deployed.deployment.plan;
+                let of_servers = plan.project.iter().filter(|file| file.secret || file.path.ends_with(".cfg"));
+                plan.ignored_files = of_servers.map(|file| file.path.clone()).collect();
+            }
             // A cluster with a leader is checked like a running project: a mistake in HAProxy costs only the checks about it.
             let deployment = &deployed.deployment;
             let is_running = matches!(all_run(deployment).await, Ok(true));
@@ -98,6 +105,10 @@ fn failed(error: LabError) -> Box<Ran> {
     Box::new(Ran::Unsuitable(first.unwrap_or_else(|| Text::of(&error))))
 }
 
+fn has_ignored_settings(subject: &Subject<'_>) -> bool {
+    labrun_compose::read(subject.project).is_ok_and(|read| Ignored::of(subject.project, &read).has_settings(&read))
+}
+
 /// The lab for a project, and how it differs from the project.
 fn of_project(subject: &Subject<'_>) -> Result<(Loaded, Vec<Text>), Box<Ran>> {
     let read = labrun_compose::read(subject.project);
@@ -109,7 +120,7 @@ fn of_project(subject: &Subject<'_>) -> Result<(Loaded, Vec<Text>), Box<Ran>> {
         "кластер запущен без контейнеров, по настройкам из проекта: Dockerfile и порты не проверены",
         "the cluster ran without containers, with the project's settings; the Dockerfile and the ports were not tested"
     )];
-    if !differs.is_empty() {
+    if !differs.is_empty() && !has_ignored_settings(subject) {
         notes.push(differs);
     }
     Ok((own, notes))
