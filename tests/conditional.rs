@@ -1,6 +1,7 @@
 //! Tests that are found at run time, or that need something which a machine may not have: a container engine or a browser.
 //! Without it they are reported as ignored, which the standard harness cannot decide at run time.
 
+mod answers;
 mod attached;
 mod browser;
 mod by_hand;
@@ -39,6 +40,7 @@ use libtest_mimic::Trial;
 
 fn main() -> ExitCode {
     let groups = [
+        answers::trials,
         attached::trials,
         browser::trials,
         by_hand::trials,

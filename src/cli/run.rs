@@ -1,11 +1,13 @@
 //! `labrun run`: deploys, verifies and writes a report, once or several times.
 
+use std::path::Path;
+
 use futures_util::future::poll_immediate;
 
 use super::decision::{Decision, Intent};
 use super::verify::{What, code};
 use super::{CliError, Globals, deploy, exit, output, replication, report, series};
-use labrun_deploy::{Deployed, Deployment, Unready, destroy, destroy_locked, state};
+use labrun_deploy::{Deployed, Deployment, Unready, destroy, destroy_locked, location, state};
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
 use labrun_record::series::Series;
@@ -55,6 +57,12 @@ impl Args {
         }
         let Once { verified, deployment, is_kept } = self.once(globals, &loaded, &decision).await?;
         let code = code(&verified);
+        if code == exit::OK
+            && !globals.json
+            && let Some(hint) = way_to_report_with_patroni(&loaded)
+        {
+            output::message!("{hint}");
+        }
         if is_kept && !globals.json {
             let option = globals.name_option(&deployment);
             let left = if code == exit::OK {
@@ -215,4 +223,24 @@ impl Args {
         }
         Ok(exit::of_verdict(series.verdict()))
     }
+}
+
+/// `run` starts the nodes without the lab's compose project, but a course that asks about that project wants its report.
+fn way_to_report_with_patroni(loaded: &Loaded) -> Option<String> {
+    let lab = &loaded.lab.file;
+    let asks_about_compose = lab.questions.iter().any(|question| question.experiment.is_some());
+    if !asks_about_compose || lab.topology.dcs().is_none() {
+        return None;
+    }
+
+    let (mut export, mut check) = ("labrun export compose my-project".to_owned(), "labrun check my-project".to_owned());
+    if loaded.source != deploy::USUAL_LAB {
+        let source = location::quoted(Path::new(&loaded.source));
+        export += &format!(" {source}");
+        check += &format!(" --lab {source}");
+    }
+    Some(localized!(
+        "Отчёт с контейнерами и настоящим Patroni (его требует большинство курсов):\n  {export}\n  {check}",
+        "For the report with containers and the real Patroni, which most courses demand:\n  {export}\n  {check}"
+    ))
 }

@@ -5,6 +5,7 @@
 use labrun_lab as lab;
 use labrun_topology as topology;
 
+pub mod answers;
 pub mod base;
 pub mod etcd;
 pub mod files;

@@ -20,6 +20,7 @@ pub mod schema;
 pub mod secrets;
 pub mod series;
 pub mod sql_file;
+pub mod start;
 pub mod survival;
 pub mod texts;
 pub mod verdict;

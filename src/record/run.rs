@@ -12,6 +12,7 @@ use super::assessment::Note;
 use super::drill::ClusterFacts;
 use super::outage::{NoElection, Phase};
 use super::{Fact, Verdict};
+use crate::start::Start;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::answers::GradedAnswer;
 use labrun_lab::model::{DcsKind, Experiment, LabFile, Text, WorkloadStart};
@@ -87,6 +88,9 @@ pub struct Run {
     /// What labrun changed in the copy of a project that the checks ran on, in whole sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty", serialize_with = "labrun_lab::bilingual")]
     pub changes_in_copy: Vec<Text>,
+    /// What the report shows of the project's start.
+    #[serde(default, skip_serializing_if = "Start::is_empty")]
+    pub start: Start,
     /// The cluster, if the run is a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<ClusterFacts>,

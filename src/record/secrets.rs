@@ -180,6 +180,8 @@ pub fn mask_results(run: &mut Run, mask: Mask<'_>) {
         part.reason.iter_mut().for_each(|reason| mask_text(reason, mask));
         part.checks.iter_mut().for_each(|check| mask_check(check, mask));
     }
+    run.start.services.iter_mut().for_each(|list| mask(&mut list.output));
+    run.start.store_log.iter_mut().flat_map(|log| &mut log.lines).for_each(mask);
     for tried in &mut run.tried {
         let steps = tried.steps.iter_mut().flat_map(|step| &mut step.reason);
         steps.chain(&mut tried.reason).for_each(|text| mask_text(text, mask));

@@ -9,9 +9,11 @@ use super::by_hand::Commands;
 use super::commands;
 use super::evidence::{Evidence, Found, Reference, file_anchor, reference};
 use super::names::{agents, language, programs, source_word};
+use super::questions::node_ports;
 use super::siblings::{self, Sibling};
 use super::words::{Words, sign};
 use super::{key_figures, project_commands, roles, sentences, settings, shown, survival};
+use labrun_compose::answers::ProjectFacts;
 use labrun_lab::declared::Declared;
 use labrun_lab::kinds::Layer;
 use labrun_lab::locale::within;
@@ -24,7 +26,7 @@ use labrun_topology::{ConfigFile, Service};
 /// Bytes of a fact's output that the appendix shows; its file in `facts/` is complete.
 const SHOWN_BYTES: usize = 8 * 1024;
 
-/// Which report is written. They differ only in the names, but the templates of a lab can tell them apart.
+/// Which report is written. The one to hand in has the student's names, and no points.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     Complete,
@@ -80,7 +82,7 @@ impl Layout<'_> {
                     "backend": run.backend,
                     "is_design": survival::is_of_design(run),
                     "is_own_project": self.evidence.own_project().is_some(),
-                    "changes_in_copy": self.changes_in_copy(),
+                    "changes_in_copy": lines(&run.changes_in_copy),
                     "compose_file": self.evidence.project().compose,
                     "compose_command": project_commands::compose(self.evidence.project()),
                     "agents": agents(run),
@@ -259,15 +261,6 @@ impl Layout<'_> {
         facts.map(|fact| pair(&reference(&fact.id))).collect()
     }
 
-    fn changes_in_copy(&self) -> Vec<&str> {
-        let run = self.run();
-        let own = self.evidence.own_project();
-        let has_added_page =
-            run.nodes.iter().any(|node| own.as_ref().is_some_and(|own| own.has_added_statistics(&node.name)));
-        let page = has_added_page.then(|| self.words().label("added_statistics"));
-        run.changes_in_copy.iter().map(|change| change.get(self.lang)).chain(page).collect()
-    }
-
     /// The commands of a check, in order.
     fn commands(&self, part: &str, check: &CheckResult) -> Value {
         let facts = check.steps.iter().filter_map(|step| self.evidence.fact(step.facts.last()?));
@@ -303,7 +296,7 @@ impl Layout<'_> {
             "took_ms": fact.took_ms,
             "node": fact.node,
             "role": fact.role.as_deref().map(|role| self.words().role(role)),
-            "source": source_word(&fact.source, self.run()),
+            "source": source_word(&fact.source, self.run(), self.words()),
             "command": terminal.as_ref().filter(|it| it.output.trim_end() == output.trim_end()).map(|it| &it.command),
             "request": shown::request(fact),
             "transcript": terminal.as_ref().filter(|_| fact.transcript.is_some()).map(|it| format!("$ {}\n{}", it.command, it.output)),
@@ -361,6 +354,7 @@ impl Layout<'_> {
                 "topology": Declared::of(&self.run().lab),
                 "checks": self.run().captured(),
                 "project": project,
+                "project_facts": ProjectFacts::of(&self.run().project, &node_ports(self.run())),
                 "ports": ports.collect::<Vec<_>>(),
                 "sql_port": database.as_ref().map(|(sql, _)| sql),
                 "rest_port": database.as_ref().map(|(_, rest)| rest).filter(|_| !self.run().is_plain()),

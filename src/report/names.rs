@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::words::Words;
 use labrun_lab::kinds::KINDS;
 use labrun_lab::model::AgentKind;
 use labrun_record::{Run, Source};
@@ -28,24 +29,24 @@ pub(super) fn programs(run: &Run) -> Vec<String> {
     run.versions.iter().map(|(key, version)| format!("{} {version}", name(key).unwrap_or(key))).collect()
 }
 
-pub(super) fn source_word<'s>(source: &'s Source, run: &Run) -> &'s str {
+pub(super) fn source_word<'s>(source: &'s Source, run: &Run, words: &'s Words) -> &'s str {
     match source {
         Source::Sql { .. } => "SQL",
         Source::Http { .. } => "HTTP",
         // Without access to the store, its keys are derived from the REST API.
         Source::Dcs { .. } if run.nodes.iter().all(|node| node.service.dcs().is_none()) => "REST",
         Source::Dcs { .. } | Source::Deletion { .. } => run.dcs_name(),
-        Source::Edit { .. } => "edit",
+        Source::Edit { .. } => words.label("source_edit"),
         Source::Haproxy { .. } => "HAProxy",
-        Source::Cluster if run.has_postgres() => "cluster",
-        Source::Cluster => "status",
-        Source::Exec { .. } => "exec",
-        Source::Logs { .. } => "log",
-        Source::Fault { .. } => "fault",
+        Source::Cluster if run.has_postgres() => words.label("source_cluster"),
+        Source::Cluster => words.label("source_status"),
+        Source::Exec { .. } => words.label("source_exec"),
+        Source::Logs { .. } => words.label("source_log"),
+        Source::Fault { .. } => words.label("source_fault"),
         Source::Operation { .. } => "REST",
-        Source::Tried { .. } => "experiment",
+        Source::Tried { .. } => words.label("source_experiment"),
         Source::Step { action, .. } => action,
-        Source::Workload { .. } => "workload",
+        Source::Workload { .. } => words.label("source_workload"),
     }
 }
 

@@ -12,11 +12,13 @@ use super::functions::{link, prepared};
 use super::render::Page;
 use super::words::fill;
 use super::{ReportError, markdown};
+use labrun_compose::answers::{NodePort, Purpose};
 use labrun_lab::answers::Grade;
 use labrun_lab::expr;
 use labrun_lab::library::LAB_FILE;
 use labrun_lab::model::Question;
-use labrun_record::{CheckResult, Verdict};
+use labrun_record::{CheckResult, Run, Verdict};
+use labrun_topology::Service;
 
 impl Page<'_> {
     pub(super) fn questions(&mut self, layout: &Layout<'_>) -> Vec<Value> {
@@ -140,6 +142,24 @@ impl Page<'_> {
         let text = answer.text.as_ref().map(|text| markdown::fence(text.trim_end(), "text")).unwrap_or_default();
         format!("{text}\n\n**{sign} {grade}** · {}: {reached} {} {of}", word("points"), word("of"))
     }
+}
+
+/// The ports that the question about `ports` and `expose` is about, with the project's names for the nodes.
+pub(super) fn node_ports(run: &Run) -> Vec<NodePort> {
+    let mut ports = Vec::new();
+    for node in &run.nodes {
+        let own = match node.service {
+            Service::Postgres { sql_port, .. } if run.is_plain() => vec![(sql_port, Purpose::Sql)],
+            Service::Postgres { sql_port, rest_port, .. } => vec![(sql_port, Purpose::Sql), (rest_port, Purpose::Rest)],
+            Service::Haproxy { sql_port, .. } | Service::Pgbouncer { sql_port } => {
+                vec![(sql_port, Purpose::EntryPoint)]
+            }
+            _ => continue,
+        };
+        let service = node.compose_service.as_ref().unwrap_or(&node.name);
+        ports.extend(own.into_iter().map(|(number, purpose)| NodePort { service: service.clone(), number, purpose }));
+    }
+    ports
 }
 
 /// The captured values that the text of a question names.

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::{AGENT_FILE, ConfigFile, PlanError, Publish, secrets, volume_of};
 use crate::lab::kinds::{Container, Purpose, Site};
+use crate::lab::model::Node;
 use crate::lab::settings;
 
 /// Renders all files of the project.
@@ -72,6 +73,7 @@ fn service(site: &Site<'_>, name: &str, container: &Container, checked: &HashSet
         ("environment", json!(container.environment)),
         ("volumes", json!(volumes)),
         ("publish", json!(publish(site, name))),
+        ("expose", json!(exposed_port(site, name))),
         ("needs", json!(needs)),
         ("dockerfile", json!(build.map(|build| &build.dockerfile.path))),
         ("context", json!(build.and_then(|build| build.context.as_ref()))),
@@ -96,6 +98,15 @@ fn command(words: &[String]) -> Option<String> {
     } else {
         json!(words).to_string().replace('$', "$$")
     })
+}
+
+/// The REST API of a PostgreSQL node, if only other containers use it.
+fn exposed_port(site: &Site<'_>, name: &str) -> Option<u16> {
+    if !matches!(site.topology().nodes[name], Node::Postgres(_)) {
+        return None;
+    }
+    let ports = site.topology().ports_of(name);
+    ports.iter().find(|port| port.name == "rest" && port.publish.is_none()).map(|port| port.number)
 }
 
 /// The published ports from the lab.

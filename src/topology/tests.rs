@@ -195,7 +195,7 @@ fn addresses_ports_and_waves_of_the_reference_lab() {
     let addresses: Vec<_> = plan.nodes.iter().map(|node| node.address.octets()[3]).collect();
     assert_eq!(addresses, [10, 11, 12, 13]);
     let published: Vec<_> = plan.nodes.iter().flat_map(|node| &node.publish).map(|port| port.host_port).collect();
-    assert_eq!(published, [2181, 5433, 8008, 5434, 8009, 5000, 7000]);
+    assert_eq!(published, [2181, 5433, 5434, 5000, 7000]);
     assert_eq!((plan.scope.as_str(), plan.namespace.as_str()), ("my_cluster", "service"));
     assert_eq!((plan.timing.ttl_ms, plan.timing.inter_ms, plan.timing.fall, plan.timing.rise), (30_000, 3_000, 3, 2));
 }

@@ -26,6 +26,7 @@ use labrun_operation::file_error::FileAct;
 use labrun_record::assessment::Assessment;
 use labrun_record::drill::ClusterFacts;
 use labrun_record::run::{LabWarning, OwnTemplates, RUN_FORMAT};
+use labrun_record::start::ServiceList;
 use labrun_record::{NodeFacts, Run, Verdict, texts};
 
 /// What to verify, and where to store the run.
@@ -39,6 +40,8 @@ pub struct Options {
     pub notes: Vec<Text>,
     /// What labrun has changed, if the checks run on a copy of a project.
     pub changes_in_copy: Vec<Text>,
+    /// Compose's list of the services, if labrun has just started them.
+    pub services: Option<ServiceList>,
     /// The nodes of a project that the lab wants as standbys, each with its upstream. The checks get the project's own
     /// topology, which does not say that.
     pub wanted_standbys: Vec<(String, String)>,
@@ -198,6 +201,10 @@ pub(crate) async fn verify_with(
     let mut run = empty_run(loaded, deployment, store.id(), started);
     run.notes = Assessment::outside_claim(options.notes.iter().cloned().chain(unread(&run.lab))).notes();
     run.changes_in_copy.clone_from(&options.changes_in_copy);
+    run.start.services.clone_from(&options.services);
+    if options.drill.is_none() {
+        run.start.store_log = Box::pin(crate::store_log::excerpt(&world)).await;
+    }
     run.drill.clone_from(&options.drill);
     let mut kept = loaded.sha256.clone();
     let mut save = |run: &Run| {
@@ -307,6 +314,7 @@ pub fn empty_run(loaded: &Loaded, deployment: &Deployment, id: &str, now: Timest
         drill: None,
         templates: own_templates(loaded),
         changes_in_copy: Vec::new(),
+        start: Default::default(),
         mistakes: Vec::new(),
         // An attached cluster was not made from the lab's topology.
         warnings: if deployment.kind() == BackendKind::Attached { Vec::new() } else { warnings(loaded) },

@@ -23,6 +23,7 @@ pub mod scope;
 pub mod stepping;
 pub mod steps;
 pub mod store;
+mod store_log;
 pub mod summary;
 pub mod terminal;
 mod transcripts;

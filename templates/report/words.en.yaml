@@ -187,7 +187,7 @@ page:
   ran_docker: The nodes ran in containers that labrun started.
   ran_attached: The program labrun ran the checks on a cluster that was already running.
   ran_own_project: The nodes ran in containers of Docker Compose. The program labrun ran the checks, and also the commands in the terminals.
-  added_statistics: The project has no statistics page of HAProxy, so labrun added one to its copy. HAProxy's statistics in this report come from that page.
+  added_statistics: the project has no statistics page, so labrun added one
   ran_labrun_agent: PostgreSQL was managed by labrun-agent, which replaces Patroni and reads the same configuration.
   ran_patroni: PostgreSQL was managed by Patroni.
   ran_no_agent: No agent managed PostgreSQL.
@@ -204,13 +204,13 @@ page:
   date: Date
   environment: Test environment
   task: Task
-  start_command: To build and start this project, run
+  start_command: The project is built and started with
   observations: Results
   conclusion: Conclusion
   evidence: Evidence
   evidence_link: Labels such as F1 lead to the complete facts in
   evidence_note: The facts on which the statements of the report are based. Times are relative to the start of the run.
-  output_cut_short: bytes are not shown; the complete report has the whole output
+  output_cut_short: bytes are not shown
   picture_number: Figure
   observed: labrun's observation
   observations_note: Terminals show what commands have printed; tables and excerpts without a prompt are labrun's own observations.
@@ -234,6 +234,25 @@ page:
   source_data: What was recorded
   server_check: Health check
   log_of: log of
+  all_passed: All checks passed.
+  not_all_passed: Not all checks passed.
+  ran_in_compose: The nodes ran in containers of Docker Compose.
+  record_label: run
+  this_file: This file
+  differs_from: differs from
+  is_same_as: is the same as
+  hidden_value: hidden-by-labrun
+  start_heading: Start
+  services_after_start: The services right after the start
+  store_log: "The start of {} · log of {}"
+  source_edit: edit
+  source_cluster: cluster
+  source_status: status
+  source_exec: exec
+  source_log: log
+  source_fault: fault
+  source_experiment: experiment
+  source_workload: workload
   drill: "Failover drill"
   drill_file: "Plan of the drill, SHA-256"
   drill_cluster: "The cluster before the drill"

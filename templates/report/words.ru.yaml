@@ -187,7 +187,7 @@ page:
   ran_docker: Узлы работали в контейнерах, которые запустил labrun.
   ran_attached: Проверки выполнила программа labrun на уже работавшем кластере.
   ran_own_project: Узлы работали в контейнерах Docker Compose. Проверки и команды, показанные в терминалах, выполнила программа labrun.
-  added_statistics: В проекте нет страницы статистики HAProxy, поэтому labrun добавил её в свою копию. Статистика HAProxy в этом отчёте взята с этой страницы.
+  added_statistics: в проекте нет страницы статистики, её добавил labrun
   ran_labrun_agent: Серверами PostgreSQL управлял labrun-agent, который заменяет Patroni и читает те же настройки.
   ran_patroni: Серверами PostgreSQL управлял Patroni.
   ran_no_agent: PostgreSQL работал без агента.
@@ -204,13 +204,13 @@ page:
   date: Дата
   environment: Стенд
   task: Задание
-  start_command: Чтобы собрать и запустить проект, выполните
+  start_command: Проект собирается и запускается командой
   observations: Результаты
   conclusion: Вывод
   evidence: Доказательства
   evidence_link: Метки вида F1 ведут к
   evidence_note: Факты, на которых основаны утверждения отчёта. Время считается от начала испытания.
-  output_cut_short: байт не показано; весь вывод есть в полном отчёте
+  output_cut_short: байт не показано
   picture_number: Рисунок
   observed: наблюдение labrun
   observations_note: Терминалы показывают настоящий вывод команд, а таблицы и выдержки без командной строки — наблюдения самой программы labrun.
@@ -234,6 +234,25 @@ page:
   source_data: Исходные данные
   server_check: Проверка состояния
   log_of: журнал
+  all_passed: Все проверки пройдены.
+  not_all_passed: Пройдены не все проверки.
+  ran_in_compose: Узлы работали в контейнерах Docker Compose.
+  record_label: испытание
+  this_file: Этот файл
+  differs_from: отличается от
+  is_same_as: совпадает с
+  hidden_value: скрыто
+  start_heading: Запуск
+  services_after_start: Сервисы сразу после запуска
+  store_log: "Запуск {} · журнал {}"
+  source_edit: правка
+  source_cluster: кластер
+  source_status: состояние
+  source_exec: команда
+  source_log: журнал
+  source_fault: сбой
+  source_experiment: опыт
+  source_workload: нагрузка
   drill: "Учения по отказам"
   drill_file: "План учений, SHA-256"
   drill_cluster: "Кластер перед учениями"

@@ -16,8 +16,8 @@ pub fn is_printed() {
 
     let pdf = String::from_utf8_lossy(&fs::read(to.join("report.pdf")).unwrap()).into_owned();
     let pages = pdf.matches("/Type /Page\n").count();
-    // The report itself has at most 15 pages. A page with an error of the browser would be only one.
-    assert!((16..=23).contains(&pages), "{pages} pages");
+    // A page with an error of the browser would be only one.
+    assert!((8..=12).contains(&pages), "{pages} pages");
     let mut files: Vec<_> = fs::read_dir(&to).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     files.sort();
     assert_eq!(files, [".labrun-report", "README.md", "by-hand.md", "evidence.md", "images", "report.pdf"]);

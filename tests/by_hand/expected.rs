@@ -39,7 +39,7 @@ pub fn results(lab: &str) -> &'static [&'static str] {
         "forked-timelines" => &[READ_ONLY, "desc: COMMIT", r"3\|Clara", "pg_rewind", r"4\|David", r"3\|Clara\|Emma"],
         "frozen-agent" => &["UP in postgres: pg-b", r"is_still_primary\nt", "UP in postgres: pg-a", NO_LOSS],
         "ha-postgres" | "ha-postgres-etcd" => {
-            &["UP in postgres: pg-slave", "after the failover", NO_LOSS, r"streaming\|pg-slave\|", READ_ONLY]
+            &["UP in postgres: pg-slave", "HAProxy/2", NO_LOSS, r"streaming\|pg-slave\|", READ_ONLY]
         }
         "maintenance" => &[r#""pause": true"#, "Maintenance mode: on", r"word\nkept"],
         "major-upgrade" => &[r"version\n17", NO_LOSS, r"id\n50001", "Upgrade Complete", r"17\|f", NO_LOSS, r"50000\|"],

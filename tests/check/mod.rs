@@ -40,7 +40,7 @@ pub fn trials() -> Vec<Trial> {
 
 /// A step of a Dockerfile after which psql needs 6 s for the write after the fault, as on a busy laptop.
 const SLOW_PSQL: &str = r#"
-RUN printf '%s\n' '#!/bin/sh' 'case "$*" in *"after the failover"*) sleep 6 ;; esac' 'exec /usr/bin/psql "$@"' \
+RUN printf '%s\n' '#!/bin/sh' 'case "$*" in *HAProxy/2*) sleep 6 ;; esac' 'exec /usr/bin/psql "$@"' \
     >/opt/patroni-venv/bin/psql && chmod 755 /opt/patroni-venv/bin/psql
 "#;
 
@@ -59,6 +59,9 @@ fn all_points() {
     assert!(report.contains("Анна Иванова") && report.contains("FROM postgres:15\n"), "{report}");
     assert!(!report.contains("labrun-check"), "the student's containers have other names:\n{report}");
     assert_eq!(readme.metadata().unwrap().uid(), desktop.folder().metadata().unwrap().uid());
+    for of_start in ["![The services right after the start]", "binding to port"] {
+        assert!(report.contains(of_start), "{report}");
+    }
     assert!(report.contains("![A row written through HAProxy after the fault"), "{report}");
 
     // The image keeps no run, and has no browser.

@@ -53,9 +53,11 @@ fn questions_were_tried(sandbox: &Sandbox) {
         assert_eq!(same(question), [json!(null), json!(true), json!(true), json!(false)]);
         assert_eq!(shown(question, "edited"), [json!(null), json!(false), json!(false), json!(true)]);
     }
-    for port in shown("expose-ports", "ports").iter().flat_map(|ports| ports.as_array().unwrap()) {
-        assert!(port["answer"].is_string(), "{port}");
-    }
+
+    // From the host, and then from a container. The REST API is only under `expose`.
+    let asked = shown("expose-ports", "ports");
+    let ports = asked.iter().flat_map(|ports| ports.as_array().unwrap());
+    assert_eq!(ports.map(|port| port["answer"].is_string()).collect::<Vec<_>>(), [false, true, true, true]);
     let page = std::fs::read_to_string(runs.join("report.en.md")).unwrap();
     assert!(page.contains("the edit **is not** in the container. [F"), "the answers do not show it");
     let left: Vec<String> = sandbox.in_engine().into_iter().filter(|what| what.contains("tried")).collect();

@@ -45,7 +45,7 @@ fn the_terminal_and_the_report_have_the_warnings_and_what_was_not_tested() {
     for text in [&terminal, section(&markdown, "## Result")] {
         assert!(text.contains("LR0131: no server"), "{text}");
     }
-    for text in [&terminal, section(&markdown, "## Conclusion")] {
+    for text in [&terminal, section(&markdown, "## Test environment")] {
         assert!(text.contains("has tested the loss of a standby, the only ZooKeeper or the only HAProxy"), "{text}");
     }
     assert!(terminal.contains("\nfailover: writes through HAProxy were unavailable"), "{terminal}");
@@ -84,6 +84,12 @@ fn an_entry_point_is_named_until_something_may_have_used_it() {
         let value = json!({"name": "w", "paths": ["proxy:haproxy-read"]});
         assert!(!said(&with_fact(run.clone(), source, value)).contains("through"));
     }
+}
+
+#[test]
+fn an_entry_point_whose_check_has_failed_is_not_called_untested() {
+    let run = super::ended::at("routing", "statistics", labrun::record::Verdict::Fail, Default::default());
+    assert!(said(&run).contains("has tested the loss of") && !said(&run).contains("through"), "{}", said(&run));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::process::Command;
 
 use labrun::lab::model::Lang;
 use labrun::record::Run;
+use labrun::record::start::{ServiceList, Start, StoreLog};
 use labrun::report::Templates;
 use labrun::report::hand_in::{HandIn, Names, render};
 
@@ -20,7 +21,7 @@ fn short(run: &Run, lang: Lang, names: &Names) -> HandIn {
 }
 
 #[test]
-fn the_reference_lab_needs_at_most_3200_words_and_both_reports_are_the_same() {
+fn the_reference_lab_needs_at_most_3200_words_and_differs_from_the_full_report_only_in_the_points() {
     // Only the report to hand in has the names that GitLab needs.
     let anchor_name = regex::Regex::new(r#"(<a id="[^"]+") name="[^"]+""#).unwrap();
     for lang in LANGS {
@@ -29,7 +30,51 @@ fn the_reference_lab_needs_at_most_3200_words_and_both_reports_are_the_same() {
         let words = readme.split_whitespace().count();
         assert!((1_000..=3_200).contains(&words), "{lang:?}: {words} words");
         let of_run = labrun::report::render(&fixture::passed(), lang, &Templates::builtin()).unwrap().markdown;
-        assert_eq!(of_run.replace(&format!(".{}.md#", lang.code()), ".md#"), readme);
+        let of_run = of_run.replace(&format!(".{}.md#", lang.code()), ".md#");
+        let differing: Vec<_> = of_run.lines().zip(readme.lines()).filter(|(full, short)| full != short).collect();
+        assert!(matches!(differing[..], [(full, _)] if full.starts_with("**✓")), "{differing:?}");
+    }
+}
+
+#[test]
+fn it_awards_itself_no_points_and_ends_with_its_conclusion() {
+    for (name, run) in ended::all().into_iter().chain([("passed", fixture::passed())]) {
+        let readme = short(&run, Lang::En, &Names::default()).readme;
+        assert!(!readme.contains("points:") && !readme.contains("parts passed"), "{name}");
+        assert_eq!(readme.contains("All checks passed."), name == "passed", "{name}");
+
+        let conclusion = readme.split_once("\n## Conclusion\n\n").unwrap().1;
+        assert!(!conclusion.contains("\n\n"), "{name}: something follows the list of the parts");
+    }
+}
+
+#[test]
+fn the_first_part_shows_the_start() {
+    let mut run = fixture::passed();
+    let services = ServiceList { command: "docker compose ps".to_owned(), output: "zoo running\n".to_owned() };
+    let lines = vec!["INFO binding to port 2181 with password=s3cr3t".to_owned()];
+    run.start = Start { services: Some(services), store_log: Some(StoreLog { node: "zoo".to_owned(), lines }) };
+
+    let made = short(&run, Lang::En, &Names::default());
+    let part = read::section(&made.readme, "## Part 1");
+    for text in ["(images/start.en.svg)", "The start of ZooKeeper · log of zoo", "INFO binding to port 2181"] {
+        assert!(part.contains(text), "{part}");
+    }
+    assert!(!part.contains("s3cr3t"));
+    let (_, picture) = made.files().into_iter().find(|(path, _)| path == "images/start.en.svg").unwrap();
+    assert!(picture.contains("docker compose ps") && picture.contains("zoo running"));
+}
+
+#[test]
+fn the_printed_page_refers_to_nothing_outside_itself() {
+    let outside = regex::Regex::new(r"\bF\d+\b|evidence|by.hand|run\.json|>Facts<|<a class=.ref").unwrap();
+    for (name, run) in [("passed", fixture::passed()), ("failed", ended::failed())] {
+        let student = Student::with(&run);
+        student.report(&["--format", "pdf"]).ends(0);
+        let page = student.read("report.html");
+        let (_, body) = page.split_once("<main>").unwrap();
+        assert_eq!(outside.find(body).map(|found| found.as_str()), None, "{name}");
+        assert!(student.read("README.md").contains("(evidence.md#f2)"), "{name}");
     }
 }
 
@@ -240,7 +285,7 @@ fn without_a_browser_the_page_is_left_for_printing_by_hand() {
     assert!(page.contains("My own conclusion.") && page.contains("<svg"));
 
     let targets = Vec::from_iter(page.split("href=\"#").skip(1).map(|rest| rest.split('"').next().unwrap()));
-    assert!(targets.contains(&"f2") && !page.contains("<a>") && !page.contains("<a class=\"ref\">"));
+    assert!(targets.contains(&"file-dockerfile"));
     for target in targets {
         assert!(page.contains(&format!("id=\"{target}\"")), "the page lacks {target}");
     }

@@ -58,7 +58,7 @@ fn the_answer_on_restarts_depends_on_the_projects_build_settings() {
         text.replacen("    build: .\n", "    build: .\n    pull_policy: build\n", 1)
     });
     assert!(
-        answer(&always, Lang::En, 1).contains("**Yes, at every `docker compose up`.**"),
+        answer(&always, Lang::En, 1).contains("every `up` builds the image of `pg-master`."),
         "{}",
         answer(&always, Lang::En, 1)
     );
@@ -67,16 +67,23 @@ fn the_answer_on_restarts_depends_on_the_projects_build_settings() {
 }
 
 #[test]
+fn both_images_of_the_reference_project_are_named() {
+    let text = answer(&fixture::passed(), Lang::En, 1);
+    for image in ["the image `my-postgres-patroni` for `pg-master` (", "a separate image for `pg-slave`"] {
+        assert!(text.contains(image), "{text}");
+    }
+}
+
+#[test]
 fn an_edited_file_takes_effect_if_mounted_and_not_if_copied() {
-    let copied = answer(&fixture::passed(), Lang::Ru, 2);
-    assert!(copied.contains("**Нет, и правка не подействует.**"), "{copied}");
-    let mounted = with_file("docker-compose.yml", |text| {
-        let text = text
-            .replace("      - pg-master-data:", "      - ./postgres0.yml:/postgres0.yml:ro\n      - pg-master-data:");
+    let one_mounted = with_file("docker-compose.yml", |text| {
         text.replace("      - pg-slave-data:", "      - ./postgres1.yml:/postgres1.yml:ro\n      - pg-slave-data:")
     });
-    let mounted = answer(&mounted, Lang::Ru, 2);
-    assert!(mounted.contains("правка подействует.**") && !mounted.contains("не подействует.**"), "{mounted}");
+    let text = answer(&one_mounted, Lang::Ru, 2);
+    for source in ["В образ скопирован `postgres0.yml` для `pg-master` (", "подключён `postgres1.yml` для `pg-slave` ("]
+    {
+        assert!(text.contains(source), "{text}");
+    }
 }
 
 #[test]
@@ -86,28 +93,28 @@ fn the_answer_on_an_edited_dockerfile_depends_on_whether_the_project_builds() {
     assert!(!answer(&ready, Lang::Ru, 3).contains("**Тоже нет.**"));
 }
 
-/// The same port, under `ports` and under `expose`.
 #[test]
-fn the_answer_on_ports_depends_on_the_projects_directives() {
-    let published = answer(&fixture::passed(), Lang::En, 4);
-    assert!(published.contains("Port 8008") && published.contains("127.0.0.1:8008"), "{published}");
-    let exposed = with_file("docker-compose.yml", |text| {
-        let text = text.replace("      - \"127.0.0.1:8008:8008\"\n", "    expose:\n      - \"8008\"\n");
-        text.replace("      - \"127.0.0.1:8009:8008\"\n", "    expose:\n      - \"8008\"\n")
-    });
-    let exposed = answer(&exposed, Lang::En, 4);
-    assert_ne!(published, exposed);
-    assert!(exposed.contains("listed under `expose`") && !exposed.contains("127.0.0.1:8008"), "{exposed}");
+fn the_reference_project_has_the_two_directives_of_the_question() {
+    let text = answer(&fixture::passed(), Lang::En, 4);
+    for node in ["pg-master", "pg-slave"] {
+        assert!(text.contains(&format!("| `{node}` | 5432 (SQL) | `ports` (")), "{text}");
+        assert!(text.contains(&format!("| `{node}` | 8008 (REST API) | `expose` (")), "{text}");
+    }
 }
 
 #[test]
 fn the_answer_shows_the_ports_that_the_lab_publishes() {
-    let moved = answer(&of_lab("        rest: 8008\n", "        rest: 18008\n"), Lang::Ru, 4);
-    assert!(moved.contains("127.0.0.1:18008") && !moved.contains("127.0.0.1:8008"), "{moved}");
-    let hidden =
-        fixture::passed_of(|text| text.replace("        rest: 8008\n", "").replace("        rest: 8009\n", ""));
-    let hidden = answer(&hidden, Lang::Ru, 4);
-    assert!(hidden.contains("Порта 8008 (REST API Patroni) нет ни под `ports`, ни под `expose`"), "{hidden}");
+    let text = answer(&of_lab("        sql: 5433\n", "        sql: 5433\n        rest: 18008\n"), Lang::Ru, 4);
+    assert!(text.contains("`127.0.0.1:18008`") && text.matches("не опубликован").count() == 1, "{text}");
+}
+
+#[test]
+fn ports_that_are_open_to_the_network_are_not_said_to_have_passwords() {
+    let open = with_file("docker-compose.yml", |text| text.replace("\"127.0.0.1:", "\""));
+    for (lang, word) in [(Lang::En, "password"), (Lang::Ru, "парол")] {
+        let text = answer(&open, lang, 4);
+        assert!(text.contains("| `5433` |") && !text.contains(word), "{text}");
+    }
 }
 
 #[test]
@@ -192,7 +199,7 @@ fn an_answer_shows_its_experiment_with_facts() {
     with_experiment(&mut run, "edit-yaml", Experiment::EditConfig);
     let message = answer(&run, Lang::En, 2);
     for sentence in [
-        "**No, and the edit has no effect.**",
+        "After a restart the container still has the old text",
         "After `docker compose restart`: the same container, the same image; the edit **is not** in the container. [F91](#f91)",
         "After `docker compose up -d --build` (6 of 9 steps from the cache): a different container, a different image; the edit **is** in the container. [F93](#f93)",
     ] {

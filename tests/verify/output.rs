@@ -43,6 +43,7 @@ fn the_reference_lab_fits_into_40_rows_of_a_terminal_in_russian() {
     let written = on_terminal(&Sandbox::new(), &format!("{REFERENCE} --lang ru")).ends(0).out;
     let rows = rows(&written);
     assert!(rows.len() <= 40, "{rows:#?}");
+    assert!(rows.iter().any(|row| row == "  labrun check my-project"), "{rows:#?}");
     assert_eq!(rows.iter().filter(|row| row.starts_with("пройдено")).count(), 5, "{rows:#?}");
     assert!(written.contains("запускаются") && !rows.concat().contains("запускаются"), "{written}");
 }

@@ -28,6 +28,7 @@ fn compose() -> Type {
         field("volumes", Type::list(Type::Text), "its volumes"),
         field("publish", Type::list(port), "its published ports"),
         field("needs", Type::map(Type::Text), "its dependencies with their conditions"),
+        optional("expose", Type::Number, "the port of Patroni's REST API, unless it is published"),
         optional("dockerfile", Type::Text, "its Dockerfile, if it is built"),
         optional("context", Type::Text, "the folder from which it is built, if that is not the project's"),
         optional("entrypoint", Type::Text, "its entry point"),

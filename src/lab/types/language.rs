@@ -304,6 +304,10 @@ const REPORT_FUNCTIONS: &[Function] = &[
         "a picture of forked timelines: the position, the rows from before, and two branches with `name`, `rows` and `note`",
     ),
     function("topology_picture", "a picture of the nodes"),
+    function(
+        "project_start",
+        "Compose's list of the services after the start, and the log of the store, if the run has them",
+    ),
     function("application_tables", "what each fault of `application` did to the cluster and to the application"),
     function("survival_targets", "the targets of `survival` beside the worst values, and the single points of failure"),
     function("survival_tables", "the worst case of each loss that `survival` has tested"),

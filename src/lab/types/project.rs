@@ -17,6 +17,51 @@ pub fn project() -> Type {
     ])
 }
 
+/// `project_facts`.
+pub(super) fn project_facts() -> Type {
+    Type::record([
+        field("images", Type::list(built_image()), "the images that it builds"),
+        field("settings", Type::list(settings_source()), "from where the nodes with Patroni get their settings"),
+        or_none("bootstrap", place(), "the first section `bootstrap.dcs` in these settings"),
+        field("ports", Type::list(listed_port()), "the ports of its nodes, as far as the files show them"),
+    ])
+}
+
+fn built_image() -> Type {
+    let build = Type::record([field("service", Type::Text, "the service"), field("at", place(), "its `build`")]);
+    Type::record([
+        or_none("name", Type::Text, "its name, unless Compose chooses it"),
+        field("builds", Type::list(build), "the services that build it"),
+        field("services", Type::list(Type::Text), "the services that run it"),
+        or_none("dockerfile", Type::Text, "its Dockerfile, if that is one file of the project"),
+        field("is_always_built", Type::Bool, "whether it has `pull_policy: build`"),
+    ])
+}
+
+fn settings_source() -> Type {
+    Type::record([
+        field("kind", Type::Word(&["copied", "mounted", "variables"]), "how it gets into the containers"),
+        or_none("path", Type::Text, "the file"),
+        field("is_script", Type::Bool, "whether that is a start script"),
+        field("at", place(), "the `COPY`, the mount or the first variable"),
+        field("services", Type::list(Type::Text), "the services that get their settings from it"),
+    ])
+}
+
+fn listed_port() -> Type {
+    let publication = Type::record([
+        or_none("host", Type::Text, "the host's address and port, unless the engine chooses the port"),
+        field("at", place(), "its line"),
+    ]);
+    Type::record([
+        field("service", Type::Text, "the service"),
+        field("number", Type::Number, "the container's port"),
+        field("purpose", Type::Word(&["sql", "rest", "entry_point"]), "what it is for"),
+        field("published", Type::list(publication), "its entries under `ports`"),
+        or_none("exposed", place(), "its entry under `expose`"),
+    ])
+}
+
 /// A location in a file, for `line`.
 pub(super) fn place() -> Type {
     Type::record([field("file", Type::Text, "the file"), field("line", Type::Number, "the line")])

@@ -1,7 +1,7 @@
 //! The values of the report's templates.
 
 use super::evidence::{outage_fields, settings};
-use super::project::{DIRECTIVES, place, project};
+use super::project::{DIRECTIVES, place, project, project_facts};
 use super::workload::VERDICTS;
 use super::{Type, field, or_none};
 
@@ -27,6 +27,7 @@ pub fn question(words: Type) -> Type {
         field("topology", crate::declared::type_of(), "what the lab's description says about its first cluster"),
         field("checks", Type::Any, "the values that each passed check has captured"),
         field("project", project(), "the compose project"),
+        or_none("project_facts", project_facts(), "what follows from it; `none` if the run lacks its compose file"),
         field("ports", Type::list(port), "the ports of all services"),
         or_none("sql_port", Type::Text, "the SQL port of a PostgreSQL node"),
         or_none("rest_port", Type::Text, "the port of its REST API"),
@@ -172,7 +173,7 @@ fn w(words: Type) -> (std::borrow::Cow<'static, str>, super::Field) {
 }
 
 fn short() -> (std::borrow::Cow<'static, str>, super::Field) {
-    field("short", Type::Bool, "whether this is the report to hand in; the built-in texts do not depend on it")
+    field("short", Type::Bool, "whether this is the report to hand in, which shows no points")
 }
 
 fn lang() -> (std::borrow::Cow<'static, str>, super::Field) {
@@ -256,7 +257,11 @@ fn run() -> Type {
         field("deployment", Type::Text, "the deployment"),
         field("backend", Type::Text, "where the nodes run"),
         field("is_own_project", Type::Bool, "whether the nodes are those of the user's own compose project"),
-        field("changes_in_copy", Type::list(Type::Text), "sentences on what labrun changed in its copy of the project"),
+        field(
+            "changes_in_copy",
+            Type::list(Type::Text),
+            "how labrun's copy of the project differs, if the checks ran on one",
+        ),
         or_none("compose_file", Type::Text, "the path of the project's compose file"),
         field("compose_command", Type::Text, "`docker compose`, with the profiles that the project needs"),
         field("agents", Type::list(Type::Text), "the agents that labrun has started: `Patroni`, `labrun-agent`"),

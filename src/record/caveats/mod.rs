@@ -80,7 +80,11 @@ pub fn untested(run: &Run) -> Option<Text> {
         return None;
     }
     let losses = alternatives(&losses::untested(run)).map(|all| text!("потерю {all}", "the loss of {all}"));
-    let entries = alternatives(&Vec::from_iter(entry_points::unused(run).into_iter().map(Text::Same)));
+
+    // A check of an entry point can fail before its first session, for example at HAProxy's statistics.
+    let has_stopped_early = checks().any(|check| matches!(check.verdict, Verdict::Fail | Verdict::Inconclusive));
+    let unused = if has_stopped_early { Vec::new() } else { entry_points::unused(run) };
+    let entries = alternatives(&Vec::from_iter(unused.into_iter().map(Text::Same)));
     let all = match (losses, entries.map(|all| text!("подключение через {all}", "connections through {all}")))
     {
         (Some(losses), Some(entries)) => text!("{losses}, а также {entries}", "{losses}, nor {entries}"),

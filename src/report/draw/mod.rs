@@ -1,6 +1,7 @@
 //! Draws pictures from a run's facts, and provides the template functions that insert them into the page.
 
 mod narration;
+mod start;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -96,6 +97,8 @@ impl Artist {
         );
         let artist = self.clone();
         env.add_function("topology_picture", move || Value::from_safe_string(artist.topology()));
+        let artist = self.clone();
+        env.add_function("project_start", move || Value::from_safe_string(artist.project_start()));
         let artist = self.clone();
         env.add_function("application_tables", move || {
             Value::from_safe_string(super::application::tables(&artist.evidence, artist.lang))
@@ -214,12 +217,11 @@ impl Artist {
 
     fn picture(&self, scope: &Scope, name: &str, facts: &[(&Fact, Option<Entry>)]) -> String {
         let entries = Vec::from_iter(facts.iter().filter_map(|(_, entry)| entry.clone()));
-        let ids = Vec::from_iter(facts.iter().map(|(fact, _)| fact.id.as_str())).join(" · ");
         let more = |left: usize| fill(&self.words().picture.more_lines, &[&left.to_string()]);
         let (title, most) = (self.title(scope), most_lines(entries.len()));
         let steps = Vec::from_iter(facts.iter().filter_map(|(fact, _)| self.step_title(fact))).join(". ");
         let caption = if steps.is_empty() { title } else { &steps };
-        let picture = self.show(name, caption, |screen| terminal::draw((title, &ids), &entries, most, more, screen));
+        let picture = self.show(name, caption, |screen| terminal::draw(title, &entries, most, more, screen));
         let links = Vec::from_iter(facts.iter().map(|(fact, _)| link(&reference(&fact.id))));
         format!("{} {}\n\n", picture.trim_end(), links.join(" "))
     }
@@ -233,6 +235,9 @@ impl Artist {
                 format!("{} {}", self.words().fault(fault), fact.nodes().join(", "))
             }
             (Source::Logs { .. }, _) => format!("{} {}", self.words().label("log_of"), self.node_and_role(fact)),
+            (Source::Haproxy { .. }, Some(node)) if self.has_added_statistics(node) => {
+                format!("{node} ({})", self.words().label("added_statistics"))
+            }
             _ => self.node_and_role(fact),
         };
         let (title, body) = (self.step_title(fact), shown::observation(fact, &self.evidence));
@@ -243,6 +248,10 @@ impl Artist {
         }
         let caption = title.map_or_else(|| place.clone(), |title| format!("{title} · {place}"));
         format!("*{}* {link}\n\n{body}\n", markdown::escape(&caption))
+    }
+
+    fn has_added_statistics(&self, node: &str) -> bool {
+        self.evidence.own_project().is_some_and(|project| project.has_added_statistics(node))
     }
 
     fn step_title(&self, fact: &Fact) -> Option<&str> {

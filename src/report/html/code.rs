@@ -16,11 +16,14 @@ pub fn block(language: &str, text: &str) -> String {
         _ => escape,
     };
     let mut html = String::from(if language == "console" { "<pre class=\"console\"><code>" } else { "<pre><code>" });
+
+    // Answers cite lines of these files. The style for paper numbers them.
+    let number = if ["yaml", "dockerfile"].contains(&language) { "<span class=\"line\"></span>" } else { "" };
     for line in text.split_inclusive('\n') {
         let (line, end) = line.strip_suffix('\n').map_or((line, ""), |line| (line, "\n"));
         // `paint` would turn a tab into a space, so tabs are kept apart.
         let painted = line.split('\t').map(paint).collect::<Vec<_>>().join("\t");
-        let _ = write!(html, "{painted}{end}");
+        let _ = write!(html, "{number}{painted}{end}");
     }
     html.push_str("</code></pre>\n");
     html

@@ -205,7 +205,7 @@ fn verdict_class(text: &str) -> Option<&'static str> {
 }
 
 /// Whether an anchor is that of a fact, or of another entry of the evidence.
-fn is_evidence(anchor: &str) -> bool {
+pub fn is_evidence(anchor: &str) -> bool {
     let is_number = |digits: &str| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
     anchor.strip_prefix('f').is_some_and(is_number) || matches!(anchor, "roles" | "record" | "settings")
 }

@@ -62,6 +62,7 @@ pub(crate) mod example {
             drill: None,
             templates: None,
             changes_in_copy: Vec::new(),
+            start: Default::default(),
             mistakes: Vec::new(),
             warnings: Vec::new(),
         }

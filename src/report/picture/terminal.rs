@@ -36,15 +36,8 @@ struct Line {
     text: String,
 }
 
-/// Draws a window, with `subtitle` on the right of the title bar. It shows at most `most` lines of each output, followed by
-/// `more` with the number of lines left out.
-pub fn draw(
-    (title, subtitle): (&str, &str),
-    entries: &[Entry],
-    most: usize,
-    more: impl Fn(usize) -> String,
-    screen: Screen,
-) -> Svg {
+/// Draws a window. It shows at most `most` lines of each output, followed by `more` with the number of lines left out.
+pub fn draw(title: &str, entries: &[Entry], most: usize, more: impl Fn(usize) -> String, screen: Screen) -> Svg {
     let widest = entries
         .iter()
         .flat_map(|entry| {
@@ -65,7 +58,7 @@ pub fn draw(
         lines.extend(lines_of(entry, columns, most, &more));
     }
     let content = to_f64(columns) * font * MONO + 2.0 * PAD;
-    let titles = text_width(title, 13.0) + text_width(subtitle, 13.0) + 110.0;
+    let titles = text_width(title, 13.0) + 110.0;
     // A narrow screen has no room for a long title; it is also the heading above the picture.
     let (window, titled) = match screen {
         Screen::Wide => (content.max(titles), true),
@@ -81,7 +74,6 @@ pub fn draw(
     }
     if titled {
         svg.text("lr-term-title", (74.0, BAR / 2.0 + 4.5), Anchor::Start, title);
-        svg.text("lr-term-note", (window - PAD, BAR / 2.0 + 4.5), Anchor::End, subtitle);
     }
     for (place, line) in lines.iter().enumerate() {
         let y = BAR + PAD + to_f64(place) * LINE + 9.0;
@@ -203,14 +195,14 @@ mod tests {
     }
 
     fn drawn(entries: &[Entry], most: usize) -> String {
-        draw(("pg", "F1"), entries, most, |left| format!("and {left} more"), Screen::Wide).inline()
+        draw("pg", entries, most, |left| format!("and {left} more"), Screen::Wide).inline()
     }
 
     #[test]
     fn on_a_narrow_screen_long_lines_are_wrapped_and_nothing_is_left_out() {
         let output = "x".repeat(NARROW) + "y";
         let long = entry("select 1", &output);
-        let narrow = draw(("a title", &"F1 ".repeat(30)), &[long], 10, |_| String::new(), Screen::Narrow).inline();
+        let narrow = draw(&"a title ".repeat(12), &[long], 10, |_| String::new(), Screen::Narrow).inline();
         assert!(narrow.contains("x</text>") && narrow.contains(">y</text>"), "{narrow}");
         assert!(!narrow.contains("lr-term-title"), "there is no room for the title");
     }

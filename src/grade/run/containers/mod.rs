@@ -45,6 +45,7 @@ use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
 use labrun_lab::model::Text;
 use labrun_lab::{Loaded, text};
+use labrun_record::start::ServiceList;
 use labrun_verify::{Cancel, Options};
 
 use super::{Caveats, Ran, RunProgress, Silent, Stage, Subject, check};
@@ -181,7 +182,9 @@ impl Containers {
         services.has_file_checks = course.has_file_checks();
         let started = async {
             self.start(subject, course, &project, &mut services, &mut differences).await?;
-            self.ready_nodes(subject, course, &project, &mut services).await
+            let ready = self.ready_nodes(subject, course, &project, &mut services);
+            let (attached, list) = tokio::join!(ready, self.list_services(subject));
+            attached.map(|attached| (attached, list))
         };
         let started = tokio::select! {
             started = Box::pin(started) => started,
@@ -190,8 +193,8 @@ impl Containers {
                 return Ran::Interrupted;
             }
         };
-        let mut attached = match started {
-            Ok(attached) => attached,
+        let (mut attached, list) = match started {
+            Ok(started) => started,
             Err(failure) => return Seen { subject, course, project, services, differences }.not_started(failure),
         };
         if result::has_only_containers_of_lab(subject, course, &project, &differences)
@@ -211,7 +214,7 @@ impl Containers {
             && !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
         let found = attached.counterparts.clone();
         services.separate_other_failure(&found);
-        let (run, dir, notes) = match self.run_checks(subject, course, attached, &mut services, cancel).await {
+        let (run, dir, notes) = match self.run_checks(subject, course, attached, list, &mut services, cancel).await {
             Ran::Run { run, dir, notes, .. } => (run, dir, notes),
             other => return other,
         };
@@ -247,11 +250,21 @@ impl Containers {
         Ok((project, has_external_network))
     }
 
+    /// Only the report that a student hands in shows the list.
+    async fn list_services(&self, subject: &Subject<'_>) -> Option<ServiceList> {
+        let is_own_project = self.label.is_some();
+        if !is_own_project {
+            return None;
+        }
+        self.program.list_services(subject.project, subject.name, &subject.runs.join(COMPOSE_FILE)).await
+    }
+
     async fn run_checks(
         &self,
         subject: &Subject<'_>,
         course: &Course,
         attached: Attachment,
+        list: Option<ServiceList>,
         services: &mut Services<'_>,
         cancel: &Cancel,
     ) -> Ran {
@@ -264,12 +277,12 @@ impl Containers {
         self.progress.stage(Stage::Checks);
         // From now on, a fault can stop all nodes, which is no failed start.
         services.has_file_checks = false;
-        let changes_in_copy =
-            changes::in_copy(&loaded.lab.file.topology, deployment.has_postgres(), subject.has_writable_mounts);
+        let changes_in_copy = vec![changes::in_copy(&loaded.lab.file.topology, subject.has_writable_mounts)];
         let servers = course.visible().lab.file.topology.postgres_nodes();
         let wanted_standbys =
             servers.filter_map(|(name, node)| Some((name.to_owned(), node.standby_of.clone()?))).collect();
-        let options = Options { partial_credit: true, changes_in_copy, wanted_standbys, ..Options::default() };
+        let options =
+            Options { partial_credit: true, changes_in_copy, services: list, wanted_standbys, ..Options::default() };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));
         tokio::select! {
             ran = &mut checks => ran,

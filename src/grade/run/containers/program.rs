@@ -11,6 +11,7 @@ use labrun_diagnosis::SourceFile;
 use labrun_engine::Address;
 use labrun_lab::model::Text;
 use labrun_lab::text;
+use labrun_record::start::ServiceList;
 use tempfile::TempDir;
 use tokio::process::Command;
 
@@ -29,6 +30,13 @@ const FOR_DOWNLOADS: [&str; 6] =
 /// The limits while an image is built.
 const BUILD_MEMORY: &str = "2g";
 const BUILD_PERIOD_US: u32 = 100_000;
+/// The forms of `ps`, of which older versions of Compose know only the last. The usual table would show the copy's own
+/// names, and commands that are cut off in the middle of a password.
+const LISTINGS: [[&str; 4]; 2] = [
+    ["ps", "--all", "--format", r"table {{.Service}}\t{{.State}}\t{{.Status}}"],
+    ["ps", "--services", "--filter", "status=running"],
+];
+const LISTING_LIMIT: Duration = Duration::from_secs(15);
 
 /// The program that understands compose files.
 #[derive(Debug, Clone)]
@@ -217,10 +225,33 @@ impl Program {
         arguments: &[&str],
         step: Step<'_>,
     ) -> Result<(), Failure> {
+        let command = self.in_project(project, name, file, arguments);
+        step.run(command).await?.map_or(Ok(()), |output| Err(Failure::of_compose(&output)))
+    }
+
+    /// Lists the services of the project `name`, for the report. No result depends on that, so errors are ignored.
+    pub async fn list_services(&self, project: &Path, name: &str, file: &Path) -> Option<ServiceList> {
+        for arguments in LISTINGS {
+            let command = self.in_project(project, name, file, &arguments);
+            let ended = within(LISTING_LIMIT, async { Process::start(command)?.output().await });
+            let (status, output, _) = ended.await.ok()?;
+            if status.success() && !output.trim().is_empty() {
+                let typed =
+                    arguments.map(|word| if word.contains(' ') { format!("'{word}'") } else { word.to_owned() });
+                return Some(ServiceList {
+                    command: format!("{} {}", self.compose.join(" "), typed.join(" ")),
+                    output,
+                });
+            }
+        }
+        None
+    }
+
+    fn in_project(&self, project: &Path, name: &str, file: &Path, arguments: &[&str]) -> Command {
         let mut command = self.command();
         command.args(["--project-name", name, "--project-directory"]).arg(project).arg("--file").arg(file);
         command.args(arguments).current_dir(project);
-        step.run(command).await?.map_or(Ok(()), |output| Err(Failure::of_compose(&output)))
+        command
     }
 }
 
