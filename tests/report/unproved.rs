@@ -107,8 +107,8 @@ fn a_report_makes_no_statement_about_steps_that_did_not_run() {
 #[test]
 fn a_failed_run_shows_where_it_stopped_and_the_collected_evidence() {
     for (lang, stopped, gathered) in [
-        (Lang::En, "#### Where the check stopped", "Collected for the diagnosis: [F900](#f900)"),
-        (Lang::Ru, "#### Где проверка остановилась", "Что собрано для разбора: [F900](#f900)"),
+        (Lang::En, "#### Where the check stopped", "[Collected for the diagnosis:](#facts) [F900](#f900)"),
+        (Lang::Ru, "#### Где проверка остановилась", "[Что собрано для разбора:](#facts) [F900](#f900)"),
     ] {
         let markdown = report(&ended::failed(), lang).markdown;
         let part = section(&markdown, &part_heading(3, lang));

@@ -64,9 +64,9 @@ fn the_excerpt_of_a_slow_start_shows_only_the_event() {
 }
 
 #[test]
-fn the_report_opens_with_the_goal_and_ends_with_what_was_not_tested() {
+fn the_report_opens_with_the_goal_and_says_once_what_was_not_tested() {
     let markdown = report(&fixture::passed(), Lang::En).markdown;
     assert_eq!(markdown.lines().find(|line| line.starts_with("## ")), Some("## Goal"));
     let note = "No check of this run has tested";
-    assert!(section(&markdown, "## Conclusion").contains(note) && markdown.matches(note).count() == 1);
+    assert!(section(&markdown, "## Test environment").contains(note) && markdown.matches(note).count() == 1);
 }
