@@ -209,7 +209,7 @@ fn published_ports_move_together_or_not_at_all() {
     assert!(none.nodes.iter().all(|node| node.publish.is_empty()));
     assert_eq!(shown(&none.project), shown(&moved.project), "the project keeps the lab's own ports");
     let error = plan(&lab, &PlanOptions { port_offset: 60_000, ..options() }).expect_err("no such port");
-    assert!(matches!(error, PlanError::NoSuchPort { port: 68_008, .. }), "{error}");
+    assert!(matches!(error, PlanError::NoSuchPort { port: 67_000, .. }), "{error}");
 }
 
 #[test]

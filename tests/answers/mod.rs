@@ -20,7 +20,7 @@ use crate::attached::project::missing;
 use crate::fixture;
 use projects::Generated;
 
-/// The quick tier has the first two.
+/// The quick tier has the third, whose nodes differ most.
 const SEEDS: u64 = 12;
 
 pub fn trials() -> Vec<Trial> {
