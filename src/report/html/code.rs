@@ -17,8 +17,9 @@ pub fn block(language: &str, text: &str) -> String {
     };
     let mut html = String::from(if language == "console" { "<pre class=\"console\"><code>" } else { "<pre><code>" });
 
-    // Answers cite lines of these files. The style for paper numbers them.
-    let number = if ["yaml", "dockerfile"].contains(&language) { "<span class=\"line\"></span>" } else { "" };
+    // Answers and diagnoses cite lines of these files. The style for paper numbers them.
+    let number =
+        if ["yaml", "dockerfile", "haproxy"].contains(&language) { "<span class=\"line\"></span>" } else { "" };
     for line in text.split_inclusive('\n') {
         let (line, end) = line.strip_suffix('\n').map_or((line, ""), |line| (line, "\n"));
         // `paint` would turn a tab into a space, so tabs are kept apart.
