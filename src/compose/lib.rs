@@ -6,6 +6,7 @@ use labrun_lab as lab;
 use labrun_topology as topology;
 
 pub mod base;
+mod effects;
 pub mod etcd;
 pub mod files;
 pub mod folder;

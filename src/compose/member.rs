@@ -113,6 +113,28 @@ impl Member {
         })
     }
 
+    /// Whether its start changes some of Patroni's variables.
+    pub fn has_late_variables(&self) -> bool {
+        self.service.as_ref().is_some_and(|service| !service.startup.variables.is_empty())
+    }
+
+    /// Gives these variables an unknown value, so that nothing takes the file's value for the one that Patroni gets.
+    pub fn open_late_variables(&mut self) {
+        let stores_before = self.stores().count();
+        let Some(service) = &mut self.service else { return };
+        for name in service.startup.variables.keys() {
+            service.environment.insert(name.clone(), format!("${{{name}}}"));
+        }
+
+        // A script that names a second store probably chooses between them.
+        let chooses_store = self.stores().count() > stores_before.max(1);
+        if let Some(service) = self.service.as_mut().filter(|_| chooses_store) {
+            let reason = service.startup.variables.values().next().cloned();
+            service.startup.unknown = service.startup.unknown.take().or(reason);
+            self.is_whole = false;
+        }
+    }
+
     /// A setting from the environment, or else from the file.
     pub fn setting(&self, path: &[&str]) -> Option<Setting> {
         let environment = self.service.as_ref().map(|service| &service.environment);
@@ -175,6 +197,9 @@ impl Member {
         let setting = self.setting(path);
         let is_from_environment = setting.as_ref().is_some_and(|setting| setting.span.is_none());
         if let Some(reason) = self.unknown() {
+            return Value::Unknown(reason.clone());
+        }
+        if let Some(reason) = variable(path).and_then(|name| self.service.as_ref()?.startup.variables.get(name)) {
             return Value::Unknown(reason.clone());
         }
         if let Some((service, name)) = self.service.as_ref().zip(variable(path)).filter(|_| !is_from_environment) {

@@ -1,22 +1,23 @@
 //! Whether the server in a container gets its settings as the files have them.
 //!
 //! The commands of the container and of its scripts are compared with a list of harmless ones. Any other command makes
-//! the settings unknown; nothing works out what it does.
+//! the settings unknown. Only for Patroni, `effects` narrows that down to the variables and the commands that can matter.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use crate::base::Base;
+use crate::effects::{self, Change, Effects};
 use crate::files::is_yaml;
 use crate::folder::{Folder, TEMPLATES, is_shell_script};
 use crate::kind::{self, Kind, last_part};
 use crate::lab::diagnostic::File;
 use crate::origin::{self, Origin};
-use crate::project::{Project, Service};
+use crate::project::{Project, Service, is_open};
 use crate::runs::{Config, base_name, image};
 use crate::shell::{self, Command};
 use crate::value::Unknown;
-use crate::{haproxy, member, template};
+use crate::{haproxy, member, spilo, template};
 
 /// The most scripts of one service that are read.
 const MAX_SCRIPTS: usize = 8;
@@ -39,6 +40,8 @@ pub struct Startup {
     pub scripts: Vec<Arc<File>>,
     /// What can change any setting of the server.
     pub unknown: Option<Unknown>,
+    /// The variables of Patroni that get their values at the start, each with what sets it.
+    pub variables: BTreeMap<String, Unknown>,
     /// Whether `envsubst` runs. It changes only the values that have variables.
     pub fills_variables: bool,
     /// Whether it runs something that is not in the project, so that `commands` can lack the server.
@@ -88,11 +91,11 @@ impl Startup {
     /// Whether the container runs its server and nothing else.
     pub fn is_direct(&self) -> bool {
         let is_server = |command: &Command| command.words.is_empty() || kind::is_server(command.program());
-        self.unknown.is_none() && self.commands.iter().all(is_server)
+        self.unknown.is_none() && self.variables.is_empty() && self.commands.iter().all(is_server)
     }
 }
 
-fn is_harmless(command: &Command) -> bool {
+pub(crate) fn is_harmless(command: &Command) -> bool {
     match command.program() {
         "" => true,
         "source" | "." => command.texts().any(|word| word.ends_with("/bin/activate")),
@@ -113,6 +116,14 @@ fn sets_setting(command: &Command) -> bool {
     all.any(|word| word.starts_with('$') || PREFIXES.iter().any(|prefix| word.starts_with(prefix)))
 }
 
+/// What is known of one of a container's commands.
+struct Source {
+    /// The script or the command that has it.
+    place: Unknown,
+    /// Whether its program is the server, is harmless, or is a script that was read.
+    is_read: bool,
+}
+
 struct Container<'a> {
     project: &'a Project,
     folder: &'a Folder,
@@ -125,7 +136,9 @@ impl Container<'_> {
         let mut startup = Startup { is_hidden: unknown.is_some(), unknown, ..Startup::default() };
         let own = shell::of_arguments(&self.service.command).into_iter().filter(|_| !self.has_only_arguments());
         let mut left: VecDeque<_> = own.map(|command| (command, Unknown::Command)).collect();
-        let (mut commands, mut servers) = (Vec::new(), HashSet::new());
+        let mut commands = Vec::new();
+        let mut sources = Vec::new();
+        let mut servers = HashSet::new();
         while let Some((command, mut reason)) = left.pop_front() {
             let program = command.program();
             let fits = |file: &Arc<File>| startup.scripts.len() < MAX_SCRIPTS && file.text.len() <= *remaining;
@@ -153,13 +166,61 @@ impl Container<'_> {
                 false
             };
             startup.fills_variables |= program == "envsubst";
-            if !is_known || sets_setting(&command) || (writes_file(&command) && program != "envsubst") {
-                startup.unknown.get_or_insert(reason);
-            }
             commands.push(command);
+            sources.push(Source { place: reason, is_read: is_known });
         }
-        startup.unknown = startup.unknown.or_else(|| self.editing_build());
+
+        let changing = if commands.iter().any(effects::is_patroni) && !spilo::runs(self.service) {
+            self.narrow_down(&mut commands, &sources, &mut startup.variables)
+        } else {
+            commands.iter().zip(&sources).position(|(command, source)| {
+                !source.is_read || sets_setting(command) || (writes_file(command) && command.program() != "envsubst")
+            })
+        };
+        let of_commands = changing.map(|at| sources[at].place.clone());
+        startup.unknown = startup.unknown.or(of_commands).or_else(|| self.editing_build());
         Startup { template: self.template(&commands), commands: Arc::new(commands), ..startup }
+    }
+
+    /// Notes Patroni's variables that the commands change, and fills in the path of its file. Returns the index of the first
+    /// command that can change any setting.
+    fn narrow_down(
+        &self,
+        commands: &mut [Command],
+        sources: &[Source],
+        variables: &mut BTreeMap<String, Unknown>,
+    ) -> Option<usize> {
+        for (command, source) in commands.iter().zip(sources) {
+            for change in effects::changes(command) {
+                let name = match change {
+                    Change::Unset { name } if !self.service.environment.contains_key(name) => continue,
+                    Change::Set { name, .. } | Change::Unset { name } => name,
+                };
+                if name.starts_with("PATRONI_") {
+                    variables.entry(name.to_owned()).or_insert_with(|| source.place.clone());
+                }
+            }
+        }
+
+        let written = commands.to_vec();
+        let effects = Effects::new(&written, self.environment());
+        let starts = commands.iter_mut().filter(|command| effects::is_patroni(command));
+        for path in starts.filter_map(|start| start.words.get_mut(1)) {
+            let expanded = effects.expanded(path);
+            if !is_open(&expanded) {
+                *path = expanded;
+            }
+        }
+        written.iter().zip(sources).position(|(command, source)| effects.can_change_anything(command, source.is_read))
+    }
+
+    /// The variables with which the container starts. One that the user's shell can set stays open.
+    fn environment(&self) -> HashMap<String, String> {
+        let of_image = image(self.project, self.service).into_iter().flat_map(|built| &built.stage.variables);
+        let mut all: HashMap<_, _> = of_image.map(|(name, (value, _))| (name.clone(), value.clone())).collect();
+        all.extend(self.service.environment.clone());
+        all.extend(self.service.from_shell.iter().map(|name| (name.clone(), format!("${{{name}}}"))));
+        all
     }
 
     /// Whether the image decides which program runs.

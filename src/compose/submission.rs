@@ -255,7 +255,9 @@ impl Submission {
             _ => None,
         };
         let selected = self.members.iter().find_map(|member| Some((member, member.store()?)));
-        selected.or_else(|| Some((self.members.iter().find(|member| !member.is_whole)?, only?)))
+        selected.or_else(|| {
+            Some((self.members.iter().find(|member| !member.is_whole || member.has_late_variables())?, only?))
+        })
     }
 
     /// The file and location where a node selects its DCS.

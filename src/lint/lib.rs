@@ -23,11 +23,13 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::path::Path;
 
 use labrun_compose::Submission;
 use labrun_compose::files::{self, Read, Unread};
+use labrun_compose::member::Member;
 use labrun_lab::locale::{Lang, Text};
 use labrun_lab::{Code, Diagnostic, text};
 
@@ -85,7 +87,7 @@ pub fn lint_for_lab(dir: &Path, expected: &Expected) -> Result<(Lint, Submission
 
 /// The findings about a project that is already parsed, in the current language.
 pub fn diagnostics(submission: &Submission) -> Vec<Diagnostic> {
-    let found = apply_rules(&Context::new(submission, None, &|_| HashMap::new()));
+    let found = apply_rules(&Context::new(&as_started(submission), None, &|_| HashMap::new()));
     found.findings.iter().map(|finding| finding.diagnostic()).collect()
 }
 
@@ -115,10 +117,21 @@ fn parse(read: &Read, dir: &Path, has_patroni: bool) -> Result<Submission, Diagn
 }
 
 fn lint(read: &Read, submission: &Submission, lab: Option<&Expected>, holders: PortHolders<'_>) -> Lint {
-    let check = |version: &Submission| apply_rules(&Context::new(version, lab, holders));
+    let check = |version: &Submission| apply_rules(&Context::new(&as_started(version), lab, holders));
     let mut found = check(submission);
     lookalikes::explain(&mut found.findings, read, |version| check(version).findings);
     found
+}
+
+/// The project with unknown values for the variables that its start scripts set. Only the linter needs that: `import` and
+/// `--attach` do better with the values in the files than with none.
+fn as_started(submission: &Submission) -> Cow<'_, Submission> {
+    if !submission.members.iter().any(Member::has_late_variables) {
+        return Cow::Borrowed(submission);
+    }
+    let mut started = submission.clone();
+    started.members.iter_mut().for_each(Member::open_late_variables);
+    Cow::Owned(started)
 }
 
 fn apply_rules(context: &Context) -> Lint {

@@ -28,6 +28,12 @@ pub struct Command {
     pub document: Option<String>,
     /// Whether a wrapper runs it as another user.
     pub switches_user: bool,
+    /// Whether it runs nothing: it is a pattern of `case`, or the name in the definition of a function.
+    pub is_label: bool,
+    /// Whether it is the latter.
+    pub defines_function: bool,
+    /// Whether it is made of the arguments of a script, which may or may not run them.
+    pub is_argument: bool,
     is_in_block: bool,
     end: End,
 }
@@ -89,7 +95,7 @@ pub fn decisive(all: &[Command]) -> impl Iterator<Item = &Command> {
     all.iter().enumerate().filter(counts).map(|(_, command)| command)
 }
 
-fn file_name(path: &str) -> &str {
+pub(crate) fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
@@ -115,7 +121,8 @@ fn unwrapped(mut command: Command, depth: usize) -> Vec<Command> {
     let separator = command.words.iter().position(|word| word == "--");
     let start = if waits { separator } else { is_script(command.program()).then(|| separator.unwrap_or(0)) };
     let words = start.map(|start| command.words[start + 1..].to_vec()).filter(|words| !words.is_empty());
-    let inner = words.map(|words| unwrapped(Command { words, end: command.end, ..Command::default() }, depth + 1));
+    let inner = words.map(|words| Command { words, end: command.end, is_argument: !waits, ..Command::default() });
+    let inner = inner.map(|inner| unwrapped(inner, depth + 1));
     [command].into_iter().chain(inner.into_iter().flatten()).collect()
 }
 
@@ -159,6 +166,20 @@ mod tests {
             ("cat <<-'END' | tee a\nrm b\n\tEND\nls", "cat tee ls"),
         ] {
             assert_eq!(programs(&commands(text)), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn patterns_definitions_and_expressions_run_nothing() {
+        for (text, expected) in [
+            ("log() { echo a; }\nfunction fail { exit 1; }\nlog b", "echo exit log"),
+            ("case $1 in\n a|b) ls ;;\n (c) id;;\n *) pwd\nesac\ndate", "case ls id pwd date"),
+            ("[[ -n $a && ( $b < c || -f d ) ]] && ls", "[[ ls"),
+            ("i=$((i + (2 * 3))); ((i++)); a=(b c); ls", "ls"),
+        ] {
+            let all = commands(text);
+            assert_eq!(programs(all.iter().filter(|command| !command.is_label)), expected, "{text}");
+            assert!(all.iter().all(|command| command.inputs.is_empty()), "{text}");
         }
     }
 

@@ -32,6 +32,10 @@ struct Parser<'a> {
     delimiter: Option<String>,
     /// The here-documents that start after this line: the index of the command, and the delimiter.
     documents: Vec<(usize, String)>,
+    /// Whether the next words are the patterns of a branch of `case`.
+    is_in_pattern: bool,
+    /// Whether they stand between `[[` and `]]`, where operators are only words.
+    is_in_test: bool,
 }
 
 pub(super) fn simple_commands(text: &str) -> Vec<Command> {
@@ -56,9 +60,23 @@ impl Parser<'_> {
     }
 
     fn read_until(&mut self, closing: Option<char>) {
-        while let Some(sign) = self.next().filter(|sign| Some(*sign) != closing) {
+        while let Some(sign) = self.next().filter(|sign| Some(*sign) != closing || self.is_in_pattern) {
+            // The word before an operator decides what that means.
+            if "&|()<>;".contains(sign) && matches!(self.word.as_deref(), Some("]]" | "esac")) {
+                self.end_word();
+            }
             match sign {
                 ' ' | '\t' | '\r' => self.end_word(),
+                '&' | '|' | '(' | ')' | '<' | '>' if self.is_in_test => self.end_word(),
+                ')' if self.is_in_pattern => {
+                    self.end_command(End::Sequence);
+                    self.is_in_pattern = false;
+                }
+                ';' if self.skip(';') => {
+                    self.end_command(End::Sequence);
+                    self.is_in_pattern = true;
+                }
+                '(' if !self.is_in_pattern => self.open_parenthesis(),
                 '#' if self.word.is_none() => {
                     self.place += self.text[self.place..].find('\n').unwrap_or(self.text.len() - self.place);
                 }
@@ -80,6 +98,34 @@ impl Parser<'_> {
         self.end_command(End::Sequence);
     }
 
+    fn open_parenthesis(&mut self) {
+        let rest = &self.text[self.place..];
+        let is_list = self.word.as_ref().is_some_and(|word| word.ends_with('='));
+        if is_list || rest.starts_with('(') {
+            return self.skip_parentheses();
+        }
+
+        if rest.trim_start_matches(' ').starts_with(')') {
+            self.skip_parentheses();
+            self.end_word();
+            self.command.defines_function = true;
+        }
+        self.end_command(End::Sequence);
+    }
+
+    /// Skips the rest of a list or of an arithmetic expression.
+    fn skip_parentheses(&mut self) {
+        let mut depth = 1;
+        while depth > 0 {
+            match self.next() {
+                Some('(') => depth += 1,
+                Some(')') => depth -= 1,
+                Some(_) => {}
+                None => return,
+            }
+        }
+    }
+
     fn quoted(&mut self, quote: char) {
         self.word.get_or_insert_default();
         while let Some(sign) = self.next().filter(|sign| *sign != quote) {
@@ -97,6 +143,11 @@ impl Parser<'_> {
 
     /// Reads a sign that can start a substitution. The commands in it are listed, and the word gets an unknown variable.
     fn expandable(&mut self, sign: char) {
+        if sign == '$' && self.text[self.place..].starts_with("((") {
+            self.skip('(');
+            self.skip_parentheses();
+            return self.word.get_or_insert_default().push_str("${_}");
+        }
         let closing = match sign {
             '`' if self.depth < MAX_NESTED => '`',
             '$' if self.depth < MAX_NESTED && self.skip('(') => ')',
@@ -129,8 +180,9 @@ impl Parser<'_> {
         match take(&mut self.role) {
             Role::Argument if self.command.words.is_empty() && RESERVED.contains(&word.as_str()) => {
                 self.command.is_in_block = true;
+                self.is_in_pattern &= word != "esac";
             }
-            Role::Argument => self.command.words.push(word),
+            Role::Argument => self.add_argument(word),
             Role::Input => self.command.inputs.push(word),
             Role::Output => self.command.outputs.push(word),
             Role::Delimiter => self.delimiter = Some(word),
@@ -138,11 +190,30 @@ impl Parser<'_> {
         }
     }
 
+    fn add_argument(&mut self, word: String) {
+        self.command.words.push(word);
+        match &self.command.words[..] {
+            [first] if first == "[[" => self.is_in_test = true,
+            [.., last] if last == "]]" => self.is_in_test = false,
+            [first, _, last] if first == "case" && last == "in" => {
+                self.end_command(End::Sequence);
+                self.is_in_pattern = true;
+            }
+            [first, _] if first == "function" => {
+                self.command.words.remove(0);
+                self.command.defines_function = true;
+                self.end_command(End::Sequence);
+            }
+            _ => {}
+        }
+    }
+
     fn end_command(&mut self, end: End) {
         self.end_word();
         if self.command != Command::default() || end == End::Or {
             self.documents.extend(self.delimiter.take().map(|word| (self.commands.len(), word)));
-            self.commands.push(Command { end, ..take(&mut self.command) });
+            let is_label = self.command.defines_function || self.is_in_pattern;
+            self.commands.push(Command { end, is_label, ..take(&mut self.command) });
         }
     }
 

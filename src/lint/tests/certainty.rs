@@ -26,7 +26,6 @@ fn a_start_script_is_either_harmless_or_makes_the_settings_unknown() {
         ("envsubst </etc/patroni.yml >/tmp/a.yml; patroni /tmp/a.yml", FOUND),
         ("sed -i s/a/b/ /etc/patroni.yml; patroni /etc/patroni.yml", unknown),
         ("echo a >>/etc/patroni.yml; patroni /etc/patroni.yml", unknown),
-        ("export PATRONI_ETCD3_HOSTS=store; patroni /etc/patroni.yml", unknown),
         ("A=$(configure); patroni /etc/patroni.yml", unknown),
         ("/start.sh", "note … the script start.sh"),
     ] {

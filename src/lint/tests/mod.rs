@@ -14,6 +14,7 @@ mod mistakes;
 mod model;
 mod proxies;
 mod routing;
+mod scripts;
 mod settings;
 mod store_usage;
 mod stores;

@@ -48,8 +48,8 @@ fn check(context: &Context, service: &Service) -> Vec<Problem> {
             );
             let names: Vec<_> = known.iter().map(u16::to_string).collect();
             Problem::new(message).within(context, &port.at).advice(text!(
-                "слушается порт {}",
-                "it listens on {}",
+                "укажите справа от двоеточия порт, который слушает сервис: {}",
+                "change the port to the right of the colon; it listens on {}",
                 listed(names.iter().map(String::as_str))
             ))
         })
@@ -61,6 +61,8 @@ fn listens(context: &Context, service: &Service) -> Option<Vec<u16>> {
         Kind::Zookeeper => Some([&ZOOKEEPER_PORTS[..], &stores::client_ports(service)?].concat()),
         Kind::Etcd => Some([&ETCD_PORTS[..], &stores::client_ports(service)?].concat()),
         Kind::Haproxy => proxy_ports(context, service),
+        // A start script can add a program with a port of its own.
+        _ if service.startup.runs(&["sshd", "pgbackrest", "postgres_exporter", "node_exporter"]) => None,
         _ => {
             let member = context.member_of(&service.name).filter(|member| member.is_whole)?;
             Some(vec![member.known_port("postgresql")?, member.known_port("restapi")?])

@@ -30,8 +30,10 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context, member: &Member) -> Option<Problem> {
-    let service =
-        member.service.as_ref().filter(|service| member.is_whole && !service.startup.runs(&["chown", "chmod"]))?;
+    let service = member
+        .service
+        .as_ref()
+        .filter(|service| member.is_whole && !service.startup.runs(&["chown", "chmod", "install"]))?;
     let (volume, _) = origin::mount(service, &member.known(&DATA_DIR)?)?;
     let folder =
         volume.source.as_ref().filter(|source| volume.is_path && context.folder.exists(source) == Some(false))?;
