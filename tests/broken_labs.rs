@@ -346,7 +346,7 @@ fn a_health_path_is_judged_as_the_agent_answers_it() {
     };
     assert_eq!(warnings("/primary/"), [""; 0]);
     assert_eq!(warnings("/health"), ["`/health` also returns 200 on replicas"]);
-    assert_eq!(warnings("/liveness"), ["`/liveness` returns 200 on no node"]);
+    assert_eq!(warnings("/liveness"), ["`OPTIONS /liveness` returns 200 on no node"]);
 }
 
 #[test]

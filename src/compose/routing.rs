@@ -1,56 +1,14 @@
-//! Which pools of HAProxy lead to PostgreSQL, and on which nodes their health checks pass.
+//! Which pools of HAProxy lead to PostgreSQL, and which of them are meant for writes.
 
-use crate::haproxy::{Check, Haproxy, Pool, Server};
-use crate::lab::HealthPath;
+use crate::haproxy::{Haproxy, Pool, Server};
+use crate::lab::design::rules::proxy::Passes;
 use crate::member::Member;
 use crate::submission::Submission;
 use crate::surroundings::is_external;
 
-/// The nodes on which a health check passes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Passes {
-    Leader,
-    Replicas,
-    Everyone,
-    Nobody,
-}
-
 /// Whether sessions through a pool reach only the leader.
 pub fn leads_to_leader(pool: &Pool) -> bool {
-    passes(&pool.check) == Passes::Leader
-}
-
-pub fn passes(check: &Check) -> Passes {
-    let Check::Http { method, path, expect, .. } = check else { return Passes::Everyone };
-    let path = HealthPath::of_request(method, path);
-    let by_status = match (path.passes("leader"), path.passes_on_replicas()) {
-        (true, true) => Passes::Everyone,
-        (true, false) => Passes::Leader,
-        (false, true) => Passes::Replicas,
-        (false, false) => Passes::Nobody,
-    };
-    match expect.as_deref() {
-        // The body determines the result: an expected leader role matches only the leader.
-        Some(expect) if expect.contains("string") => {
-            let names = ["primary", "master", "leader"].iter().any(|role| expect.contains(role));
-            let excludes_replicas = expect.starts_with('!') && expect.contains("replica");
-            if names || excludes_replicas { Passes::Leader } else { by_status }
-        }
-        Some(expect) if expects_failure(expect) => match by_status {
-            Passes::Leader => Passes::Replicas,
-            Passes::Replicas => Passes::Leader,
-            Passes::Everyone => Passes::Nobody,
-            Passes::Nobody => Passes::Everyone,
-        },
-        _ => by_status,
-    }
-}
-
-/// Whether a health check passes with the status 503 instead of 200.
-fn expects_failure(expect: &str) -> bool {
-    let pattern = expect.rsplit(' ').next().unwrap_or_default();
-    let names_failure = pattern.contains("503") || pattern.trim_start_matches('^').starts_with('5');
-    names_failure != expect.starts_with('!')
+    Passes::of(&pool.check) == Passes::Leader
 }
 
 /// Whether the name of a pool has one of these words.
@@ -69,7 +27,7 @@ fn is_named_for_reads(pool: &Pool) -> bool {
 }
 
 pub fn is_for_reads(pool: &Pool) -> bool {
-    is_named_for_reads(pool) || passes(&pool.check) == Passes::Replicas
+    is_named_for_reads(pool) || Passes::of(&pool.check) == Passes::Replicas
 }
 
 pub fn is_clearly_for_writes(pool: &Pool) -> bool {

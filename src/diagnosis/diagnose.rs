@@ -1,5 +1,6 @@
 //! Selects the node and the messages that explain a failure.
 
+use labrun_lab::design::rules::rewind::Rewind;
 use labrun_lab::diagnostic::passwords;
 use labrun_lab::text;
 
@@ -86,10 +87,8 @@ impl Observations<'_> {
                 node.title()
             ),
             _ if fork.is_some() => text!(
-                "данные {} разошлись с данными лидера, и pg_rewind их не откатил; задайте `use_pg_rewind: true`, для чего нужен \
-                 `wal_log_hints` или контрольные суммы",
-                "{} has diverged from the leader, and was not rewound; set `use_pg_rewind: true`, which needs `wal_log_hints` or \
-                 data checksums",
+                "данные {} разошлись с данными лидера, и pg_rewind их не откатил",
+                "{} has diverged from the leader, and was not rewound",
                 node.title()
             ),
             _ => node.process_failure().unwrap_or(symptom),
@@ -99,7 +98,9 @@ impl Observations<'_> {
         let may_wait =
             ending.is_none() && (self.follows_fault || errors.iter().all(|it| it.severity < Severity::Error));
         let origin = if may_wait { origin.max(Origin::Cluster) } else { origin };
-        Some(Diagnosis { node: Some(node.name.clone()), quotes, ending, ..Diagnosis::new(summary, origin) })
+        let found = Diagnosis { node: Some(node.name.clone()), quotes, ending, ..Diagnosis::new(summary, origin) };
+        let remedy = if fork.is_some() { Some(Rewind::Unknown.remedy()) } else { found.remedy_for_missing_program() };
+        Some(Diagnosis { remedy, ..found })
     }
 
     /// Whether a node has ended and will not come back: nothing starts it again, or its error has ended it, or another

@@ -37,6 +37,9 @@ pub struct Diagnosis {
     /// Where the node listens, if no error was found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listening: Option<Listening>,
+    /// What to do, if that is known. The summary never says it, so that a reader gets one instruction.
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "labrun_lab::bilingual")]
+    pub remedy: Option<Text>,
 }
 
 /// How a process has ended by itself.
@@ -112,14 +115,27 @@ pub struct Place {
 impl Diagnosis {
     /// A diagnosis of one sentence.
     pub fn new(summary: Text, origin: Origin) -> Diagnosis {
-        let (node, quotes, places, ending, settings, output, listening) = Default::default();
-        Diagnosis { summary, node, quotes, places, origin, ending, settings, output, listening }
+        let (node, quotes, places, ending, settings, output, listening, remedy) = Default::default();
+        Diagnosis { summary, node, quotes, places, origin, ending, settings, output, listening, remedy }
     }
 
     /// A cause that the servers' answers and these settings show.
     pub fn of_settings(summary: Text, settings: &[&str]) -> Diagnosis {
         let settings = settings.iter().map(|name| (*name).to_owned()).collect();
         Diagnosis { settings, ..Diagnosis::new(summary, Origin::Cluster) }
+    }
+
+    /// The same with an instruction.
+    pub fn advising(self, remedy: Text) -> Diagnosis {
+        Diagnosis { remedy: Some(remedy), ..self }
+    }
+
+    /// Leaves the instruction to the linter, which has found a mistake and knows its line. The lines that an error in a log
+    /// has led to stay.
+    pub fn defer_to_linter(&mut self) {
+        if self.remedy.take().is_some() && self.error().is_none() {
+            self.places.clear();
+        }
     }
 
     /// Whether an address does not answer that can be outside the project.
@@ -149,6 +165,14 @@ impl Diagnosis {
         text!("{}{error}", self.summary)
     }
 
+    /// The same with the remedy, where nothing else of the diagnosis is shown.
+    pub fn brief_with_remedy(&self) -> Text {
+        match &self.remedy {
+            Some(remedy) => text!("{}; {remedy}", self.brief()),
+            None => self.brief(),
+        }
+    }
+
     /// All of it, as plain text.
     pub fn text(&self, lang: Lang) -> String {
         within(lang, || {
@@ -173,7 +197,9 @@ impl Diagnosis {
                 text += &format!("  {}:{}  {}\n", at.file, at.line, shortened(&at.text));
                 text.extend(letter_in(&at.text).map(|letter| format!("    {letter}\n")));
             }
-            text.extend(self.advice());
+            if let Some(remedy) = &self.remedy {
+                text += &localized!("что делать: {remedy}\n", "what to do: {remedy}\n");
+            }
             text
         })
     }
@@ -183,17 +209,17 @@ impl Diagnosis {
         self.error().is_some_and(|error| error.lines.iter().any(|line| crate::message::has_no_route(line)))
     }
 
-    fn advice(&self) -> Option<String> {
+    pub(crate) fn remedy_for_missing_program(&self) -> Option<Text> {
         // On the machine itself, the remedy is another one.
         if self.origin != Origin::Node {
             return None;
         }
         let program = self.error()?.lines.iter().find_map(|line| missing_program(line))?;
-        Some(localized!(
+        Some(text!(
             "программа `{program}` не найдена в контейнере: проверьте её имя, установите её в Dockerfile или добавьте её \
-             папку в `ENV PATH`\n",
+             папку в `ENV PATH`",
             "the program `{program}` was not found in the container: check its name, install it in the Dockerfile, or add \
-             its folder to `ENV PATH`\n"
+             its folder to `ENV PATH`"
         ))
     }
 
@@ -212,9 +238,11 @@ impl Diagnosis {
 
     /// Applies `mask` to everything that comes from logs and files.
     pub fn mask(&mut self, mask: &dyn Fn(&mut String)) {
-        match &mut self.summary {
-            Text::Same(text) => mask(text),
-            Text::Each { ru, en } => [ru, en].into_iter().for_each(mask),
+        for text in std::iter::once(&mut self.summary).chain(&mut self.remedy) {
+            match text {
+                Text::Same(text) => mask(text),
+                Text::Each { ru, en } => [ru, en].into_iter().for_each(mask),
+            }
         }
         let quoted = self.quotes.iter_mut().flat_map(|quote| &mut quote.lines).chain(&mut self.output);
         quoted.chain(self.places.iter_mut().map(|place| &mut place.text)).for_each(mask);

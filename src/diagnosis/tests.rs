@@ -233,10 +233,10 @@ fn a_node_that_has_diverged_is_told_to_rewind_unless_it_does() {
         let log =
             format!("LOG:  new timeline 2 forked off current database system timeline 1 before current\n{later}\n");
         let seen = Observations { nodes: &[node("a", Running, &log)], follows_fault: true, ..Default::default() };
-        diagnose(&seen).unwrap().brief().en().to_owned()
+        diagnose(&seen).unwrap().brief_with_remedy().en().to_owned()
     };
     let stuck = brief("LOG:  waiting for WAL");
-    assert!(stuck.contains("a has diverged") && stuck.contains("`use_pg_rewind: true`"), "{stuck}");
+    assert!(stuck.contains("a has diverged") && stuck.contains("whichever of `use_pg_rewind`"), "{stuck}");
     assert!(stuck.contains("new timeline 2 forked off"), "{stuck}");
     assert!(!brief("INFO: running pg_rewind from b").contains("use_pg_rewind"));
     assert!(!brief("pg_rewind: error: no").contains("use_pg_rewind"));

@@ -1,6 +1,7 @@
 //! A cluster as its REST API describes it, and whether a drill on it is safe. No I/O.
 
 use labrun_formats::config::{ClusterSettings, SyncMode, bytes, flag, seconds};
+use labrun_lab::design::Tags;
 use labrun_record::drill::ReplicationMode;
 use serde::Serialize;
 use serde_json::Value;
@@ -72,17 +73,13 @@ impl Member {
         matches!(self.role.as_str(), "leader" | "master" | "primary")
     }
 
-    /// Zero if it must not be promoted. As in Patroni, `nofailover` wins over `failover_priority`.
+    /// Zero if it must not be promoted.
     pub(crate) fn priority(&self) -> i64 {
-        let given = &self.tags["failover_priority"];
-        let priority = given.as_i64().or_else(|| given.as_str()?.parse().ok()).unwrap_or(1);
-        match flag(self.tags.get("nofailover")) {
-            // It requires a watchdog, and has none.
-            _ if self.status["watchdog_failed"] == true => 0,
-            Some(true) => 0,
-            Some(false) => priority.max(1),
-            None => priority.max(0),
+        // It requires a watchdog, and has none.
+        if self.status["watchdog_failed"] == true {
+            return 0;
         }
+        Tags::read(&self.tags).failover_priority
     }
 
     /// The rows of its `pg_stat_replication`. Over SQL, only a superuser would see their states.

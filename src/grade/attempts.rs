@@ -12,7 +12,7 @@ use labrun_record::{Run, Verdict};
 use labrun_verify::Cancel;
 
 use crate::course::{Course, Work};
-use crate::doubt::{asynchronous_note, doubt_reason};
+use crate::doubt::{asynchronous_advice, asynchronous_note, doubt_reason};
 use crate::first_leader::{chance_reason, lucky_pass_reason};
 use crate::intake::project::Chosen;
 use crate::mark::{Attempt, Mistake, Outcome, Points};
@@ -346,7 +346,7 @@ impl Running<'_> {
             if !has_failed_for_setting(run, &outcome.mistakes) {
                 doubts.extend(doubt_reason(run, &errors).map(|text| Explains::Answers.because(text)));
             }
-            outcome.notes.extend(asynchronous_note(run));
+            outcome.notes.extend(asynchronous_advice(run, &outcome.mistakes));
         }
         outcome
     }

@@ -1,5 +1,6 @@
 //! Failed runs of a project that do not show what it is worth, so that a person must decide.
 
+use labrun_lab::design::rules::commits::turn_synchronous_mode_on;
 use labrun_lab::model::Text;
 use labrun_lab::results::ClusterState;
 use labrun_lab::text;
@@ -10,6 +11,7 @@ use labrun_record::{Run, Verdict};
 use labrun_topology::Service;
 
 use crate::mark::Mistake;
+use crate::predictions::is_demanded_setting;
 
 /// Why the points of this run are only a proposal, for a project with these errors.
 pub fn doubt_reason(run: &Run, errors: &[&Mistake]) -> Option<Text> {
@@ -53,12 +55,19 @@ pub fn asynchronous_note(run: &Run) -> Option<Text> {
     let is_needed = first.params.get("sync_standbys")?.as_u64()? > 0;
     (is_needed && is_asynchronous(&last_view(run)?)).then(|| {
         text!(
-            "репликация асинхронная, а в лабораторной нужна синхронная реплика: задайте `synchronous_mode: true` в \
-             `bootstrap.dcs` на каждом узле",
-            "replication is asynchronous, but the lab needs a synchronous standby: set `synchronous_mode: true` under \
-             `bootstrap.dcs` on each node"
+            "репликация асинхронная, а в лабораторной нужна синхронная реплика",
+            "replication is asynchronous, but the lab needs a synchronous standby"
         )
     })
+}
+
+/// The same with its remedy, unless the linter has that together with the line.
+pub fn asynchronous_advice(run: &Run, mistakes: &[Mistake]) -> Option<Text> {
+    let note = asynchronous_note(run)?;
+    if mistakes.iter().any(is_demanded_setting) {
+        return Some(note);
+    }
+    Some(and(note, ": ", &turn_synchronous_mode_on()))
 }
 
 /// A project can also set `synchronous_standby_names` itself, so PostgreSQL's view counts, too.

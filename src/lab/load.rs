@@ -426,7 +426,7 @@ questions:
         let with = |from: &str, to: &str| {
             write(dir.path(), &[("lab.yaml", &LAB.replace(from, to)), ("checks/mine.yaml", CHECK), template])
         };
-        assert_eq!(messages(&with("[LR0131]", "[]")), ["`/replica` also returns 200 on replicas"]);
+        assert_eq!(messages(&with("[LR0131]", "[]")), ["`/replica` returns 200 only on replicas"]);
         assert_eq!(messages(&with("/replica", "/primary")), ["the lab has no warning LR0131"]);
         assert!(messages(&with("LR0131", "LR1031")).contains(&"there is no code `LR1031`".to_owned()));
     }

@@ -82,6 +82,11 @@ impl Problem {
         self.on(submission.file(at), at.span.clone())
     }
 
+    /// Whether both point to the same text of one file.
+    pub fn has_place_of(&self, other: &Problem) -> bool {
+        self.labels.first().map(|(span, _)| span) == other.labels.first().map(|(span, _)| span)
+    }
+
     /// Points to a setting of a node, in its file or in its variables.
     pub fn on_setting(self, submission: &Submission, member: &Member, path: &[&str]) -> Self {
         let (file, span) = submission.place_of_setting(member, path);

@@ -6,6 +6,7 @@ use std::ops::Range;
 use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
 use labrun_compose::spilo;
+use labrun_lab::design::rules::standbys::is_rule_for_standbys;
 use labrun_lab::yaml::Node;
 
 use crate::settings::{credential, parameter};
@@ -36,13 +37,11 @@ pub(crate) fn is_replaced(member: &Member) -> bool {
 
 /// Whether a line applies to replication connections of this user from another container.
 pub(crate) fn is_for(line: &str, user: &str) -> bool {
-    let mut fields = line.split_whitespace();
-    let kind = fields.next().unwrap_or_default();
-    let (databases, users) = (fields.next().unwrap_or_default(), fields.next().unwrap_or_default());
+    let mut fields = line.split_whitespace().skip(2);
+    let users = fields.next().unwrap_or_default();
     let address = fields.next().unwrap_or_default();
     let lists = |field: &str, names: &[&str]| field.split(',').any(|one| names.contains(&one.trim_matches('"')));
-    kind.starts_with("host")
-        && lists(databases, &["replication"])
+    is_rule_for_standbys(line)
         && (user == "all" || lists(users, &[user, "all"]) || is_open(users) || users.starts_with(['+', '/']))
         && !address.starts_with("127.")
         && !address.starts_with("::1")

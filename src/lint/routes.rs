@@ -5,14 +5,18 @@ use std::collections::HashSet;
 use labrun_compose::Submission;
 use labrun_compose::base::{Product, name_and_tag};
 use labrun_compose::haproxy::{Haproxy, Pool, Server, Word};
+use labrun_compose::member::Member;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::routing::{
     for_writes, has_sql_port, is_clearly_for_writes, is_for_reads, is_guess, leads_to_leader, member, pools,
     serves_rest,
 };
+use labrun_lab::Text;
+use labrun_lab::design::rules::proxy::{Correction, ProxyFile, ProxyMistake};
 
 use crate::context::Context;
 use crate::facts;
+use crate::finding::Problem;
 use crate::syntax::haproxy::keywords::has;
 
 /// A pool that leads to PostgreSQL.
@@ -50,6 +54,18 @@ pub(crate) fn of<'a>(submission: &Submission, files: &[(&'a Haproxy, Option<&Ser
 }
 
 impl Route<'_> {
+    /// A mistake in this pool, at its line and with its correction. `node` is one that the pool should lead to.
+    pub fn problem(&self, message: Text, mistake: &ProxyMistake, node: Option<&Member>) -> Problem {
+        let file = ProxyFile {
+            text: &self.haproxy.file.text,
+            pool: self.pool,
+            sql_port: node.map_or(5432, Member::sql_port),
+            rest_port: node.map_or(8008, Member::rest_port),
+        };
+        let Correction { span, remedy } = file.correction(mistake);
+        Problem::new(message).on(&self.haproxy.file, span).advice(remedy)
+    }
+
     /// The servers that need a health check: they are not disabled, and do not track another one.
     pub fn servers(&self) -> impl Iterator<Item = &Server> {
         self.pool.servers.iter().filter(|server| {

@@ -3,7 +3,10 @@
 use labrun_compose::member::Member;
 use labrun_compose::project::is_open;
 use labrun_compose::{Kind, kind, member};
+use labrun_lab::design::rules::names::ClusterName;
+use labrun_lab::design::{SyncMode, Tags};
 use labrun_lab::yaml::{Data, Node};
+use serde_json::{Map, Value};
 
 use crate::context::Context;
 use crate::finding::Problem;
@@ -23,10 +26,8 @@ pub(crate) fn parameter<'a>(member: &Member, name: &'a str) -> Vec<&'a str> {
 }
 
 /// The namespace and the scope of a node.
-pub(crate) fn cluster_name(member: &Member) -> (String, Option<String>) {
-    let namespace =
-        member.text(&["namespace"]).map_or_else(|| "service".to_owned(), |text| text.trim_matches('/').to_owned());
-    (namespace, member.text(&["scope"]))
+pub(crate) fn cluster_name(member: &Member) -> ClusterName {
+    ClusterName::new(member.text(&["namespace"]).as_deref(), member.text(&["scope"]).as_deref())
 }
 
 /// The group of Citus of a node. Each group elects a leader.
@@ -44,12 +45,28 @@ pub(crate) fn has_standby(context: &Context) -> bool {
     })
 }
 
-/// Whether the tags of a node certainly prevent it from becoming the leader.
-pub(crate) fn is_barred(member: &Member) -> bool {
-    match member.flag(&["tags", "nofailover"]) {
-        Some(is_barred) => is_barred && member.known(&["tags", "nofailover"]).is_some(),
-        None => member.known(&["tags", "failover_priority"]).as_deref() == Some("0"),
+/// What the tags of a node allow; `None` if one of them gets its value at the start.
+pub(crate) fn tags(member: &Member) -> Option<Tags> {
+    let written = values(member, &["tags"], &["nofailover", "failover_priority", "nosync", "sync_priority"])?;
+    Some(Tags::read(&Value::Object(written)))
+}
+
+/// The mode of a cluster that this node creates; `None` if it gets its value at the start.
+pub(crate) fn sync_mode(member: &Member) -> Option<SyncMode> {
+    let written = values(member, &["bootstrap", "dcs"], &["synchronous_mode", "synchronous_mode_strict"])?;
+    Some(SyncMode::written_in(&written))
+}
+
+/// Those of these keys that a section has, for the agent's own readers; `None` if the value of one is unknown.
+fn values(member: &Member, section: &[&str], keys: &[&str]) -> Option<Map<String, Value>> {
+    let mut values = Map::new();
+    for key in keys {
+        let path = [section, &[key]].concat();
+        if member.text(&path).is_some() {
+            values.insert((*key).to_owned(), member.known(&path)?.into());
+        }
     }
+    Some(values)
 }
 
 /// Whether the Dockerfile of a node installs Patroni 4 or later; `None` if it does not show the version.

@@ -42,7 +42,7 @@ fn fails(edits: &[(&str, &str)], says: &str) {
 fn a_health_check_that_passes_on_replicas() {
     fails(
         &[("check_path: /\n", "check_path: /health\n")],
-        "which is read-only: its check of `/health` passes there, too",
+        "which is read-only: `/health` also returns 200 on replicas",
     );
 }
 

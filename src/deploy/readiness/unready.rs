@@ -32,9 +32,10 @@ impl Unready {
                 evidence(deployment, &view, &suspects).await
             }
         };
-        let reason = found.brief();
-        let error = DeployError::Mistake { reason: reason.clone(), evidence };
-        Unready { reason, is_mistake: true, error }
+        // The text of a diagnosis ends with its remedy, and a run shows that text below the reason.
+        let shown = if found.error().is_some() { found.brief() } else { found.brief_with_remedy() };
+        let error = DeployError::Mistake { reason: shown, evidence };
+        Unready { reason: found.brief(), is_mistake: true, error }
     }
 
     /// Decides by its diagnosis whether an error of the start is a failure of this machine. If not, it is returned as `Ok`.

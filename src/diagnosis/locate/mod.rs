@@ -41,6 +41,17 @@ struct Search<'a> {
 impl Diagnosis {
     /// Sets the places from the first error that leads to any.
     pub fn locate(&mut self, sources: &Sources<'_>) {
+        // A rule has named the wrong line itself, and the remedy is about that line.
+        if self.origin == Origin::Cluster
+            && self.remedy.is_some()
+            && self.settings.is_empty()
+            && !self.places.is_empty()
+        {
+            return;
+        }
+        // The engine can also report a missing program, before there is a log.
+        self.remedy = self.remedy.take().or_else(|| self.remedy_for_missing_program());
+
         let (lines, mut index) = (sources.lines(self.node.as_deref()), BTreeMap::<_, Vec<_>>::new());
         for line in lines.iter().filter(|line| !line.file.contains("Dockerfile")) {
             for word in BTreeSet::from_iter(words(line.text).map(str::to_lowercase)) {

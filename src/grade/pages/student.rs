@@ -1,5 +1,6 @@
 //! The values for the pages about one student.
 
+use labrun_diagnosis::Diagnosis;
 use labrun_lab::answers::Grade;
 use labrun_lab::library::builtin;
 use labrun_lab::model::{Lang, Text};
@@ -55,7 +56,7 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
     let comments = outcome.corrections.iter().filter(|it| is_general(&it.item)).map(|it| &it.comment);
     json!({
         "explanation": explanation(outcome),
-        "diagnosis": outcome.diagnosis.as_ref().map(|found| found.text(lang)),
+        "diagnosis": diagnosis(outcome).map(|found| found.text(lang)),
         "logs": outcome.attempts.last().and_then(|attempt| attempt.logs.as_ref()),
         "comments": comments.filter(|comment| !comment.is_empty()).collect::<Vec<_>>(),
         "has_failed": outcome.checks.iter().filter(|check| check.verdict != Verdict::Pass && check.work.is_none()).count() > 1,
@@ -84,6 +85,15 @@ pub fn values(outcome: &Outcome, results: &Results, lang: Lang, is_teacher: bool
         "needs_person": outcome.needs_person(),
         "is_rejected": outcome.status == Status::Rejected,
     })
+}
+
+/// The errors in the files stand on the same page, each with its instruction.
+fn diagnosis(outcome: &Outcome) -> Option<Diagnosis> {
+    let mut found = outcome.diagnosis.clone()?;
+    if outcome.errors().next().is_some() {
+        found.defer_to_linter();
+    }
+    Some(found)
 }
 
 fn check(check: &CheckMark, outcome: &Outcome, lang: Lang, is_teacher: bool) -> Value {

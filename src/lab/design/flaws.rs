@@ -1,6 +1,7 @@
 //! What a host or a zone takes with it of all that writes need. This is a prediction: it gives warnings, and explains a loss
 //! that was seen to be fatal, but it never decides a verdict.
 
+use super::rules::{commits, store};
 use super::{Design, Member, Roles};
 use crate::places::{Group, GroupKind};
 use crate::{Text, text};
@@ -77,7 +78,7 @@ impl Design {
     fn lost_majority(&self, lost: &Group) -> Option<Flaw> {
         let all = self.store.len();
         let left = self.store.iter().filter(|server| !lost.has(server)).count();
-        if left == all || 2 * left > all || !self.needs_store(lost) {
+        if left == all || left >= store::majority(all) || !self.needs_store(lost) {
             return None;
         }
 
@@ -158,7 +159,8 @@ impl Design {
         }
         standbys.retain(|member| member.node != leader);
 
-        if self.settings.sync_mode.is_strict() && !standbys.iter().any(|standby| standby.tags.may_confirm()) {
+        let confirming = standbys.iter().filter(|standby| standby.tags.may_confirm()).count();
+        if commits::stops_writes(self.settings.sync_mode, confirming) {
             let add_node = text!("добавьте узел PostgreSQL {}", "add a PostgreSQL node {}", elsewhere(lost));
             return flaw(
                 text!(

@@ -6,6 +6,7 @@ mod flaws;
 mod health_checks;
 mod more_servers;
 pub mod routes;
+pub mod rules;
 mod sessions;
 mod tags;
 mod targets;
@@ -21,6 +22,7 @@ use serde_json::Value;
 pub use self::flaws::{Flaw, Missing};
 pub use self::health_checks::CheckTimes;
 use self::routes::Routes;
+use self::rules::standbys;
 pub use self::tags::{Tags, never_leads};
 pub use self::targets::UnreachableTarget;
 use crate::model::{AgentKind, Topology};
@@ -131,8 +133,8 @@ fn refuses_standbys(file: &Value, dynamic: &Value) -> bool {
     };
     let may_admit = |rule: &Value| {
         let rule = rule.as_str().unwrap_or_default().trim_start();
-        rule.starts_with("include")
-            || (rule.starts_with("host") && (rule.contains("replication") || rule.contains('@')))
+        let names_file = rule.starts_with("include") || (rule.starts_with("host") && rule.contains('@'));
+        names_file || standbys::is_rule_for_standbys(rule)
     };
     !rules.iter().any(may_admit)
 }
@@ -143,9 +145,5 @@ pub fn refused_standbys(leader: &str) -> (Text, Text) {
         "пока лидер — {leader}, ни одна реплика не может подключиться",
         "while {leader} leads, no standby can connect"
     );
-    let remedy = text!(
-        "добавьте в его `pg_hba` правило для репликации, например `host replication all all md5`",
-        "add a replication rule to its `pg_hba`, such as `host replication all all md5`"
-    );
-    (reason, remedy)
+    (reason, standbys::admit_standbys("all"))
 }

@@ -10,6 +10,8 @@ pub struct Tags {
     pub never_leads: Option<&'static str>,
     /// Whether `nosync` or `sync_priority` keeps it out of the sync key.
     pub nosync: bool,
+    /// Its `failover_priority`, which is positive if and only if it may lead.
+    pub failover_priority: i64,
     /// Whether it gets its WAL only from the archive.
     pub nostream: bool,
     pub sync_priority: i64,
@@ -25,6 +27,7 @@ impl Tags {
         Tags {
             never_leads: (!member.may_lead()).then_some(forbidding_tag),
             nosync: !member.may_be_synchronous(),
+            failover_priority: if member.may_lead() { member.failover_priority().max(1) } else { 0 },
             nostream: member.tag("nostream"),
             sync_priority: member.sync_priority(),
             upstream: tags["replicatefrom"].as_str().map(str::to_owned),

@@ -245,7 +245,7 @@ fn only_the_pool_for_writes_must_lead_to_the_leader() {
         &[
             (&[reads], &[]),
             (&[reads, (HAPROXY, "", "    server c 127.0.0.1:5000 check backup\n")], &[]),
-            (&[reads, plain], &["error LR0701 … `leader` … check port 8008"]),
+            (&[reads, plain], &["error LR0701 … `leader` … add the line `option httpchk`"]),
             (&[role, (DOCKERFILE, "zookeeper]", "zookeeper]==3.3.2")], &[]),
             (&[(HAPROXY, "timeout client 30m", "timeout client 30s")], &["warning LR0727 … 30 s"]),
             (&[(HAPROXY, "timeout client 30m", "timeout client 30s\n    timeout tunnel 1h")], &[]),

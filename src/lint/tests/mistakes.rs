@@ -64,7 +64,7 @@ pub(crate) const MISTAKES: &[Mistake] = &[
         "    option tcp-check\n",
         Code::HealthCheckPassesOnReplicas,
         "haproxy.cfg:21:",
-        "OPTIONS /",
+        "replace line 21 with `option httpchk`",
     ),
     (
         "haproxy.cfg",
@@ -86,7 +86,7 @@ pub(crate) const MISTAKES: &[Mistake] = &[
     ("haproxy.cfg", "check port 8008", "check", Code::NotChecked, "haproxy.cfg:2", "check port 8008"),
     ("haproxy.cfg", " on-marked-down shutdown-sessions", "", Code::SessionsOutlive, "haproxy.cfg:2", "default-server"),
     ("haproxy.cfg", "pg-slave:5432", "pg-slav:5432", Code::WrongServer, "haproxy.cfg:2", "did you mean `pg-slave`?"),
-    ("haproxy.cfg", "pg-slave:5432", "pg-slave:5434", Code::WrongServer, "haproxy.cfg:2", "pg-slave:5432"),
+    ("haproxy.cfg", "pg-slave:5432", "pg-slave:5434", Code::WrongServer, "haproxy.cfg:2", "`:5434` with `:5432`"),
     (
         "postgres0.yml",
         "    synchronous_mode:",

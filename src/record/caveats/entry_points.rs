@@ -1,6 +1,6 @@
 //! The entry points that nothing in a run has used. One that a program may have used is not among them.
 
-use crate::{NodeFacts, Run, Source};
+use crate::{NodeFacts, Run, Source, Verdict};
 use labrun_lab::design::routes::Routes;
 use labrun_lab::entry_points;
 use labrun_lab::model::{Node, Topology, WorkloadStart};
@@ -28,6 +28,11 @@ pub(super) fn unused(run: &Run) -> Vec<String> {
             }
             _ => {}
         }
+    }
+    // A check that has failed on HAProxy's statistics has tested it, although it has opened no session.
+    let mut steps = run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps);
+    if steps.any(|step| step.action == "haproxy" && step.verdict == Verdict::Fail) {
+        pending.push(name_of(topology, "proxy"));
     }
     let mut unused = Vec::from_iter(run.nodes.iter().flat_map(|node| of_node(topology, &node.name)));
     let routes = Routes::in_all_clusters(topology);

@@ -6,7 +6,11 @@ use serde_json::Value;
 
 use super::{ClusterFacts, MemberFacts, ReplicationMode};
 use crate::outage::limits::is_takeover_on;
-use labrun_lab::model::Text;
+use labrun_lab::design::Tags;
+use labrun_lab::design::rules::rewind::{Rewind, RewindSettings};
+use labrun_lab::design::rules::store::tolerated_losses;
+use labrun_lab::design::rules::{commits, proxy};
+use labrun_lab::model::{Lang, Text};
 
 /// Something that can make a real failure worse than the drill.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,7 +39,7 @@ fn unknown(id: &'static str, ru: impl Into<String>, en: impl Into<String>) -> Op
     Some(Risk { id, is_known: false, text: Text::new(ru, en) })
 }
 
-/// A boolean as Patroni and PostgreSQL read it.
+/// A boolean as Patroni reads it.
 fn boolean(value: &Value) -> Option<bool> {
     match value.as_str().map_or_else(|| value.to_string(), str::to_lowercase).as_str() {
         "true" | "on" | "yes" | "1" => Some(true),
@@ -70,7 +74,7 @@ fn loss(cluster: &ClusterFacts) -> Option<Risk> {
         );
     }
     let commit = &cluster.config["postgresql"]["parameters"]["synchronous_commit"];
-    if boolean(commit) == Some(false) || commit.as_str().is_some_and(|word| word.eq_ignore_ascii_case("local")) {
+    if !commits::waits_for_standby(commit) {
         return known(
             "commit-does-not-wait",
             "С этим значением synchronous_commit запись не ждёт реплику, и при отказе лидера подтверждённые записи могут \
@@ -111,15 +115,16 @@ fn replica_entry(cluster: &ClusterFacts) -> Option<Risk> {
     if names.is_empty() {
         return None;
     }
+    let remedy = proxy::check_for_leader();
     known(
         "entry-reaches-replica",
         format!(
-            "Соединения через {names} попадали на реплику, где запись невозможна. Если это балансировщик, его проверка \
-             должна проходить только на лидере: GET /primary."
+            "Соединения через {names} попадали на реплику, где запись невозможна. Если это балансировщик, {}.",
+            remedy.get(Lang::Ru)
         ),
         format!(
-            "Connections through {names} reached a replica, where writes fail. If this is a load balancer, its health \
-             check must pass only on the leader: GET /primary."
+            "Connections through {names} reached a replica, where writes fail. If this is a load balancer, {}.",
+            remedy.get(Lang::En)
         ),
     )
 }
@@ -158,6 +163,7 @@ fn store(cluster: &ClusterFacts) -> Option<Risk> {
             "Сколько серверов у хранилища ключа лидера. Чтобы пережить отказ одного, нужны три.",
             "How many servers the store of the leader key has. It needs three to survive the failure of one.",
         ),
+        Some((_, servers)) if tolerated_losses(servers) > 0 => None,
         Some((kind, 1)) => known(
             "single-store",
             format!(
@@ -169,7 +175,7 @@ fn store(cluster: &ClusterFacts) -> Option<Risk> {
                  is down. Use three."
             ),
         ),
-        Some((kind, 2)) => known(
+        Some((kind, _)) => known(
             "single-store",
             format!(
                 "В настройках указаны только два сервера {kind}. Если других нет, отказ любого из них останавливает \
@@ -180,7 +186,6 @@ fn store(cluster: &ClusterFacts) -> Option<Risk> {
                  the store. Use three."
             ),
         ),
-        Some(_) => None,
     }
 }
 
@@ -198,23 +203,28 @@ fn failsafe(cluster: &ClusterFacts) -> Option<Risk> {
 }
 
 fn rewind(cluster: &ClusterFacts) -> Option<Risk> {
-    match (is_on(cluster, "/postgresql/use_pg_rewind"), cluster.data_checksums, cluster.wal_log_hints) {
-        (_, Some(false), Some(false)) => known(
+    let settings = RewindSettings {
+        use_pg_rewind: is_on(cluster, "/postgresql/use_pg_rewind"),
+        data_checksums: cluster.data_checksums,
+        wal_log_hints: cluster.wal_log_hints,
+    };
+    match settings.judge() {
+        Rewind::Impossible => known(
             "no-rewind",
             "pg_rewind не может работать: выключены и wal_log_hints, и контрольные суммы. После отказа старому лидеру \
              может понадобиться полная копия данных. Включите wal_log_hints.",
             "pg_rewind cannot work, because both wal_log_hints and data checksums are off. After a failover, the old \
              leader may need a full copy of the data. Turn wal_log_hints on.",
         ),
-        (Some(false), ..) => known(
+        Rewind::Off => known(
             "no-rewind",
             "В настройках кластера не включён use_pg_rewind. Если его нет и в файлах узлов, после отказа старому лидеру \
              может понадобиться полная копия данных.",
             "The cluster's configuration does not turn use_pg_rewind on. Unless the nodes' own files do, the old leader \
              may need a full copy of the data after a failover.",
         ),
-        (Some(true), Some(true), _) | (Some(true), _, Some(true)) => None,
-        _ => unknown(
+        Rewind::Works => None,
+        Rewind::Unknown => unknown(
             "no-rewind",
             "Может ли pg_rewind вернуть старого лидера. Нужны use_pg_rewind, а также wal_log_hints или контрольные суммы.",
             "Whether pg_rewind can bring an old leader back. It needs use_pg_rewind, and wal_log_hints or data checksums.",
@@ -223,9 +233,7 @@ fn rewind(cluster: &ClusterFacts) -> Option<Risk> {
 }
 
 fn can_take_over(member: &MemberFacts) -> bool {
-    let priority = &member.tags["failover_priority"];
-    let priority = priority.as_i64().or_else(|| priority.as_str()?.parse().ok());
-    let is_excluded = boolean(&member.tags["nofailover"]).unwrap_or(priority.is_some_and(|priority| priority <= 0));
+    let is_excluded = Tags::read(&member.tags).never_leads.is_some();
     !is_excluded && !["leader", "primary", "master", "standby_leader"].contains(&member.role.as_str())
 }
 

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use labrun_lab::design::Tags;
 use labrun_lab::model::{DcsKind, Lang, Text};
 use labrun_lab::text;
 use labrun_observe::DcsView;
@@ -101,12 +102,9 @@ fn reasons(field: &Field, (kind, dcs): (DcsKind, &DcsView), member: &str, rest: 
         );
         return reasons;
     };
-    let tag = |name: &str| key.get("tags").and_then(|tags| tags.get(name));
-    if tag("nofailover").is_some_and(is_true) {
-        add("у него тег nofailover".to_owned(), "it has the tag nofailover".to_owned());
-    }
-    if tag("failover_priority").and_then(Value::as_i64).is_some_and(|priority| priority <= 0) {
-        add("у него тег failover_priority: 0".to_owned(), "it has the tag failover_priority: 0".to_owned());
+    if let Some(tag) = Tags::read(&key["tags"]).never_leads {
+        let tag = if tag == "nofailover" { tag } else { "failover_priority: 0" };
+        add(format!("у него тег {tag}"), format!("it has the tag {tag}"));
     }
     let state = key.get("state").and_then(Value::as_str).unwrap_or("unknown");
     if !matches!(state, "running" | "streaming") {

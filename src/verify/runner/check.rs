@@ -249,7 +249,7 @@ impl CheckRun<'_> {
             }
             if let Some((verdict, reason)) = decided {
                 let reason = side_notes::with_workload_errors(reason, &self.name, self.run);
-                progress.assessment.add_result(verdict, self.with_mistake(verdict, reason));
+                progress.assessment.add_result(verdict, self.with_mistake(verdict, reason, result.diagnosis.as_ref()));
             }
             result.conclude(&progress.assessment);
         }
@@ -260,7 +260,7 @@ impl CheckRun<'_> {
     }
 
     /// The reason of a failure, with a known mistake in the settings that can be its cause.
-    fn with_mistake(&self, verdict: Verdict, reason: Text) -> Text {
+    fn with_mistake(&self, verdict: Verdict, reason: Text, diagnosis: Option<&Diagnosis>) -> Text {
         if verdict != Verdict::Fail {
             return reason;
         }
@@ -269,7 +269,11 @@ impl CheckRun<'_> {
             return texts::and(reason, "; ", &target::accepts_no_writes("proxy", &check));
         }
         match proxy_mistake(self.run.world.deployment()).filter(|_| uses_proxy) {
-            Some(mistake) => texts::and(mistake, ": ", &reason),
+            Some(mistake) => {
+                let reason = texts::and(mistake.reason, ": ", &reason);
+                let has_remedy = diagnosis.is_some_and(|found| found.remedy.is_some());
+                if has_remedy { reason } else { texts::explained(reason, &mistake.remedy) }
+            }
             None => match unread(&self.run.lab.get().lab.file).first() {
                 Some(unread) => {
                     let caveat = text!("возможно, с этим не связано", "possibly unrelated");

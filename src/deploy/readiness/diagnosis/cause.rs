@@ -8,6 +8,9 @@ use serde_json::Value;
 use super::proxy::ProxyConfig;
 use labrun_diagnosis::Diagnosis;
 use labrun_lab::clusters::STANDBY_LEADER;
+use labrun_lab::design::Tags;
+use labrun_lab::design::rules::names::{ClusterName, Difference, name_each_node};
+use labrun_lab::design::rules::{standbys, store};
 use labrun_lab::model::DcsKind;
 use labrun_lab::settings::at;
 use labrun_lab::text;
@@ -62,7 +65,8 @@ impl Findings<'_> {
             "агент узла {node} ищет {dcs} по адресу {hosts}, а {dcs} работает по адресу {right}",
             "the agent of {node} looks for {dcs} at {hosts}, but {dcs} is at {right}"
         );
-        Some(Diagnosis::of_settings(text, &Vec::from_iter(hosts.split(", "))))
+        let remedy = text!("напишите у {node} `hosts: [{right}]`", "write `hosts: [{right}]` for {node}");
+        Some(Diagnosis::of_settings(text, &Vec::from_iter(hosts.split(", "))).advising(remedy))
     }
 
     /// A leader that announces a wrong address, so that the other nodes cannot replicate it.
@@ -73,7 +77,8 @@ impl Findings<'_> {
         let right = format!("{leader}:{SQL_PORT}");
         (address != right).then(|| {
             let text = text!("`postgresql.connect_address` узла {leader} — `{address}`, а не `{right}`, и другие узлы не могут получать от него WAL", "`postgresql.connect_address` of {leader} is `{address}` instead of `{right}`, so other nodes cannot replicate it");
-            Diagnosis::of_settings(text, &["connect_address", address])
+            let remedy = text!("напишите `connect_address: {right}`", "write `connect_address: {right}`");
+            Diagnosis::of_settings(text, &["connect_address", address]).advising(remedy)
         })
     }
 
@@ -105,7 +110,7 @@ impl Findings<'_> {
                 "there is no leader: {list} cannot lead because of the tag `{tag}`, and {able} starts only after it"
             ),
         };
-        Some(Diagnosis::of_settings(text, &[tag]))
+        Some(Diagnosis::of_settings(text, &[tag]).advising(standbys::let_nodes_lead()))
     }
 
     /// A node that its agent does not start, because the cluster is paused from the beginning.
@@ -119,17 +124,17 @@ impl Findings<'_> {
             "агент не запускает PostgreSQL на {node}: кластер на паузе из-за `bootstrap.dcs.pause`",
             "the agent does not start PostgreSQL on {node}: `bootstrap.dcs.pause` has paused the cluster"
         );
-        Some(Diagnosis::of_settings(text, &["pause"]))
+        Some(Diagnosis::of_settings(text, &["pause"]).advising(text!("уберите `pause`", "remove `pause`")))
     }
 
     /// The tag that prevents a node from becoming leader.
     fn bar(&self, member: &MemberView) -> Option<&'static str> {
-        let tag = |name: &str| at(self.settings.get(&member.node)?.as_object()?, &["tags", name]);
-        match (tag("nofailover"), tag("failover_priority")) {
-            (Some(nofailover), _) => is_true(nofailover).then_some("nofailover: true"),
-            (None, Some(priority)) => (priority.as_i64() == Some(0)).then_some("failover_priority: 0"),
-            (None, None) => None,
-        }
+        let tag = self.tags(member)?.never_leads?;
+        Some(if tag == "nofailover" { "nofailover: true" } else { "failover_priority: 0" })
+    }
+
+    fn tags(&self, member: &MemberView) -> Option<Tags> {
+        Some(Tags::read(&self.settings.get(&member.node)?["tags"]))
     }
 
     /// Synchronous mode without a synchronous standby.
@@ -139,41 +144,39 @@ impl Findings<'_> {
             return None;
         }
         let replicas = || view.members.iter().filter(|member| Some(&member.node) != view.leader.as_ref());
-        let tagged = |member: &&MemberView| {
-            let settings = self.settings.get(&member.node).and_then(Value::as_object);
-            settings.and_then(|settings| at(settings, &["tags", "nosync"])).is_some_and(is_true)
-        };
-        let tagged = names(replicas().filter(tagged));
+        let tagged = names(replicas().filter(|member| self.tags(member).is_some_and(|tags| tags.nosync)));
         let list = tagged.join(", ");
-        let text = match tagged.len() == replicas().count() {
-            true => text!(
-                "включён синхронный режим, но синхронной реплики нет: у {list} тег `nosync: true`",
-                "synchronous mode is on, but there is no synchronous standby: {list} has the tag `nosync: true`"
-            ),
-            false if replicas().all(|member| !self.started.contains(&member.node)) => {
+        if tagged.len() == replicas().count() {
+            let has_nosync = tagged.iter().any(|node| is_true(&self.settings[node]["tags"]["nosync"]));
+            let tag = if has_nosync { "nosync: true" } else { "sync_priority: 0" };
+            let text = text!(
+                "включён синхронный режим, но синхронной реплики нет: у {list} тег `{tag}`",
+                "synchronous mode is on, but there is no synchronous standby: {list} has the tag `{tag}`"
+            );
+            return Some(Diagnosis::of_settings(text, &[tag]).advising(standbys::let_nodes_confirm()));
+        }
+
+        // The tag of one standby among several is not the cause.
+        let text = match replicas().any(|member| self.started.contains(&member.node)) {
+            false => {
                 let list = names(replicas()).join(", ");
                 text!(
                     "ни одна реплика не стала синхронной, потому что ни одна не работает ({list})",
                     "no standby became synchronous, because none is running ({list})"
                 )
             }
-            false => text!(
+            true => text!(
                 "включён синхронный режим, но ни одна реплика не стала синхронной",
                 "synchronous mode is on, but no standby became synchronous"
             ),
         };
-        Some(Diagnosis::of_settings(text, if tagged.is_empty() { &[] } else { &["nosync: true"] }))
+        Some(Diagnosis::of_settings(text, &[]))
     }
 
     /// HAProxy sends sessions to other nodes than the leader.
     fn proxy(&self) -> Option<Diagnosis> {
         let (leader, proxy) = (self.view.leader.as_ref()?, self.view.proxy.as_ref()?);
-        let text = self.proxy?.misrouted(leader, proxy)?;
-        let rejects_success = proxy.up.is_empty() && proxy.servers.iter().any(|server| server.check_code == Some(200));
-        Some(Diagnosis::of_settings(
-            text,
-            if rejects_success { &["http-check expect"] } else { &["httpchk", "check port"] },
-        ))
+        self.proxy?.misrouted(leader, proxy)
     }
 }
 
@@ -203,39 +206,36 @@ pub fn same_name(files: &[Value]) -> Option<Diagnosis> {
     let mut members = files.iter().filter_map(|file| Some((file["scope"].as_str()?, file["name"].as_str()?)));
     let (_, name) = members.find(|member| !seen.insert(*member))?;
     let text = text!("у двух узлов одно имя: `{name}`", "two nodes have the same name, `{name}`");
-    Some(Diagnosis::of_settings(text, &[&format!("name: {name}")]))
+    Some(Diagnosis::of_settings(text, &[&format!("name: {name}")]).advising(name_each_node()))
 }
 
 /// Why two nodes accept writes: by the names of their clusters.
 fn different(node: &str, leader: &str, settings: &BTreeMap<String, Value>) -> Diagnosis {
-    let cluster = |node: &str| {
-        let text = |key: &str| settings.get(node)?.get(key)?.as_str();
-        (text("namespace").unwrap_or("service"), text("scope").unwrap_or_default())
-    };
-    let (own, other) = (cluster(node), cluster(leader));
-    let key = if own.1 == other.1 { "namespace" } else { "scope" };
-    let (own, other) = if own.1 == other.1 { (own.0, other.0) } else { (own.1, other.1) };
+    let cluster =
+        |node: &str| settings.get(node).map(|it| ClusterName::new(it["namespace"].as_str(), it["scope"].as_str()));
     // Without the settings of both, their clusters are unknown.
-    let (own, other) =
-        if settings.contains_key(node) && settings.contains_key(leader) { (own, other) } else { ("", "") };
-    let text = match own == other {
-        true => text!(
+    let names = cluster(node).zip(cluster(leader));
+    let Some(difference) = names.as_ref().and_then(|(own, other)| own.difference(other)) else {
+        let text = text!(
             "{node} принимает запись, хотя ключ лидера держит {leader}",
             "{node} accepts writes, although {leader} holds the leader key"
-        ),
-        false => text!(
-            "{node} и {leader} относятся к разным кластерам, и каждый стал лидером своего: `{key}` у {node} — \
-                 `{own}`, а у {leader} — `{other}`",
-            "{node} and {leader} belong to different clusters, and each became the leader of its own: `{key}` of \
-                 {node} is `{own}`, and that of {leader} is `{other}`"
-        ),
+        );
+        return Diagnosis::of_settings(text, &[]);
     };
-    Diagnosis::of_settings(text, &if own == other { Vec::new() } else { vec![key] })
+
+    let Difference { key, own, other } = difference;
+    let text = text!(
+        "{node} и {leader} относятся к разным кластерам, и каждый стал лидером своего: `{key}` у {node} — `{own}`, а у \
+         {leader} — `{other}`",
+        "{node} and {leader} belong to different clusters, and each became the leader of its own: `{key}` of {node} is \
+         `{own}`, and that of {leader} is `{other}`"
+    );
+    Diagnosis::of_settings(text, &[key]).advising(difference.remedy())
 }
 
 /// Says so if the servers that are not `down` are no majority of `all`.
 pub fn lost_majority(dcs: DcsKind, down: &[&str], all: usize) -> Option<Diagnosis> {
-    let (dcs, left, needed, names) = (dcs.name(), all - down.len(), all / 2 + 1, down.join(", "));
+    let (dcs, left, needed, names) = (dcs.name(), all - down.len(), store::majority(all), down.join(", "));
     let text = match all {
         1 => text!("единственный сервер {dcs} ({names}) не работает", "the only {dcs} server ({names}) is down"),
         _ => text!(

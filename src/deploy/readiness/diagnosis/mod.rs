@@ -2,6 +2,7 @@
 
 mod cause;
 mod locate;
+mod misrouting;
 mod nodes;
 pub(crate) mod proxy;
 mod stability;

@@ -94,5 +94,10 @@ pub async fn unapplied_wal(deployment: &Deployment, name: &str) -> Option<Diagno
     let why = labrun_diagnosis::plain(&why);
     let summary =
         text!("{name} получает WAL, но не применяет его: {why}", "{name} receives WAL, but does not apply it: {why}");
-    Some(Diagnosis::of_settings(summary, &["recovery_min_apply_delay", "pg_wal_replay_pause"]))
+    let remedy = if why.contains("pause") {
+        text!("выполните на нём `SELECT pg_wal_replay_resume()`", "run `SELECT pg_wal_replay_resume()` there")
+    } else {
+        text!("уберите эту настройку", "remove this setting")
+    };
+    Some(Diagnosis::of_settings(summary, &["recovery_min_apply_delay", "pg_wal_replay_pause"]).advising(remedy))
 }

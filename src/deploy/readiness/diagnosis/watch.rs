@@ -273,7 +273,9 @@ impl<'a> Watch<'a> {
         {
             return Some(found);
         }
-        let proxy = concern.uses_proxy.then(|| ProxyConfig::of(deployment).unwrap_or_default());
+        let proxy = concern
+            .uses_proxy
+            .then(|| ProxyConfig::of(deployment).or_else(|| ProxyConfig::of_project(deployment)).unwrap_or_default());
         let apart = apart(&self.views, settings);
         // HAProxy's checks pass on both, so it would be blamed.
         let proxy_view = self.views.first().and_then(|view| view.proxy.as_ref());
@@ -320,7 +322,7 @@ fn has_other_services(deployment: &Deployment) -> bool {
 }
 
 /// The Patroni settings of each PostgreSQL node.
-fn settings(deployment: &Deployment) -> BTreeMap<String, Value> {
+pub(super) fn settings(deployment: &Deployment) -> BTreeMap<String, Value> {
     let of_node = |settings: Value| {
         let node = deployment.node_of_member(settings.get("name")?.as_str()?)?;
         Some((node.name.clone(), settings))

@@ -3,6 +3,8 @@
 
 use serde_json::Value;
 
+use labrun_formats::haproxy::Check;
+
 use crate::design::SyncMode;
 use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyRoute, HaproxyServer, HaproxySettings, HaproxyTarget,
@@ -43,6 +45,20 @@ impl EntryPoint {
     pub fn is_relay(&self, topology: &Topology) -> bool {
         let servers = self.settings.servers.as_deref().unwrap_or_default();
         !servers.is_empty() && servers.iter().all(|server| server.destination(topology).is_entry_point)
+    }
+
+    /// Its health check, as HAProxy's configuration has it.
+    pub fn health_check(&self) -> Check {
+        let settings = &self.settings;
+        if settings.check == Some(HaproxyCheck::Tcp) {
+            return Check::Connect { span: None };
+        }
+        Check::Http {
+            method: settings.check_method.as_deref().unwrap_or("OPTIONS").to_owned(),
+            path: settings.check_path.as_deref().unwrap_or("/").to_owned(),
+            expect: settings.check_expect.clone(),
+            span: 0..0,
+        }
     }
 
     /// Whether `labrun-agent route` informs HAProxy about its servers.

@@ -5,9 +5,10 @@ use std::ops::Range;
 
 use crate::clusters;
 use crate::design::never_leads;
+use crate::design::rules::proxy::{Passes, ProxyMistake, ServerPorts};
 use crate::diagnostic::{Code, did_you_mean, nearest};
 use crate::entry_points::{self, EntryPoint, takes_writes};
-use crate::kinds::postgres::REST_PORT;
+use crate::kinds::postgres::{REST_PORT, SQL_PORT};
 use crate::meaning::Meaning;
 use crate::model::{
     HaproxyCheck, HaproxyMode, HaproxyNode, HaproxyPort, HaproxyServer, HaproxySettings, Node, Topology,
@@ -167,11 +168,6 @@ impl Meaning<'_> {
         let Some((path, own)) = written.get(|settings| settings.check_path.as_ref()) else { return };
         let place = self.setting(written, "check_path", own);
         let sound = path.starts_with('/') && path.chars().all(|c| c.is_ascii_graphic() && !"#\"'\\".contains(c));
-        let is_usual = |main: &EntryPoint| {
-            let expected = main.settings.check_expect.as_deref() == Some("status 200");
-            main.settings.check == Some(HaproxyCheck::Http) && expected
-        };
-        let method = main.and_then(|main| main.settings.check_method.as_deref()).unwrap_or("OPTIONS");
         if !sound {
             self.error(
                 Code::UnknownValue,
@@ -182,20 +178,21 @@ impl Meaning<'_> {
                 "путь начинается с `/` и не содержит пробелов и кавычек",
                 "a path starts with `/` and contains no spaces or quotes"
             ));
-        } else if main.is_some_and(is_usual) && HealthPath::of_request(method, path) == HealthPath::Unknown {
-            let message = text!("на `{path}` ни один узел не возвращает код 200", "`{path}` returns 200 on no node");
-            let help =
-                text!("только на лидере код 200 возвращает `/primary`", "`/primary` returns 200 only on the leader");
-            self.warning(Code::ProxyCheck, message, place).with_help(help);
-        } else if main.is_some_and(is_usual) && !takes_writes(path) {
-            let message = text!("на `{path}` код 200 возвращают и реплики", "`{path}` also returns 200 on replicas");
-            self.warning(Code::ProxyCheck, message, place).with_help(text!(
-                "HAProxy отправлял бы записи на реплику, доступную только для чтения; только на лидере код 200 возвращает \
-                 `/primary`. Если точка входа предназначена только для чтения, напишите вместо этого `ports: {{sql: replica}}`",
-                "HAProxy would send writes to a read-only replica; `/primary` returns 200 only on the leader. If the \
-                 entry point is meant to be read-only, write `ports: {{sql: replica}}` instead"
-            ));
+        } else if let Some(mistake) = main.and_then(mistake_in_request) {
+            let mut help = mistake.remedy_in_lab();
+            if matches!(mistake, ProxyMistake::Request { passes: Passes::Replicas, .. }) {
+                help = text!(
+                    "{help}; точка входа только для чтения задаётся как `ports: {{sql: replica}}`",
+                    "{help}; an entry point that is meant to be read-only is written as `ports: {{sql: replica}}`"
+                );
+            }
+            self.warning(Code::ProxyCheck, mistake.reason(), place).with_help(help);
         }
+    }
+
+    /// Only a warning, because a lab can show a mistake.
+    fn proxy_mistake(&mut self, mistake: &ProxyMistake, place: Range<usize>) {
+        self.warning(Code::ProxyCheck, mistake.reason(), place).with_help(mistake.remedy_in_lab());
     }
 
     /// Checks how HAProxy treats sessions, and its health checks. They are written to its configuration, so only certain
@@ -203,26 +200,13 @@ impl Meaning<'_> {
     fn health_check(&mut self, written: &Written<'_>) {
         if let Some((HaproxyMode::Http, own)) = written.get(|settings| settings.mode) {
             let place = self.setting(written, "mode", own);
-            self.warning(
-                Code::ProxyCheck,
-                text!(
-                    "HAProxy ожидает HTTP, поэтому клиенты PostgreSQL не смогут подключиться",
-                    "HAProxy expects HTTP, so PostgreSQL's clients cannot connect"
-                ),
-                place,
-            )
-            .with_help(text!("напишите `mode: tcp` или уберите эту настройку", "write `mode: tcp`, or remove it"));
+            self.proxy_mistake(&ProxyMistake::ExpectsHttp, place);
         }
         if let Some((HaproxyCheck::Tcp, own)) = written.get(|settings| settings.check)
             && written.is_for_writes
         {
             let place = self.setting(written, "check", own);
-            self.warning(
-                Code::ProxyCheck,
-                text!("проверка подключения проходит и на репликах", "a connection check also passes on replicas"),
-                place,
-            )
-            .with_help(text!("напишите `check: http` или уберите эту настройку", "write `check: http`, or remove it"));
+            self.proxy_mistake(&ProxyMistake::OnlyConnects, place);
         }
         if let Some((method, own)) = written.get(|settings| settings.check_method.as_ref())
             && (method.is_empty() || !method.chars().all(|c| c.is_ascii_uppercase()))
@@ -276,31 +260,22 @@ impl Meaning<'_> {
                 .with_help(text!("задайте другое имя в `name`", "set a different `name`"));
             }
             let is_node = matches!(topology.nodes.get(to.node), Some(Node::Postgres(_)));
+            if let Some(mistake) = mistake_in_server(topology, server) {
+                self.proxy_mistake(&mistake, place.clone());
+                continue;
+            }
             let problem = match server {
                 _ if !is_node && !to.is_entry_point => {
                     text!("`{}` — не узел PostgreSQL", "`{}` is not a PostgreSQL node", server.node)
                 }
                 HaproxyServer { port: Some(port), .. } if !to.has_right_port(topology) => {
-                    let program = match topology.nodes.get(to.pooler.unwrap_or(to.node)) {
-                        Some(Node::Pgbouncer(_)) => "PgBouncer",
-                        Some(Node::Haproxy(_)) => "HAProxy",
-                        _ => "PostgreSQL",
-                    };
+                    let is_proxy = matches!(topology.nodes.get(to.pooler.unwrap_or(to.node)), Some(Node::Haproxy(_)));
+                    let program = if is_proxy { "HAProxy" } else { "PgBouncer" };
                     text!(
                         "{program} на `{}` не слушает порт {port}",
                         "{program} on `{}` does not listen on port {port}",
                         server.node
                     )
-                }
-                HaproxyServer { check_port: Some(port), .. } if is_node && *port != REST_PORT => {
-                    text!(
-                        "REST API узла `{}` не слушает порт {port}",
-                        "the REST API of `{}` does not listen on port {port}",
-                        server.node
-                    )
-                }
-                HaproxyServer { check: Some(false), .. } => {
-                    text!("для `{}` нет проверки состояния", "`{}` has no health check", server.node)
                 }
                 _ => continue,
             };
@@ -323,15 +298,7 @@ impl Meaning<'_> {
                 && never_leads(&settings::patroni(&topology.defaults, node)).is_none()
         });
         if let Some((missing, _)) = missing {
-            self.warning(
-                Code::ProxyCheck,
-                text!("у HAProxy нет сервера для `{missing}`", "HAProxy has no server for `{missing}`"),
-                place,
-            )
-            .with_help(text!(
-                "клиенты не смогут подключиться к этому узлу, когда он станет лидером",
-                "clients cannot reach it when it becomes the leader"
-            ));
+            self.proxy_mistake(&ProxyMistake::NoServer { node: missing.to_owned() }, place);
         }
     }
 
@@ -340,4 +307,38 @@ impl Meaning<'_> {
         let path = if own { &written.own.1 } else { &written.below.1 };
         self.value(&[path, &[key][..]].concat())
     }
+}
+
+/// Why the request of a usual HTTP check does not single out the leader.
+fn mistake_in_request(point: &EntryPoint) -> Option<ProxyMistake> {
+    let settings = &point.settings;
+    let is_usual = settings.check == Some(HaproxyCheck::Http) && settings.check_expect.as_deref() == Some("status 200");
+    // The leader of a standby cluster is one, too.
+    if !is_usual || HealthPath::of_get(settings.check_path.as_deref()?) == HealthPath::StandbyLeader {
+        return None;
+    }
+    ProxyMistake::of_check(&point.health_check())
+}
+
+/// The ports of a server that is a PgBouncer or another HAProxy are not judged here.
+fn mistake_in_server(topology: &Topology, server: &HaproxyServer) -> Option<ProxyMistake> {
+    let to = server.destination(topology);
+    let is_node = matches!(topology.nodes.get(to.node), Some(Node::Postgres(_)));
+    if !is_node && !to.is_entry_point {
+        return None;
+    }
+
+    let ports = ServerPorts {
+        name: to.name,
+        port: server.port,
+        is_checked: server.check != Some(false),
+        check_port: server.check_port.or(Some(REST_PORT)),
+    };
+    if is_node
+        && to.pooler.is_none()
+        && let Some(mistake) = ports.mistake_in_port(SQL_PORT)
+    {
+        return Some(mistake);
+    }
+    ports.mistake_in_check(is_node.then_some(REST_PORT))
 }

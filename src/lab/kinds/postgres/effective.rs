@@ -3,6 +3,7 @@
 use labrun_formats::config::flag;
 use serde_json::{Map, Value};
 
+use crate::design::rules::commits;
 use crate::design::{SyncMode, never_leads};
 use crate::diagnostic::Code;
 use crate::meaning::Meaning;
@@ -54,14 +55,12 @@ impl Meaning<'_> {
 
     /// Warns if a possible leader of a synchronous cluster does not wait for its standby.
     pub(super) fn commits_wait(&mut self, topology: &Topology) {
-        let is_word = |value: &Value, word| value.as_str().is_some_and(|it| it.eq_ignore_ascii_case(word));
         for (name, node) in topology.postgres_nodes() {
             let fragment = settings::patroni(&topology.defaults, node);
             let dynamic = at(&fragment, &["bootstrap", "dcs"]).and_then(Value::as_object);
             let is_synchronous = dynamic.is_some_and(|dynamic| SyncMode::written_in(dynamic).is_on());
             let Some((path, value)) = setting(&fragment, "parameters", "synchronous_commit") else { continue };
-            let waits = flag(Some(value)) != Some(false) && !is_word(value, "local");
-            if waits || !is_synchronous || never_leads(&fragment).is_some() {
+            if commits::waits_for_standby(value) || !is_synchronous || never_leads(&fragment).is_some() {
                 continue;
             }
             let message = text!(
@@ -69,10 +68,7 @@ impl Meaning<'_> {
                 "the mode is synchronous, but with this `synchronous_commit`, `{name}` acknowledges writes without waiting for a standby"
             );
             let place = self.setting_of(name, &path);
-            self.warning(Code::CommitsDoNotWait, message, place).with_help(text!(
-                "при отказе лидера они могут пропасть; уберите эту настройку или напишите `synchronous_mode: false`",
-                "a failover can lose them; remove this setting, or write `synchronous_mode: false`"
-            ));
+            self.warning(Code::CommitsDoNotWait, message, place).with_help(commits::make_commits_wait());
             return;
         }
     }

@@ -3,6 +3,7 @@
 use indexmap::IndexMap;
 use serde_json::{Map, Value};
 
+use crate::design::rules::lease::Lease;
 use crate::diagnostic::{Code, listed};
 use crate::meaning::Meaning;
 use crate::model::{CheckFile, DcsKind, NetworkKind, Node, Step, StepAction, Topology};
@@ -275,56 +276,23 @@ impl Meaning<'_> {
 
     /// Checks the timing of the lease.
     fn timing(&mut self, topology: &Topology, name: &str, merged: &Map<String, Value>) {
-        let source = text!(
-            "(см. «Dynamic Configuration Settings» в документации Patroni)",
-            "(see \"Dynamic Configuration Settings\" in Patroni's documentation)"
-        );
-        let mut seconds = [("ttl", 30, 20), ("loop_wait", 10, 1), ("retry_timeout", 10, 3)];
-        for (key, value, least) in &mut seconds {
+        let mut seconds = [None; 3];
+        for (key, value) in Lease::KEYS.into_iter().zip(&mut seconds) {
             let Some(given) = at(merged, &["bootstrap", "dcs", key]) else { continue };
-            let span = self.dcs(name, key);
-            match given.as_i64() {
-                None => {
-                    self.error(
-                        Code::WrongType,
-                        text!("`{key}` должен быть целым числом секунд", "`{key}` must be a whole number of seconds"),
-                        span,
-                    );
-                    return;
-                }
-                Some(given) if given < *least => {
-                    self.warning(
-                        Code::Timing,
-                        text!(
-                            "`{key}: {given}` меньше минимума Patroni, равного {least}",
-                            "`{key}: {given}` is less than Patroni's minimum of {least}"
-                        ),
-                        span,
-                    )
-                    .with_help(text!(
-                        "вместо этого Patroni использует {least} {source}",
-                        "Patroni uses {least} instead {source}"
-                    ));
-                    *value = *least;
-                }
-                Some(given) => *value = given,
-            }
+            let Some(given) = given.as_i64() else {
+                let message =
+                    text!("`{key}` должен быть целым числом секунд", "`{key}` must be a whole number of seconds");
+                self.error(Code::WrongType, message, self.dcs(name, key));
+                return;
+            };
+            *value = Some(given.max(0).unsigned_abs());
         }
-        let [ttl, loop_wait, retry_timeout] = seconds.map(|(_, value, _)| value);
-        let budget = retry_timeout.saturating_mul(2).saturating_add(loop_wait);
-        if budget > ttl {
-            let message = text!(
-                "loop_wait {loop_wait} + 2 * retry_timeout {retry_timeout} = {budget}, это больше, чем ttl {ttl}",
-                "loop_wait {loop_wait} + 2 * retry_timeout {retry_timeout} = {budget} is more than ttl {ttl}"
-            );
-            let span = self.dcs(name, "ttl");
-            self.warning(Code::Timing, message, span).with_help(text!(
-                "лидер, который повторяет запросы к DCS, может потерять аренду раньше, чем прекратит попытки; Patroni \
-                 уменьшает loop_wait и retry_timeout, пока сумма не станет допустимой {source}", "a leader that retries requests to the DCS can lose its lease before it gives up; Patroni reduces loop_wait and \
-                 retry_timeout until the sum fits {source}"
-            ));
+
+        let lease = Lease::written(seconds);
+        for (key, defect) in lease.defects() {
+            self.warning(Code::Timing, defect.reason, self.dcs(name, key)).with_help(defect.remedy);
         }
-        self.session_limit(topology, name, ttl);
+        self.session_limit(topology, name, lease.effective().ttl.cast_signed());
     }
 
     /// By default, ZooKeeper limits session timeouts to between 2 and 20 ticks (see ZooKeeper's "Administrator's

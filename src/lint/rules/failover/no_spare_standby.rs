@@ -1,8 +1,10 @@
+use labrun_lab::design::rules::commits;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use crate::settings::sync_mode;
 use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
@@ -25,9 +27,11 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context) -> Option<Problem> {
-    let [mode, strict] = ["synchronous_mode", "synchronous_mode_strict"].map(|key| ["bootstrap", "dcs", key]);
-    let member =
-        context.nodes.iter().find(|member| member.flag(&mode) == Some(true) && member.flag(&strict) == Some(true))?;
+    let standbys_after_a_failure = context.node_count().checked_sub(2)?;
+    let member = context
+        .nodes
+        .iter()
+        .find(|member| sync_mode(member).is_some_and(|mode| commits::stops_writes(mode, standbys_after_a_failure)))?;
     let help = text!(
         "добавьте третий узел или уберите `synchronous_mode_strict`",
         "add a third node, or remove `synchronous_mode_strict`"
@@ -36,5 +40,5 @@ fn check(context: &Context) -> Option<Problem> {
         "если откажет любой из двух узлов, все записи будут ждать",
         "when either of the two nodes fails, all writes wait"
     ));
-    (context.node_count() == 2).then(|| problem.on_setting(context, member, &strict).advice(help))
+    Some(problem.on_setting(context, member, &["bootstrap", "dcs", "synchronous_mode_strict"]).advice(help))
 }

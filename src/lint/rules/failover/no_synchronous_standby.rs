@@ -1,8 +1,11 @@
+use labrun_lab::design::SyncMode;
+use labrun_lab::design::rules::standbys;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use crate::settings::{sync_mode, tags};
 use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
@@ -28,10 +31,9 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context) -> Option<Problem> {
-    let nodes = context
-        .all_nodes()
-        .filter(|nodes| nodes.iter().all(|member| member.flag(&["tags", "nosync"]) == Some(true)))?;
-    let member = nodes.iter().find(|member| member.flag(&["bootstrap", "dcs", "synchronous_mode"]) == Some(true))?;
+    let nodes =
+        context.all_nodes().filter(|nodes| nodes.iter().all(|member| tags(member).is_some_and(|tags| tags.nosync)))?;
+    let member = nodes.iter().find(|member| sync_mode(member).is_some_and(SyncMode::is_on))?;
     let message = text!(
         "ни один узел не может быть синхронной репликой, поэтому отказавшего лидера никто не заменит",
         "no node can be the synchronous standby, so no node takes over from a failed leader"
@@ -40,7 +42,7 @@ fn check(context: &Context) -> Option<Problem> {
     Some(
         Problem::new(message)
             .on_setting(context, member, &["tags", "nosync"])
-            .advice(text!("уберите `nosync` хотя бы у двух узлов", "remove `nosync` from at least two nodes"))
+            .advice(standbys::let_nodes_confirm())
             .doubtful(),
     )
 }

@@ -1,10 +1,11 @@
 use labrun_compose::member::Member;
+use labrun_lab::design::rules::standbys;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use crate::settings::is_barred;
+use crate::settings::tags;
 use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
@@ -22,12 +23,11 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context) -> Option<Problem> {
-    let all: Vec<&Member> = context.nodes.iter().copied().filter(|member| is_barred(member)).collect();
-    let (first, able) = (all.first()?, context.members.len() - all.len());
-    let place = match first.flag(&["tags", "nofailover"]) {
-        Some(true) => first.place(&["tags", "nofailover"]),
-        _ => first.place(&["tags", "failover_priority"]),
-    };
+    let all: Vec<(&Member, &str)> =
+        context.nodes.iter().filter_map(|member| Some((*member, tags(member)?.never_leads?))).collect();
+    let (first, tag) = *all.first()?;
+    let place = first.place(&["tags", tag]);
+    let able = context.members.len() - all.len();
     let problem = match able {
         // The other nodes can be on other machines.
         0 if all.len() == 1 && context.surroundings.may_have_parts() => return None,
@@ -45,9 +45,6 @@ fn check(context: &Context) -> Option<Problem> {
         problem
             .doubtful_if(able > 0)
             .at(&first.file, place, text!("этот узел не может стать лидером", "this node cannot become leader"))
-            .advice(text!(
-                "укажите `nofailover: false` хотя бы у двух узлов",
-                "set `nofailover: false` on at least two nodes"
-            )),
+            .advice(standbys::let_nodes_lead()),
     )
 }

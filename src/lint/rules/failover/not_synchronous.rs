@@ -1,11 +1,12 @@
 use labrun_compose::member::Member;
+use labrun_lab::design::rules::commits;
 use labrun_lab::diagnostic::Code;
 use labrun_lab::text;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use crate::settings::parameter;
+use crate::settings::{parameter, sync_mode};
 
 const MODE: [&str; 3] = ["bootstrap", "dcs", "synchronous_mode"];
 
@@ -41,29 +42,25 @@ fn check(context: &Context) -> Vec<Problem> {
 fn mode_off(context: &Context, member: &Member) -> Option<Problem> {
     // A node without this section never creates the cluster.
     member.tree.get("bootstrap")?;
-    // Patroni takes a value that it does not know for `false`.
-    let is_off = member.known(&MODE).is_some_and(|mode| !mode.eq_ignore_ascii_case("quorum"))
-        && member.flag(&MODE) != Some(true);
-    if !member.lacks(&MODE) && !is_off {
+    let is_certain = member.lacks(&MODE) || member.known(&MODE).is_some();
+    if !is_certain || sync_mode(member)?.is_on() {
         return None;
     }
     let message = text!(
         "в лабораторной нужна синхронная реплика, а `synchronous_mode` в `bootstrap.dcs` не включён",
         "the lab needs a synchronous standby, but `synchronous_mode` is not on under `bootstrap.dcs`"
     );
-    let help = text!("задайте там `synchronous_mode: true`", "set `synchronous_mode: true` there");
-    Some(Problem::new(message).on_setting(context, member, &MODE).advice(help))
+    Some(Problem::new(message).on_setting(context, member, &MODE).advice(commits::turn_synchronous_mode_on()))
 }
 
 fn commit_without_standby(context: &Context, member: &Member) -> Option<Problem> {
     let path = parameter(member, "synchronous_commit");
-    if member.known(&path)? != "local" && member.flag(&path) != Some(false) {
+    if commits::waits_for_standby(&member.known(&path)?.into()) {
         return None;
     }
     let message = text!(
         "в лабораторной нужна синхронная репликация, а с таким `synchronous_commit` лидер не ждёт реплику",
         "the lab needs synchronous replication, but with this `synchronous_commit`, the leader does not wait for a standby"
     );
-    let help = text!("замените значение на `on`", "change the value to `on`");
-    Some(Problem::new(message).on_setting(context, member, &path).advice(help))
+    Some(Problem::new(message).on_setting(context, member, &path).advice(commits::make_commits_wait()))
 }

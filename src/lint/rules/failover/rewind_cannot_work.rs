@@ -1,4 +1,5 @@
 use labrun_compose::member::Member;
+use labrun_lab::design::rules::rewind::{Rewind, RewindSettings};
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -47,18 +48,19 @@ fn check(context: &Context, member: &Member) -> Option<Problem> {
     });
     for parameters in [&["bootstrap", "dcs", "postgresql", "parameters"][..], &["postgresql", "parameters"][..]] {
         let hints = [parameters, &["wal_log_hints"]].concat();
-        if member.flag(&hints) == Some(false) && !checksums {
-            let help = text!(
-                "включите `wal_log_hints` или добавьте `data-checksums` в `bootstrap.initdb`",
-                "enable `wal_log_hints`, or add `data-checksums` to `bootstrap.initdb`"
-            );
+        let settings = RewindSettings {
+            use_pg_rewind: Some(true),
+            data_checksums: Some(checksums),
+            wal_log_hints: member.flag(&hints),
+        };
+        if settings.judge() == Rewind::Impossible {
             return warn(
                 text!(
                     "pg_rewind не сможет работать: ему нужны wal_log_hints или контрольные суммы",
                     "pg_rewind cannot work: it requires wal_log_hints or checksums"
                 ),
                 &hints,
-                help,
+                Rewind::Impossible.remedy(),
             );
         }
         let sockets = [parameters, &["unix_socket_directories"]].concat();

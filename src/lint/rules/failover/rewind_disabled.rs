@@ -1,5 +1,6 @@
 use labrun_compose::member::Member;
 use labrun_compose::spilo;
+use labrun_lab::design::rules::rewind::Rewind;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -49,8 +50,9 @@ fn check(context: &Context) -> Option<Problem> {
             text!("pg_rewind выключен", "pg_rewind is disabled"),
         )
         .advice(text!(
-            "если его линия времени разошлась, данные нужно откатить: укажите здесь `use_pg_rewind: true`",
-            "if its timeline has diverged, its data must be rewound: set `use_pg_rewind: true` here"
+            "{} в `bootstrap.dcs.postgresql`",
+            "{} under `bootstrap.dcs.postgresql`",
+            Rewind::Off.remedy()
         ))
     })
 }

@@ -53,8 +53,8 @@ fn check(context: &Context) -> Vec<Problem> {
                 .doubtful(),
             };
             problems.push(problem.within(context, &service.at).advice(text!(
-                "он указан в `env_file`; без него Compose ничего не запускает",
-                "`env_file` names it; Compose starts nothing without it"
+                "добавьте этот файл или исправьте его путь в `env_file`",
+                "add the file, or correct its path in `env_file`"
             )));
         }
     }

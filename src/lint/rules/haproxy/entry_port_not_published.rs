@@ -27,8 +27,8 @@ fn check(context: &Context, service: &Service) -> Option<Problem> {
     let message =
         text!("порт {} в `{}` никто не слушает", "nothing listens on port {} in `{}`", port.container, service.name);
     Some(Problem::new(message).within(context, &port.at).advice(text!(
-        "слушается порт {}",
-        "it listens on {}",
+        "укажите справа от двоеточия порт, который слушает сервис: {}",
+        "change the port to the right of the colon; it listens on {}",
         listed(names.iter().map(String::as_str))
     )))
 }

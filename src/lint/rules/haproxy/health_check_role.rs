@@ -1,7 +1,6 @@
 use labrun_compose::haproxy::Check;
-use labrun_compose::member::Member;
 use labrun_compose::routing;
-use labrun_compose::routing::{Passes, passes};
+use labrun_lab::design::rules::proxy::{Passes, ProxyMistake};
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -41,41 +40,34 @@ fn check(context: &Context, route: &Route) -> Option<Problem> {
         .any(|words| words[0].text == "use-server" || words.iter().map(|word| &word.text).eq(["balance", "first"]));
     let has_favourite =
         pool.servers.len() > 1 && (prefers_one || pool.servers.iter().filter(|server| !server.backup).count() == 1);
-    let problem = match passes(&pool.check) {
+    let passes = Passes::of(&pool.check);
+    let message = match passes {
         Passes::Leader => return None,
         Passes::Everyone if context.has_one_node() => return None,
-        Passes::Everyone if has_favourite => Problem::new(text!(
+        Passes::Everyone if has_favourite => text!(
             "проверка `{}` проходит и на репликах, поэтому запись не удаётся, когда основной сервер — реплика",
             "the health check of `{}` also passes on replicas, so writes fail whenever the main server is a replica",
             pool.name
-        ))
-        .doubtful(),
-        Passes::Everyone => Problem::new(text!(
+        ),
+        Passes::Everyone => text!(
             "проверка `{}` проходит и на репликах, поэтому часть записей попадает на узел только для чтения",
             "the health check of `{}` also passes on replicas, so some writes go to a read-only node",
             pool.name
-        )),
-        Passes::Replicas => Problem::new(text!(
+        ),
+        Passes::Replicas => text!(
             "проверка `{}` проходит только на репликах, поэтому ни одна запись не удаётся",
             "the health check of `{}` passes only on replicas, so no write succeeds",
             pool.name
-        )),
-        Passes::Nobody => Problem::new(text!(
+        ),
+        Passes::Nobody => text!(
             "проверка `{}` не проходит ни на одном узле",
             "the health check of `{}` fails on every node",
             pool.name
-        )),
+        ),
     };
-    let rest = pool.servers.iter().find_map(|server| routing::member(context, server)).map_or(8008, Member::rest_port);
-    let help = text!(
-        "оставьте только `option httpchk` (на запрос `OPTIONS /` Patroni отвечает 200 лишь на лидере) и задайте серверам `check port {rest}`",
-        "use only `option httpchk` (it requests `OPTIONS /`, for which Patroni returns 200 only on the leader), and give the servers `check port {rest}`"
-    );
-    let span = match &pool.check {
-        Check::Connect { span } => span.as_ref().unwrap_or(&pool.span),
-        Check::Http { span, .. } => span,
-    };
-    Some(problem.on(&haproxy.file, span.clone()).advice(help))
+    let node = pool.servers.iter().find_map(|server| routing::member(context, server));
+    let problem = route.problem(message, &ProxyMistake::of_check(&pool.check)?, node);
+    Some(problem.doubtful_if(passes == Passes::Everyone && has_favourite))
 }
 
 /// Whether the pool can find its leader by other means: a program, an agent, a dialogue, or as that of a standby cluster.

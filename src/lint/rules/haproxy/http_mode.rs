@@ -1,11 +1,11 @@
 use labrun_compose::routing;
+use labrun_lab::design::rules::proxy::ProxyMistake;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "http-mode",
@@ -23,15 +23,9 @@ pub(crate) const RULE: Rule = Rule {
 
 fn check(context: &Context, route: &Route) -> Option<Problem> {
     let pool = route.pool;
-    let mode =
-        pool.http.clone().filter(|_| pool.servers.iter().any(|server| routing::has_sql_port(context, server)))?;
-    let message = text!(
-        "через `{}` нельзя подключиться к PostgreSQL, потому что он ожидает HTTP",
-        "no client can connect to PostgreSQL through `{}`, because it expects HTTP",
-        pool.name
-    );
-    Some(Problem::new(message).on(&route.haproxy.file, mode).advice(text!(
-        "напишите `mode tcp`; проверки всё равно могут использовать HTTP",
-        "write `mode tcp`; the health checks can use HTTP nevertheless"
-    )))
+    if pool.http.is_none() || !pool.servers.iter().any(|server| routing::has_sql_port(context, server)) {
+        return None;
+    }
+    let mistake = ProxyMistake::ExpectsHttp;
+    Some(route.problem(mistake.reason(), &mistake, None))
 }

@@ -1,17 +1,15 @@
 use std::collections::HashSet;
 
 use labrun_compose::member::Member;
-use labrun_compose::project::is_open;
 use labrun_compose::routing;
+use labrun_lab::design::rules::proxy::ProxyMistake;
 use labrun_lab::diagnostic::Code;
-use labrun_lab::yaml::Node;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use crate::settings::{citus_group, cluster_name, has_standby, is_barred};
-use labrun_lab::text;
+use crate::settings::{citus_group, cluster_name, has_standby, tags};
 
 pub(crate) const RULE: Rule = Rule {
     name: "node-without-server",
@@ -47,8 +45,7 @@ fn check(context: &Context, route: &Route) -> Vec<Problem> {
     let may_lead = |member: &&&Member| {
         member.known(&["scope"]).is_some()
             && Some(cluster(member)) == served
-            && !is_barred(member)
-            && !member.tree.find(&["tags", "nofailover"]).and_then(Node::text).is_some_and(is_open)
+            && tags(member).is_some_and(|tags| tags.never_leads.is_none())
     };
     let missing = |member: &&Member| {
         let service = member.service.as_ref().filter(|service| !service.names().any(|name| hosts.contains(name)))?;
@@ -56,15 +53,8 @@ fn check(context: &Context, route: &Route) -> Vec<Problem> {
         if owner.is_some_and(|owner| owner.names().any(|name| hosts.contains(name))) {
             return None;
         }
-        let message = text!("в `{}` нет сервера для `{}`", "`{}` has no server for `{}`", pool.name, service.name);
-        let help = text!(
-            "когда `{0}` станет лидером, клиенты не смогут к нему подключиться; добавьте `server {0} {0}:{1} check port {2}`",
-            "clients cannot reach `{0}` when it becomes the leader; add `server {0} {0}:{1} check port {2}`",
-            service.name,
-            member.sql_port(),
-            member.rest_port()
-        );
-        Some(Problem::new(message).on(&route.haproxy.file, pool.span.clone()).advice(help))
+        let mistake = ProxyMistake::NoServer { node: service.name.clone() };
+        Some(route.problem(mistake.reason(), &mistake, Some(member)))
     };
     context.nodes.iter().filter(may_lead).filter_map(missing).collect()
 }

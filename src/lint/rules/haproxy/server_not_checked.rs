@@ -1,11 +1,11 @@
 use labrun_compose::haproxy::{Check, Server};
 use labrun_compose::member::Member;
 use labrun_compose::routing;
+use labrun_lab::design::rules::proxy::ServerPorts;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
-use crate::finding::write_instead;
 use crate::routes::{Route, has_unclear_check};
 use crate::rule::{Effect, Example, Explanation, Rule};
 use labrun_lab::text;
@@ -35,38 +35,30 @@ fn check(context: &Context, route: &Route) -> Vec<Problem> {
     if has_unclear_check(route.haproxy, route.pool) {
         return Vec::new();
     }
-    route
-        .servers()
-        .filter_map(|server| Some(of_server(context, route, server)?.on(&route.haproxy.file, server.span.clone())))
-        .collect()
+    let mut problems: Vec<Problem> = route.servers().filter_map(|server| of_server(context, route, server)).collect();
+    // A wrong port in `default-server` is one mistake, although all servers get it.
+    problems.dedup_by(|next, first| next.has_place_of(first));
+    problems
 }
 
 fn of_server(context: &Context, route: &Route, server: &Server) -> Option<Problem> {
+    // A port for one node has no other server to choose.
+    if !server.checked && !route.is_for_writes && route.pool.servers.len() == 1 {
+        return None;
+    }
     let member = routing::member(context, server);
-    let right = || write_instead(&format!("check port {}", member.map_or(8008, Member::rest_port)));
-    if !server.checked {
-        let message = text!(
-            "у `{}` нет проверки, поэтому HAProxy всегда считает его работающим",
-            "`{}` has no health check, so HAProxy always treats it as up",
-            server.name
-        );
-        // A port for one node has no other server to choose.
-        return (route.is_for_writes || route.pool.servers.len() > 1).then(|| Problem::new(message).advice(right()));
+    let is_http = matches!(route.pool.check, Check::Http { .. });
+    let rest = if is_http { member.and_then(|member| member.known_port("restapi")) } else { None };
+    if let Some(mistake) = ServerPorts::from(server).mistake_in_check(rest) {
+        return Some(route.problem(mistake.reason(), &mistake, member));
     }
-    let member = member.filter(|_| matches!(route.pool.check, Check::Http { .. }))?;
-    let asked = server.check_port.or(server.port);
-    if asked != Some(member.known_port("restapi")?) {
-        let port = asked.map_or_else(
-            || text!("порт для сеансов", "the port for sessions"),
-            |port| text!("порт {port}", "port {port}"),
-        );
-        let message = text!(
-            "проверка `{}` использует {port}, а это не порт REST API",
-            "the health check of `{}` uses {port}, which is not the port of the REST API",
-            server.name
-        );
-        return Some(Problem::new(message).advice(right()));
-    }
+
+    // Only a check that is known to reach the REST API can have the wrong protocol.
+    rest?;
+    Some(wrong_protocol(route, server, member?)?.on(&route.haproxy.file, server.span.clone()))
+}
+
+fn wrong_protocol(route: &Route, server: &Server, member: &Member) -> Option<Problem> {
     // A node can have a second line with the other protocol, for a change to TLS without an outage.
     if route.servers().any(|other| other.host == server.host && other.checks_tls != server.checks_tls) {
         return None;
@@ -78,8 +70,8 @@ fn of_server(context: &Context, route: &Route, server: &Server) -> Option<Proble
             server.name
         );
         return Some(Problem::new(message).advice(text!(
-            "проверяйте без TLS или задайте `restapi.certfile`",
-            "check without TLS, or set `restapi.certfile`"
+            "уберите TLS из этой проверки (`check-ssl` или `ssl`)",
+            "remove TLS from this health check (`check-ssl` or `ssl`)"
         )));
     }
     member.known(&["restapi", "certfile"]).filter(|_| !server.checks_tls)?;

@@ -1,12 +1,12 @@
 use labrun_compose::haproxy::Server;
 use labrun_compose::routing;
+use labrun_lab::design::rules::proxy::ServerPorts;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
 use crate::finding::Problem;
 use crate::routes::Route;
 use crate::rule::{Effect, Example, Explanation, Rule};
-use labrun_lab::text;
 
 pub(crate) const RULE: Rule = Rule {
     name: "server-port",
@@ -32,18 +32,8 @@ fn check(context: &Context, route: &Route) -> Vec<Problem> {
         // Spilo can run a pooler beside PostgreSQL.
         let member = routing::member(context, server)
             .filter(|node| node.service.iter().all(|own| !own.environment.contains_key("PGBOUNCER_CONFIGURATION")))?;
-        let sql = member.known_port("postgresql").filter(|sql| server.port.is_some_and(|port| port != *sql))?;
-        let message = text!(
-            "у `{}` неверный порт: PostgreSQL в своём контейнере слушает {sql}",
-            "`{}` has the wrong port: PostgreSQL listens on {sql} in its container",
-            server.name
-        );
-        let help = text!(
-            "напишите `{}:{sql}`; опубликованные порты между контейнерами не действуют",
-            "write `{}:{sql}`; published ports are not used between containers",
-            server.host
-        );
-        Some(Problem::new(message).on(&route.haproxy.file, server.address_span.clone()).advice(help))
+        let mistake = ServerPorts::from(server).mistake_in_port(member.known_port("postgresql")?)?;
+        Some(route.problem(mistake.reason(), &mistake, Some(member)))
     };
     route.servers().filter_map(wrong).collect()
 }

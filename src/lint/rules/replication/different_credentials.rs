@@ -43,8 +43,8 @@ fn check(context: &Context, member: &Member) -> Vec<Problem> {
             member.source(&path)
         );
         let help = text!(
-            "пользователей один раз создаёт первый лидер; узел с другим паролем не сможет к нему подключиться",
-            "the first leader creates the users once; a node with another password cannot log in there"
+            "задайте всем узлам один и тот же `{user}.{what}`: пользователей создаёт только первый лидер",
+            "give all nodes the same `{user}.{what}`: only the first leader creates the users"
         );
         // Only pg_rewind logs in to another node as one of the other users.
         let is_needed = (what == "username" && user != "rewind")

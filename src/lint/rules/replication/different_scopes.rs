@@ -32,8 +32,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn check(context: &Context) -> Option<Problem> {
-    let namespace = |member: &Member| cluster_name(member).0;
-    let scope = |member: &Member| (namespace(member), member.text(&["scope"]).unwrap_or_default());
+    let namespace = |member: &Member| cluster_name(member).namespace;
     let has_namespace = context.members.iter().any(|member| namespace(member) != "service");
     let is_known = |member: &&Member| {
         let is_open = |path: &[&str]| member.text(path).is_some_and(|text| is_open(&text));
@@ -45,12 +44,12 @@ fn check(context: &Context) -> Option<Problem> {
     let members: Vec<&Member> = context.nodes.iter().copied().filter(is_known).collect();
     let mut sizes = HashMap::<_, usize>::new();
     members.iter().for_each(|member| {
-        *sizes.entry(scope(member)).or_default() += member.service.as_ref().map_or(1, |service| service.replicas)
+        *sizes.entry(cluster_name(member)).or_default() += member.service.as_ref().map_or(1, |service| service.replicas)
     });
     // Several clusters are intended if each has several nodes, or one follows another.
     let has_standby = has_standby(context);
-    let other = *members.iter().rev().find(|member| sizes[&scope(member)] == 1 && !has_standby)?;
-    let first = *members.iter().find(|member| scope(member) != scope(other))?;
+    let other = *members.iter().rev().find(|member| sizes[&cluster_name(member)] == 1 && !has_standby)?;
+    let first = *members.iter().find(|member| cluster_name(member) != cluster_name(other))?;
     // Each cluster can have a separate pool, and be scaled at the start.
     let pools = context.proxies.iter().flat_map(|(haproxy, _)| &haproxy.pools);
     let is_other = |host: &str| other.service.as_ref().is_some_and(|service| service.names().any(|name| name == host));
@@ -59,21 +58,24 @@ fn check(context: &Context) -> Option<Problem> {
         .any(|pool| routing::leads_to_leader(pool) && pool.servers.iter().all(|server| is_other(&server.host)));
     let is_in_pool = pools.flat_map(|pool| &pool.servers).any(|server| is_other(&server.host));
     // A single node beside a whole cluster can be the target of an upgrade.
-    let is_beside = sizes[&scope(first)] > 1
+    let ours = cluster_name(first);
+    let theirs = cluster_name(other);
+    let is_beside = sizes[&ours] > 1
         && !is_in_pool
-        && scope(first).0 == scope(other).0
-        && typo(&scope(other).1, [scope(first).1.as_str()]).is_none();
+        && ours.namespace == theirs.namespace
+        && typo(theirs.scope.as_deref()?, ours.scope.as_deref()).is_none();
     if has_own_pool || is_beside {
         return None;
     }
     // Without a proxy for both, two single nodes can be shards, or the two ends of a logical replication.
-    let may_be_meant = sizes[&scope(first)] == 1 && other.service.is_some() && !is_in_pool;
-    let (ours, theirs) = (scope(first), scope(other));
-    let path = if ours.1 == theirs.1 { ["namespace"] } else { ["scope"] };
-    let (ours, theirs) = if path == ["scope"] { (ours.1, theirs.1) } else { (ours.0, theirs.0) };
+    let may_be_meant = sizes[&ours] == 1 && other.service.is_some() && !is_in_pool;
+    let difference = theirs.difference(&ours)?;
+    let path = [difference.key];
     let message = text!(
-        "два кластера: здесь `{theirs}`, а `{ours}` — в {}",
-        "two clusters: `{theirs}` here, `{ours}` in {}",
+        "два кластера: здесь `{}`, а `{}` — в {}",
+        "two clusters: `{}` here, `{}` in {}",
+        difference.own,
+        difference.other,
         first.source(&path)
     );
     let (file, span) = context.place_of_setting(other, &path);
@@ -81,11 +83,6 @@ fn check(context: &Context) -> Option<Problem> {
         Problem::new(message)
             .doubtful_if(may_be_meant)
             .at(file, span, text!("другое имя кластера", "a different cluster name"))
-            .advice(text!(
-                "у всех узлов кластера должны совпадать `scope` и `namespace`, иначе каждый из этих узлов станет \
-                     лидером своего кластера",
-                "all nodes of a cluster need the same `scope` and `namespace`; otherwise each of these nodes \
-                     becomes the leader of its own cluster"
-            )),
+            .advice(difference.remedy()),
     )
 }

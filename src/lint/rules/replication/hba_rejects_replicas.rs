@@ -1,4 +1,5 @@
 use labrun_compose::member::Member;
+use labrun_lab::design::rules::standbys::admit_standbys;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -61,10 +62,7 @@ fn check(context: &Context, member: &Member) -> Option<Problem> {
         ),
         None => return None,
     };
-    let help = text!(
-        "добавьте в `pg_hba` строку `host replication {user} 0.0.0.0/0 md5`",
-        "add the line `host replication {user} 0.0.0.0/0 md5` to `pg_hba`"
-    );
+    let help = admit_standbys(&user);
     // A node without lines gets those of another one that creates the cluster.
     let may_inherit = hba::pg_hba(member).is_none() && context.members.iter().any(|other| hba::pg_hba(other).is_some());
     Some(Problem::new(message).on(&member.file, span).advice(help).doubtful_if(may_inherit || context.has_one_node()))

@@ -1,6 +1,7 @@
 use std::collections::HashMap;
 
 use labrun_compose::member::Member;
+use labrun_lab::design::rules::names::name_each_node;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -37,11 +38,7 @@ fn check(context: &Context) -> Vec<Problem> {
                 "`{twin}` and `{source}` have the same member name `{name}`"
             )
         };
-        let help = text!(
-            "дайте узлам разные имена в `name` или в `PATRONI_NAME`, которая его заменяет",
-            "give the nodes different names in `name`, or in `PATRONI_NAME`, which overrides it"
-        );
-        Some(Problem::new(message).on_setting(context, member, path).advice(help))
+        Some(Problem::new(message).on_setting(context, member, path).advice(name_each_node()))
     };
     context.nodes.iter().filter_map(wrong).chain(context.copied_service.clone()).collect()
 }

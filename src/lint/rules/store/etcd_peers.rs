@@ -2,6 +2,7 @@ use labrun_compose::etcd;
 use labrun_compose::etcd::Setting;
 use labrun_compose::project::{Service, is_open};
 use labrun_compose::surroundings::is_loopback;
+use labrun_lab::design::rules::store::tolerated_losses;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -115,7 +116,7 @@ fn without_majority(server: &Service, is_missing: impl Fn(&str) -> bool) -> Opti
     let Setting { at, .. } = etcd::setting(server, "initial-cluster").filter(|list| !is_open(&list.text))?;
     let peers = etcd::peers(server);
     let missing: Vec<_> = peers.iter().filter(|(_, url)| !is_loopback(&url.host) && is_missing(&url.host)).collect();
-    let (_, url) = missing.first().filter(|_| 2 * missing.len() >= peers.len())?;
+    let (_, url) = missing.first().filter(|_| missing.len() > tolerated_losses(peers.len()))?;
     let help =
         text!("укажите в `initial-cluster` имена сервисов", "use the names of the services in `initial-cluster`");
     Some((at, text!("в проекте нет сервиса `{}`", "`{}` is not a service of this project", url.host), help))

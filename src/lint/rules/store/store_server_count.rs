@@ -1,5 +1,6 @@
 use labrun_compose::etcd;
 use labrun_compose::project::is_open;
+use labrun_lab::design::rules::store::tolerated_losses;
 use labrun_lab::diagnostic::Code;
 
 use crate::context::Context;
@@ -41,7 +42,7 @@ fn check(context: &Context) -> Option<Problem> {
     })?;
     let message = match servers.iter().map(|server| server.replicas).sum::<usize>().max(etcd::peers(first).len()) {
         1 => text!("один сервер {name} — единая точка отказа", "a single {name} server is a single point of failure"),
-        count @ 2.. if count.is_multiple_of(2) => text!(
+        count @ 2.. if tolerated_losses(count) == tolerated_losses(count - 1) => text!(
             "серверов {name} {count}, но они выдерживают не больше отказов, чем {}",
             "{count} {name} servers tolerate no more failures than {}",
             count - 1

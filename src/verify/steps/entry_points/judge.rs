@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use labrun_lab::design::routes::{Goal, Route, Routes};
+use labrun_lab::design::rules::proxy::ProxyMistake;
 use labrun_lab::entry_points::EntryPoint;
 use labrun_lab::model::Topology;
 use labrun_lab::{HealthPath, Text, text};
@@ -46,12 +47,17 @@ impl Design<'_> {
         let leader = self.view.leader.as_ref()?;
         let is_standby = |server: &&ServerView| server.name != *leader && self.view.member(&server.name).is_some();
         let standby = &idle_backups(seen.servers.as_ref().ok()?).find(is_standby)?.name;
-        Some(text!(
+        let problem = text!(
             "после смены лидера вела бы на {leader}, как только тот вернётся репликой: её проверка проходит и на реплике \
-             {standby}; нужна проверка `/primary` с `check: http`",
+             {standby}",
             "would lead to {leader} after a failover, as soon as that is back as a standby: its health check also passes on \
-             the standby {standby}; check `/primary` with `check: http`"
-        ))
+             the standby {standby}"
+        );
+        let check = route.balancer.as_ref()?.health_check();
+        Some(match ProxyMistake::of_check(&check) {
+            Some(mistake) => text!("{problem}; {}", mistake.remedy_in_lab()),
+            None => problem,
+        })
     }
 
     /// Why a session should not have reached this node.

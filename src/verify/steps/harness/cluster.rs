@@ -67,7 +67,7 @@ impl Harness<'_> {
 
         // The fault has been over for long, so whatever `deploy` would say of these nodes holds.
         match self.env.world.diagnose(&Concern::default()).await {
-            Some(cause) => Err(text!("{symptom}; {}", cause.brief())),
+            Some(cause) => Err(text!("{symptom}; {}", cause.brief_with_remedy())),
             None => Err(symptom),
         }
     }
@@ -77,7 +77,7 @@ impl Harness<'_> {
         let faulted = self.env.faults.in_effect().iter().flat_map(|fault| fault.spec().nodes.clone()).collect();
         let follows_fault = !self.env.faults.injected().is_empty();
         let concern = Concern { node: None, uses_proxy: false, follows_fault, faulted };
-        let found = self.env.world.diagnose(&concern).await?.brief();
+        let found = self.env.world.diagnose(&concern).await?.brief_with_remedy();
 
         // The error names the leader only by its address.
         if found.en().contains("no pg_hba.conf entry for replication connection")

@@ -110,7 +110,7 @@ impl Trial<'_> {
                 "the leader {leader} accepts writes, but not through the clients' addresses ({errors})"
             );
             match self.env.world.diagnose(&Concern { uses_proxy: true, ..Concern::default() }).await {
-                Some(cause) => text!("{symptom}; {}", cause.brief()),
+                Some(cause) => text!("{symptom}; {}", cause.brief_with_remedy()),
                 None => symptom,
             }
         } else {
