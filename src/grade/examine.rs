@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use labrun_compose::files::GitRules;
-use labrun_lab::Diagnostic;
 use labrun_lab::diagnostic::File;
 use labrun_lab::model::Text;
+use labrun_lab::{Code, Diagnostic};
 use labrun_lint::{Component, Expected, Finding, components, lint_for_lab};
 
 use crate::host;
@@ -68,12 +68,18 @@ pub fn mistake(found: &Diagnostic) -> Mistake {
         rule: None,
         is_warning: found.warning,
         message: found.message.clone(),
-        help: found.help.clone(),
+        help: found.help.clone().or_else(|| instruction_in_label(found)),
         file: found.file.as_ref().map(|file| file.name.clone()),
         line: at.map(|(_, line)| line),
         excerpt: at.map(|(file, line)| excerpt(file, line)).unwrap_or_default(),
         component: Component::Cluster,
     }
+}
+
+/// A mark keeps no labels, and the one of a lost indentation says what to do.
+fn instruction_in_label(found: &Diagnostic) -> Option<Text> {
+    let (_, label) = found.labels.first().filter(|_| found.code == Code::IndentationLost)?;
+    Some(label.clone())
 }
 
 fn excerpt(file: &File, line: usize) -> Vec<(usize, String)> {

@@ -22,6 +22,7 @@ mod stores;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod typos;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -120,6 +121,7 @@ fn lint(read: &Read, submission: &Submission, lab: Option<&Expected>, holders: P
     let check = |version: &Submission| apply_rules(&Context::new(&as_started(version), lab, holders));
     let mut found = check(submission);
     lookalikes::explain(&mut found.findings, read, |version| check(version).findings);
+    typos::explain(&mut found.findings, read, |version| check(version).findings);
     found
 }
 

@@ -37,7 +37,7 @@ pub(crate) fn explain(findings: &mut [Finding], read: &Read, check: impl Fn(&Sub
     }
 }
 
-/// The rule, the file and the line. The correction of a letter changes none of these.
-fn identity(finding: &Finding) -> (&'static str, Option<(String, usize)>) {
+/// The rule, the file and the line. The correction of a letter or a word changes none of these.
+pub(crate) fn identity(finding: &Finding) -> (&'static str, Option<(String, usize)>) {
     (finding.rule.name, finding.location().map(|(file, span)| (file.name.clone(), file.position(span.start).0)))
 }

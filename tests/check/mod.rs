@@ -83,7 +83,12 @@ fn beside_a_running_copy() {
     let result = desktop.labrun(&["check"]).ends(1);
     assert!(result.out.contains("haproxy.cfg:") && result.out.contains("error LR0701"), "{}", result.all());
     assert!(result.out.contains("2 of 5 points"), "{}", result.all());
-    assert!(desktop.folder().join("report/README.md").exists());
+    // One instruction, and no right setting beside the wrong one.
+    let report = fs::read_to_string(desktop.folder().join("report/README.md")).unwrap();
+    for text in [&result.out, &report] {
+        assert_eq!(text.matches("with `option httpchk`").count(), 1, "{text}");
+        assert!(!text.contains("`/primary` does") && !text.contains("connections through haproxy"), "{text}");
+    }
     assert_eq!(state(), before);
     assert!(running.states().iter().all(|state| state.ends_with(" running")), "{:?}", running.states());
 }

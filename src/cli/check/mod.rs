@@ -83,9 +83,10 @@ impl Args {
         let outcome = project.grade(&course, limit, self.keep, progress.clone(), &cancel).await;
         progress.finish();
         listening.abort();
-        let Some((outcome, kept)) = outcome? else { return Ok(exit::INTERRUPTED) };
+        let Some((mut outcome, kept)) = outcome? else { return Ok(exit::INTERRUPTED) };
 
         let mut run = outcome.run.as_ref().map(|run| read_run(&runs.join(run))).transpose()?;
+        result::keep_one_remedy(&mut outcome, run.as_mut());
         let mistakes = relevant_mistakes(&outcome, run.as_ref());
         if let Some(run) = run.as_mut().filter(|run| run.verdict != Verdict::Pass) {
             run.mistakes = result::for_report(&mistakes);

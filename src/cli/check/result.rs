@@ -4,15 +4,26 @@ use std::path::Path;
 
 use crate::{exit, output};
 use labrun_grade::mark::{CheckMark, Mistake, Outcome, Points, Status};
-use labrun_grade::predictions::is_demanded_setting;
+use labrun_grade::predictions::{is_demanded_setting, relevant_mistakes};
 use labrun_lab::answers::Grade;
 use labrun_lab::localized;
 use labrun_lab::model::{Lang, Text};
 use labrun_record::run::FileMistake;
-use labrun_record::{Verdict, texts};
+use labrun_record::{Run, Verdict, texts};
 
 /// A longer help can be a whole corrected file, with its passwords.
 const LINES_OF_HELP: usize = 3;
+
+/// The mistakes in the files are shown below the diagnoses, each with its line. A diagnosis then gives no second instruction.
+pub fn keep_one_remedy(outcome: &mut Outcome, run: Option<&mut Run>) {
+    if relevant_mistakes(outcome, run.as_deref()).is_empty() {
+        return;
+    }
+    let checks = run.into_iter().flat_map(|run| &mut run.parts).flat_map(|part| &mut part.checks);
+    for diagnosis in checks.flat_map(|check| &mut check.diagnosis).chain(&mut outcome.diagnosis) {
+        diagnosis.defer_to_linter();
+    }
+}
 
 /// The mistakes as a run stores them.
 pub fn for_report(mistakes: &[&Mistake]) -> Vec<FileMistake> {
@@ -24,7 +35,20 @@ pub fn for_report(mistakes: &[&Mistake]) -> Vec<FileMistake> {
         message: mistake.message.clone(),
         help: mistake.help.clone().filter(|help| help.en().lines().count() <= LINES_OF_HELP),
     };
-    mistakes.iter().copied().map(stored).collect()
+    distinct(mistakes).into_iter().map(stored).collect()
+}
+
+/// One mistake for each instruction. The consequences of a typo all have its line and its remedy.
+fn distinct<'m>(mistakes: &[&'m Mistake]) -> Vec<&'m Mistake> {
+    let mut first: Vec<&Mistake> = Vec::new();
+    for &mistake in mistakes {
+        let is_same =
+            |other: &&Mistake| (&other.file, other.line, &other.help) == (&mistake.file, mistake.line, &mistake.help);
+        if mistake.help.is_none() || !first.iter().any(is_same) {
+            first.push(mistake);
+        }
+    }
+    first
 }
 
 /// A mistake with its place and what to do.
@@ -36,11 +60,13 @@ fn mistake(mistake: &Mistake, lang: Lang) -> String {
     };
     let line = mistake.line.map(|line| format!(":{line}")).unwrap_or_default();
     let place = mistake.file.as_ref().map(|file| format!("{file}{line}: ")).unwrap_or_default();
+    let is_question = mistake.help.as_ref().is_some_and(|help| help.en().ends_with('?'));
     let help = mistake.help.as_ref().map(|help| match help.get(lang) {
         help if help.lines().count() > LINES_OF_HELP => {
             localized!("  исправление показывает `labrun lint`\n", "  `labrun lint` shows the correction\n")
         }
-        help => format!("  {help}\n"),
+        help if is_question => format!("  {help}\n"),
+        help => localized!("  что делать: {help}\n", "  what to do: {help}\n"),
     });
     let help = help.unwrap_or_default();
     format!("{place}{kind} {}: {}\n{help}", mistake.code, mistake.message.get(lang))
@@ -50,7 +76,7 @@ fn mistake(mistake: &Mistake, lang: Lang) -> String {
 pub fn findings(mistakes: &[Mistake], lang: Lang) -> String {
     let (shown, others): (Vec<_>, Vec<_>) =
         mistakes.iter().partition(|one| !one.is_warning || is_demanded_setting(one));
-    let errors: String = shown.into_iter().map(|error| mistake(error, lang)).collect();
+    let errors: String = distinct(&shown).into_iter().map(|error| mistake(error, lang)).collect();
     match others.len() {
         0 => errors,
         count => localized!(
@@ -110,7 +136,7 @@ pub fn conclusion(outcome: &Outcome, mistakes: &[&Mistake], summary: Option<Stri
         );
     }
     if code(outcome) != exit::OK {
-        lines.extend(mistakes.iter().map(|one| mistake(one, lang)));
+        lines.extend(distinct(mistakes).into_iter().map(|one| mistake(one, lang)));
     }
     lines
         + &match (outcome.status, outcome.points.or(outcome.provisional)) {
@@ -149,5 +175,32 @@ pub fn code(outcome: &Outcome) -> u8 {
         _ if outcome.attempts.is_empty() && outcome.errors().next().is_some() => exit::CHECK_FAILED,
         _ if outcome.attempts.last().is_some_and(|attempt| attempt.verdict == Verdict::InfraError) => exit::FAILURE,
         _ => exit::INCONCLUSIVE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrun_grade::examine::examine;
+    use labrun_lint::Expected;
+
+    use super::*;
+
+    #[test]
+    fn a_typo_is_shown_once_whatever_follows_from_it() {
+        let reference = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/projects/reference");
+        let dir = tempfile::tempdir().unwrap();
+        for file in std::fs::read_dir(reference).unwrap().flatten() {
+            let mut text = std::fs::read_to_string(file.path()).unwrap();
+            if file.file_name() == "postgres1.yml" {
+                text = text.replace("\npostgresql:", "\npostgrsql:");
+            }
+            std::fs::write(dir.path().join(file.file_name()), text).unwrap();
+        }
+
+        let mistakes = examine(dir.path(), dir.path(), &Expected::default()).unwrap().mistakes;
+        assert!(mistakes.iter().filter(|mistake| !mistake.is_warning).count() > 1);
+        let shown = findings(&mistakes, Lang::En);
+        assert_eq!(shown.matches("postgres1.yml:").count(), 1, "{shown}");
+        assert!(shown.contains("did you mean `postgresql`?"), "{shown}");
     }
 }

@@ -14,6 +14,23 @@ fn problems(dir: &Path) -> Vec<String> {
 }
 
 #[test]
+fn what_a_typo_makes_missing_is_blamed_on_the_typo() {
+    let cases: [Edit; 4] = [
+        (PATRONI, "\npostgresql:", "\npostgrsql:"),
+        (PATRONI, "username: replicator", "usernme: replicator"),
+        (HAPROXY, "default-server", "default-sever"),
+        (PATRONI, "etcd3:", "etd3:"),
+    ];
+    for edit @ (file, _, wrong) in cases {
+        let dir = written("etcd", &[edit]);
+        let text = std::fs::read_to_string(dir.path().join(file)).unwrap();
+        let line = text.lines().position(|line| line.contains(wrong.trim())).unwrap() + 1;
+        let found = problems(dir.path());
+        assert!(!found.is_empty() && found.iter().all(|it| it.starts_with(&format!("{file}:{line}:"))), "{found:?}");
+    }
+}
+
+#[test]
 fn a_cyrillic_letter_is_named_wherever_it_breaks_a_name() {
     let cases: [(Edit, &str); 4] = [
         ((PATRONI, "replication replicator", "replication repli\u{441}ator"), "patroni.yml:22:"),
