@@ -182,7 +182,7 @@ fn by_default_lost_writes_fail_and_a_node_that_has_diverged_gets_its_remedy() {
         "acknowledged writes were lost",
         "to accept this risk: `max_lost_writes:",
         "pg1 has diverged",
-        "`use_pg_rewind: true`",
+        "whichever of `use_pg_rewind`",
     ];
     verified(&sandbox, 1, &phrases);
 }

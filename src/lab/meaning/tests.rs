@@ -70,7 +70,7 @@ fn an_entry_point_for_readers_needs_no_accepted_warning() {
     ] {
         assert_eq!(about_haproxy(right), "", "{right}");
     }
-    assert!(about_haproxy("settings: {check_path: /replica}").contains("write `ports: {sql: replica}` instead"));
+    assert!(about_haproxy("settings: {check_path: /replica}").contains("is written as `ports: {sql: replica}`"));
 }
 
 #[test]
