@@ -86,7 +86,7 @@ fn beside_a_running_copy() {
     // One instruction, and no right setting beside the wrong one.
     let report = fs::read_to_string(desktop.folder().join("report/README.md")).unwrap();
     for text in [&result.out, &report] {
-        assert_eq!(text.matches("with `option httpchk`").count(), 1, "{text}");
+        assert_eq!(text.matches("replace line ").count(), 1, "{text}");
         assert!(!text.contains("`/primary` does") && !text.contains("connections through haproxy"), "{text}");
     }
     assert_eq!(state(), before);
