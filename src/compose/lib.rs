@@ -7,6 +7,7 @@ use labrun_topology as topology;
 
 pub mod answers;
 pub mod base;
+mod effects;
 pub mod etcd;
 pub mod files;
 pub mod folder;
