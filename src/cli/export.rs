@@ -1,5 +1,6 @@
 //! `labrun export`.
 
+use std::net::Ipv4Addr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -7,6 +8,7 @@ use super::{CliError, Globals, exit, output};
 use labrun_deploy::local::programs::Search;
 use labrun_deploy::portable::{self, PortableProgram};
 use labrun_deploy::{DeployError, exported_certificates, sketch};
+use labrun_lab::kinds::Site;
 use labrun_lab::localized;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, uses_agent, whole_project};
@@ -72,6 +74,10 @@ impl Args {
             plan.project.iter_mut().for_each(|file| file.content = with_libraries(&file.content));
         }
         let mut written = labrun_import::write_project(&dir, &plan)?;
+        copy_from_disk(&loaded, &dir).map_err(|source| CliError::Io {
+            what: localized!("скопировать файлы сервисов", "copy the files of the services"),
+            source,
+        })?;
         if let Some(agent) = &agent {
             written.push(write_program(dir.join(AGENT_FILE), &agent.program)?);
             for (name, content) in &agent.libraries {
@@ -93,6 +99,20 @@ impl Args {
         }
         Ok(exit::OK)
     }
+}
+
+/// Adds what the plan only refers to: the rest of each build folder, and large files.
+fn copy_from_disk(loaded: &labrun_lab::Loaded, dir: &Path) -> std::io::Result<()> {
+    let site = Site::new(&loaded.lab.file, &loaded.library, Ipv4Addr::UNSPECIFIED);
+    for (name, node) in loaded.lab.file.topology.service_nodes() {
+        if let Some(folder) = node.build_folder(&loaded.library) {
+            folder.complete_copy(&dir.join(format!("{name}.image")))?;
+        }
+        for file in node.large_files_in_project(&site, name) {
+            std::fs::copy(&file.source, dir.join(&file.path))?;
+        }
+    }
+    Ok(())
 }
 
 /// Mounts the libraries wherever the compose file mounts labrun-agent.

@@ -68,6 +68,7 @@ pub fn with_second_cluster() -> Deployment {
         publish: Vec::new(),
         needs: Vec::new(),
         files: Vec::new(),
+        large_files: Vec::new(),
         process: None,
         ready: None,
         stop_signal: None,

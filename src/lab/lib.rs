@@ -23,6 +23,7 @@ mod load;
 mod meaning;
 pub mod model;
 mod naming;
+pub mod on_disk;
 pub mod order;
 pub mod patroni_keys;
 pub mod places;

@@ -154,6 +154,12 @@ impl Library {
         Ok(read_within(home, path, |real, _| Ok(real.to_owned()))?.filter(|real| real.is_dir()))
     }
 
+    /// The real path of one of the lab's own files, if that is on disk and within the lab's folder.
+    pub(crate) fn real_path(&self, path: &str) -> Option<PathBuf> {
+        let Home::Folder(home) = &self.home else { return None };
+        read_within(home, path, |real, _| Ok(real.to_owned())).ok()?
+    }
+
     /// Whether there is another lab with this name: an included one, or a folder with a `lab.yaml` beside this lab's folder.
     pub fn knows_lab(&self, name: &str) -> bool {
         let beside = || match &self.home {

@@ -8,9 +8,23 @@ use labrun_lab::Loaded;
 use labrun_lab::library::LAB_FILE;
 use labrun_lab::localized;
 
+/// The copy of a lab has no hidden files and no links, but its builds can need them.
+fn complete_build_folders(loaded: &Loaded, dir: &Path) -> std::io::Result<()> {
+    let Ok(Some(home)) = loaded.library.folder("") else { return Ok(()) };
+    for (_, node) in loaded.lab.file.topology.service_nodes() {
+        if let Some(folder) = node.build_folder(&loaded.library)
+            && let Ok(below) = folder.path.strip_prefix(&home)
+        {
+            folder.complete_copy(&dir.join(below))?;
+        }
+    }
+    Ok(())
+}
+
 /// Writes the lab with the mutant's changes to `dir`. Fails if a change cannot be applied.
 pub(super) fn write(loaded: &Loaded, mutant: &Mutant, dir: &Path) -> Result<(), String> {
     loaded.library.copy_into(dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+    complete_build_folders(loaded, dir).map_err(|error| format!("{}: {error}", dir.display()))?;
     keep(&dir.join(LAB_FILE), &loaded.source_text)?;
     for one in &mutant.edits {
         let path = dir.join(&one.file);

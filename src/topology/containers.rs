@@ -15,7 +15,14 @@ pub fn plan(container: Container, images: &mut Vec<ImagePlan>) -> (Vec<ConfigFil
             None => {
                 let dockerfile = ConfigFile { path: "Dockerfile".to_owned(), ..build.dockerfile };
                 let files = std::iter::once(dockerfile).chain(build.files).collect();
-                images.push(ImagePlan { name: container.image.clone(), base: build.base, agent: build.agent, files });
+                images.push(ImagePlan {
+                    name: container.image.clone(),
+                    base: build.base,
+                    agent: build.agent,
+                    files,
+                    folder: build.folder,
+                    large_files: Vec::new(),
+                });
             }
         }
     }

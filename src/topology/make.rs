@@ -239,9 +239,18 @@ fn node_plan(
             let (process, files) = described.local(site, name, folders)?;
             (plan.process, plan.files, plan.ready) =
                 (Some(process), files, described.ready(site, name, Some(folders))?);
+            if let Node::Service(service) = node {
+                plan.large_files = service.large_files(site);
+            }
         }
         PlanPlace::Docker => {
             let (files, container) = containers::plan(described.container(site, name, Purpose::Backend)?, images);
+            if let Node::Service(service) = node {
+                plan.large_files = service.large_files_in_project(site, name);
+                if let Some(image) = images.iter_mut().find(|image| image.name == container.image) {
+                    image.large_files.clone_from(&plan.large_files);
+                }
+            }
             (plan.container, plan.files, plan.ready) = (Some(container), files, described.ready(site, name, None)?);
         }
     }

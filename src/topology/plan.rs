@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{ConfigFile, Credentials, Service};
 use crate::lab::kinds::{Probe, Process};
 use crate::lab::model::{AgentKind, Certificate, LabFile, RoleGroup};
+use crate::lab::on_disk::{BuildFolder, LargeFile};
 use crate::lab::places::{self, Group, Place};
 
 /// The plan of one deployment on one backend.
@@ -103,6 +104,12 @@ pub struct ImagePlan {
     pub agent: Option<AgentKind>,
     /// The build context; the Dockerfile comes first.
     pub files: Vec<ConfigFile>,
+    /// The folder of a lab's own Dockerfile. It replaces all other `files`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<BuildFolder>,
+    /// The contents of those `files` that are large or no text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub large_files: Vec<LargeFile>,
 }
 
 /// A container of the docker backend.
@@ -158,6 +165,9 @@ pub struct NodePlan {
     pub needs: Vec<String>,
     /// Its configuration files for this backend.
     pub files: Vec<ConfigFile>,
+    /// The contents of those `files` that are large or no text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub large_files: Vec<LargeFile>,
     /// Its process, on the local backend. State files of released versions do not contain it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<Process>,
@@ -202,6 +212,7 @@ impl NodePlan {
             publish,
             needs,
             files,
+            large_files: Vec::new(),
             process,
             ready,
             stop_signal,

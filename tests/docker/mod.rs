@@ -4,6 +4,7 @@
 //! Each test checks that nothing else is left.
 
 mod broken;
+mod build_folder;
 mod engine;
 mod faults;
 mod labs;
@@ -14,7 +15,8 @@ pub mod support;
 
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 15] = [
+const TESTS: [(&str, fn()); 16] = [
+    ("build_folder::a_repository_is_built_as_docker_would_build_it", build_folder::repository),
     ("labs::a_recreated_container_keeps_only_its_volume", labs::recreate),
     ("labs::services_run_in_images_with_their_packages", labs::services),
     ("labs::certificates_and_edited_files_reach_the_containers", labs::tls),

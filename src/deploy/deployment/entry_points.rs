@@ -100,6 +100,7 @@ mod tests {
             place: Default::default(),
             disk_mib: None,
             starts_empty: false,
+            large_files: Vec::new(),
             compose_service: None,
         });
         let reads = ["proxy", "proxy:sql", "proxy:read", "proxy:all"].map(|on| deployment.reads_only(on));

@@ -208,7 +208,8 @@ fn recipe(plan: &Plan, node: &NodePlan) -> Option<Value> {
     let image = plan.images.iter().find(|image| image.name == *name)?;
     let (dockerfile, others) = image.files.split_first()?;
     let is_shared = |word: &&str| image.agent.is_some() && others.iter().any(|file| file.path == *word);
-    Some(dockerfile.content.split(' ').filter(|word| !is_shared(word)).collect())
+    let own_words = dockerfile.content.split(' ').filter(|word| !is_shared(word));
+    Some(own_words.chain(image.folder.iter().map(|folder| folder.fingerprint.as_str())).collect())
 }
 
 /// Whether the node's program can read its files again while it runs.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::AgentKind;
+use crate::on_disk::BuildFolder;
 
 /// The file name of labrun-agent in a build context or a compose project.
 pub const AGENT_FILE: &str = "labrun-agent";
@@ -207,8 +208,10 @@ pub struct Build {
     pub context: Option<String>,
     /// The Dockerfile, in the context.
     pub dockerfile: ConfigFile,
-    /// The other files of the context.
+    /// The other files of the context. With a `folder`, they are only the texts that a report can show.
     pub files: Vec<ConfigFile>,
+    /// The whole context, if the lab has its own Dockerfile.
+    pub folder: Option<BuildFolder>,
 }
 
 /// The words of a command that needs no quotes.

@@ -2,6 +2,7 @@
 //! machine's settings for package sources, so that a build can install packages.
 
 use std::collections::HashMap;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use bollard::models::ImageInspect;
@@ -12,7 +13,9 @@ use labrun_engine::{Engine, EngineError};
 use labrun_images::host::{HandedIn, Host};
 use labrun_images::{STAND_IN, name_in_engine};
 use labrun_lab::dockerfile::stages;
+use labrun_lab::kinds::service::with_script_line_ends;
 use labrun_lab::model::AgentKind;
+use labrun_lab::on_disk::{BuildFolder, Entry, EntryKind, LargeFile};
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{AGENT_FILE, ImagePlan};
 
@@ -62,7 +65,12 @@ fn is_stand_in(name: &str, image: &ImageInspect) -> bool {
 fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgram>) -> std::io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
     let libraries = agent.map(|agent| agent.libraries.as_slice()).unwrap_or_default();
-    for file in &image.files {
+    let texts = if image.folder.is_some() { image.files.get(..1).unwrap_or_default() } else { &image.files };
+    for file in texts {
+        if let Some(content) = LargeFile::content(&image.large_files, &file.path)? {
+            add(&mut archive, &file.path, &content, 0o644)?;
+            continue;
+        }
         let text = match file.path.as_str() {
             "Dockerfile" => with_handed_in(&file.content, handed_in),
             _ => file.content.clone(),
@@ -71,11 +79,14 @@ fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgr
         let mode = if image.agent.is_none() { labrun_lab::kinds::mode(&file.content, false) } else { file.mode() };
         add(&mut archive, &file.path, text.as_bytes(), mode)?;
     }
+    if let Some(folder) = &image.folder {
+        add_folder(&mut archive, folder)?;
+    }
     for (path, content) in &handed_in.files {
-        add(&mut archive, &format!("{HANDED_IN}/{path}"), content, 0o644)?;
+        add(&mut archive, format!("{HANDED_IN}/{path}"), content, 0o644)?;
     }
     for (name, content) in libraries {
-        add(&mut archive, &format!("{LIBRARIES}/{name}"), content, 0o755)?;
+        add(&mut archive, format!("{LIBRARIES}/{name}"), content, 0o755)?;
     }
     if let Some(agent) = agent {
         add(&mut archive, AGENT_FILE, &agent.program, 0o755)?;
@@ -83,7 +94,42 @@ fn archive(image: &ImagePlan, handed_in: &HandedIn, agent: Option<&PortableProgr
     archive.into_inner()
 }
 
-fn add(archive: &mut tar::Builder<Vec<u8>>, path: &str, content: &[u8], mode: u32) -> std::io::Result<()> {
+/// Adds all of a lab's build folder except its Dockerfile, which labrun adapts.
+fn add_folder(archive: &mut tar::Builder<Vec<u8>>, folder: &BuildFolder) -> std::io::Result<()> {
+    for entry in folder.entries()?.into_iter().filter(|entry| entry.path != Path::new("Dockerfile")) {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(0);
+        header.set_mode(0o755);
+        header.set_mtime(0);
+        match &entry.kind {
+            EntryKind::File => add_from_disk(archive, folder, &entry)?,
+            EntryKind::Folder => {
+                header.set_entry_type(tar::EntryType::Directory);
+                archive.append_data(&mut header, &entry.path, std::io::empty())?;
+            }
+            EntryKind::Link(to) => {
+                header.set_entry_type(tar::EntryType::Symlink);
+                archive.append_link(&mut header, &entry.path, to)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The file gets the mode that Git would give it. Windows loses even that, so a script is also known by its first line.
+fn add_from_disk(archive: &mut tar::Builder<Vec<u8>>, folder: &BuildFolder, entry: &Entry) -> std::io::Result<()> {
+    let mut content = std::fs::read(folder.path.join(&entry.path))
+        .map_err(|error| std::io::Error::new(error.kind(), format!("{}: {error}", entry.path.display())))?;
+    let is_script = content.starts_with(b"#!");
+    if is_script && let Ok(text) = str::from_utf8(&content) {
+        content = with_script_line_ends(text).into_bytes();
+    }
+
+    let is_executable = is_script || entry.metadata.permissions().mode() & 0o100 != 0;
+    add(archive, &entry.path, &content, if is_executable { 0o755 } else { 0o644 })
+}
+
+fn add(archive: &mut tar::Builder<Vec<u8>>, path: impl AsRef<Path>, content: &[u8], mode: u32) -> std::io::Result<()> {
     let mut header = tar::Header::new_gnu();
     header.set_size(content.len() as u64);
     header.set_mode(mode);
@@ -133,6 +179,8 @@ mod tests {
             base: "postgres:15".into(),
             agent: Some(AgentKind::Labrun),
             files: vec![file("Dockerfile", "FROM postgres:15\nUSER postgres\n", false), file("a.yml", "secret", true)],
+            folder: None,
+            large_files: Vec::new(),
         }
     }
 

@@ -1,6 +1,8 @@
 //! Creates the network, volumes and containers of a deployment, unless they already exist with the same settings.
 
+use labrun_lab::on_disk::LargeFile;
 use labrun_lab::{Text, localized, text};
+use labrun_operation::file_error::FileAct;
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -161,6 +163,12 @@ pub async fn container(
 
     let container = engine.container(&name);
     put(&container, &files(plan, wanted, &program), ROOT).await?;
+    for (path, at) in &wanted.files {
+        let large = LargeFile::content(&plan.large_files, path).map_err(DeployError::io(FileAct::Read, path))?;
+        if let Some(content) = large {
+            put(&container, &[(at, &content, 0o644)], ROOT).await?;
+        }
+    }
     let certificates = certificates::of_node(deployment, plan)?;
     if let Some(config) = plan.config().filter(|_| !certificates.is_empty()) {
         return put_beside(&container, (&plan.name, &config.path), &certificates).await;

@@ -219,6 +219,7 @@ mod tests {
             place: Default::default(),
             disk_mib: None,
             starts_empty: false,
+            large_files: Vec::new(),
             compose_service: None,
         };
         let all: Vec<String> =

@@ -27,11 +27,16 @@ pub struct NodeFolder<'a> {
 impl NodeFolder<'_> {
     /// Creates or replaces a file atomically.
     pub fn write(&self, file: &ConfigFile) -> Result<(), DeployError> {
+        self.write_content(file, file.content.as_bytes())
+    }
+
+    /// The same with another content than the file's text.
+    pub fn write_content(&self, file: &ConfigFile, content: &[u8]) -> Result<(), DeployError> {
         self.at(&file.path, FileAct::Write, |parent, name| {
             unlink(parent, TEMPORARY.as_ref())?;
             let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_EXCL | OFlag::O_CLOEXEC;
             let mut new = File::from(openat(parent, TEMPORARY, flags, Mode::S_IRUSR | Mode::S_IWUSR)?);
-            new.write_all(file.content.as_bytes())?;
+            new.write_all(content)?;
             new.set_permissions(Permissions::from_mode(file.mode()))?;
             self.give(&new)?;
             Ok(renameat(parent, TEMPORARY, parent, name)?)

@@ -24,6 +24,7 @@ use super::folder::NodeFolder;
 use super::service;
 use crate::start::certificates;
 use crate::{DeployError, Deployment};
+use labrun_lab::on_disk::LargeFile;
 use labrun_lab::text;
 use labrun_operation::file_error::FileAct;
 use labrun_topology::{ConfigFile, NodePlan};
@@ -41,7 +42,10 @@ pub fn install(deployment: &Deployment, node: &NodePlan) -> Result<(), DeployErr
     super::network::admit(deployment, &placement.nodes_dir(), node.address)?;
     make_private(folder.dir, folder.user)?;
     for file in node.files.iter().chain(&certificates::of_node(deployment, node)?) {
-        folder.write(file)?;
+        match LargeFile::content(&node.large_files, &file.path).map_err(DeployError::io(FileAct::Read, &file.path))? {
+            Some(content) => folder.write_content(file, &content)?,
+            None => folder.write(file)?,
+        }
     }
     for volume in node.process.iter().flat_map(|process| &process.volumes) {
         let shared = placement.nodes_dir().join(&volume.folder);

@@ -55,6 +55,7 @@ pub fn plan(site: &Site<'_>, name: &str, node: &PostgresNode, purpose: Purpose) 
             context: None,
             dockerfile: ConfigFile::plain(dockerfile(site, base), site.render(template, &context)?),
             files: vec![config],
+            folder: None,
         }),
         ..Container::default()
     };

@@ -1,6 +1,7 @@
 //! `kind: service`: any program, which the lab describes itself.
 
 mod files;
+mod own_image;
 mod secrets;
 mod settings;
 mod templates;
@@ -17,6 +18,7 @@ pub use secrets::{in_text as secrets_in_text, is_secret_variable};
 pub use settings::{
     FileSource, InProject, Readiness, ReadinessRequest, Scalar, ServiceFile, ServiceNode, ServiceProgram, StopSignal,
 };
+pub use templates::with_script_line_ends;
 
 use super::{
     Argument, Build, ConfigFile, Container, Kind, LocalFolders, LocalNode, NodeKind, Port, Probe, Process, Program,
@@ -24,8 +26,9 @@ use super::{
 };
 use crate::meaning::Meaning;
 use crate::model::Topology;
-use crate::text;
+use crate::on_disk::{BuildFolder, LargeFile};
 use crate::types::{Type, field};
+use own_image::own_image;
 use templates::{Templates, in_container, volume_folder};
 
 /// What all services have in common. Their programs are unknown, so the needs are guesses.
@@ -125,7 +128,9 @@ impl NodeKind for ServiceNode {
         }
         container.build = match (&self.image, &self.build) {
             (Some(_), _) => None,
-            (None, Some(folder)) => Some(own_image(site, name, folder).map_err(|finding| templates.error(finding))?),
+            (None, Some(folder)) => {
+                Some(own_image(site.library, name, folder).map_err(|finding| templates.error(finding))?)
+            }
             (None, None) => Some(self.image_with_packages(site, name, purpose, &mut container)?),
         };
         Ok(container)
@@ -164,10 +169,10 @@ impl NodeKind for ServiceNode {
             self.files.iter().flat_map(|(path, file)| templates::read(site.library, path, &file.source())).flatten();
         let image: Vec<String> = match (&self.image, &self.build) {
             (Some(_), _) => Vec::new(),
-            (None, Some(folder)) => {
-                let context = build_context(site, name, folder).unwrap_or_default();
-                context.into_iter().map(|(path, _)| path).collect()
-            }
+            (None, Some(folder)) => own_image(site.library, name, folder).map_or_default(|build| {
+                let texts = std::iter::once(&build.dockerfile).chain(&build.files);
+                texts.map(|file| format!("{name}.image/{}", file.path)).collect()
+            }),
             (None, None) => vec![format!("Dockerfile.{name}")],
         };
         image.into_iter().chain(files.map(|(path, _)| in_project(name, &path))).collect()
@@ -210,6 +215,23 @@ impl ServiceNode {
         Ok(read.collect::<Result<Vec<_>, _>>()?.concat())
     }
 
+    /// Those of its `files` that are large or no text, with their paths on the node. Mistakes are reported by its validation.
+    pub fn large_files(&self, site: &Site<'_>) -> Vec<LargeFile> {
+        self.files.iter().flat_map(|(path, file)| templates::large_files(site.library, path, &file.source())).collect()
+    }
+
+    /// The same with their paths in the compose project.
+    pub fn large_files_in_project(&self, site: &Site<'_>, name: &str) -> Vec<LargeFile> {
+        let files = self.large_files(site).into_iter();
+        files.map(|file| LargeFile { path: in_project(name, &file.path), ..file }).collect()
+    }
+
+    /// The folder of its `build`, if that is on disk.
+    pub fn build_folder(&self, library: &crate::Library) -> Option<BuildFolder> {
+        let (folder, _) = BuildFolder::find(library, self.build.as_ref()?).ok()??;
+        Some(folder)
+    }
+
     /// The name of its package, image or program.
     fn title(&self) -> Option<String> {
         let last =
@@ -243,7 +265,7 @@ impl ServiceNode {
             "volumes": container.volumes.iter().map(|(_, at)| at).collect::<Vec<_>>(),
         });
         let dockerfile = ConfigFile::plain(format!("Dockerfile.{name}"), site.render(DOCKERFILE, &context)?);
-        Ok(Build { base: BASE_IMAGE.to_owned(), agent: None, context: None, dockerfile, files })
+        Ok(Build { base: BASE_IMAGE.to_owned(), agent: None, context: None, dockerfile, files, folder: None })
     }
 }
 
@@ -255,32 +277,6 @@ fn required((file, package): (&String, Option<&String>)) -> Requirement {
 /// The path of a node's file in the compose project.
 fn in_project(name: &str, path: &str) -> String {
     format!("{name}/{}", path.trim_start_matches('/'))
-}
-
-/// The files in the folder of `build`, with their paths in the compose project.
-fn build_context(site: &Site<'_>, name: &str, folder: &str) -> Result<Vec<(String, String)>, crate::Diagnostic> {
-    let source = FileSource { copy: Some(folder.to_owned()), ..FileSource::default() };
-    templates::read(site.library, &format!("{name}.image"), &source)
-}
-
-/// The image from the lab's own Dockerfile.
-fn own_image(site: &Site<'_>, name: &str, folder: &str) -> Result<Build, crate::Diagnostic> {
-    let context = format!("{name}.image");
-    let relative = |(path, text): (String, String)| ConfigFile {
-        secret: !secrets::in_text(&text).is_empty(),
-        path: path.get(context.len() + 1..).unwrap_or_default().to_owned(),
-        content: text,
-    };
-    let (mut dockerfile, files): (Vec<_>, Vec<_>) =
-        build_context(site, name, folder)?.into_iter().map(relative).partition(|file| file.path == "Dockerfile");
-    let dockerfile = dockerfile.pop().ok_or_else(|| {
-        let message = text!("в папке `{folder}` нет файла Dockerfile", "the folder `{folder}` has no Dockerfile");
-        crate::Diagnostic::error(crate::Code::MissingFile, message)
-    })?;
-    let stages = crate::dockerfile::stages(&dockerfile.content);
-    let from = stages.first().map(|stage| crate::dockerfile::base_and_name(&stage.arguments).0);
-    let base = from.filter(|base| !base.contains('$') && *base != "scratch");
-    Ok(Build { base: base.unwrap_or_default().to_owned(), agent: None, context: Some(context), dockerfile, files })
 }
 
 fn template_values() -> Type {

@@ -82,8 +82,11 @@ impl Templates<'_> {
     pub(super) fn secrets(&self, node: &ServiceNode) -> Vec<String> {
         let mut found = self.secret_values(node);
         let mut texts: Vec<String> = self.environment(node).into_iter().flatten().map(|(_, value)| value).collect();
-        let context = node.build.iter().flat_map(|folder| super::build_context(self.site, self.name, folder)).flatten();
-        found.extend(context.flat_map(|(_, text)| in_text(&text)));
+        if let Some(folder) = &node.build
+            && let Ok(build) = super::own_image(self.site.library, self.name, folder)
+        {
+            found.extend(super::own_image::secrets_in(&build));
+        }
         let probe = if let Some(super::Readiness::Exec(command)) = &node.ready { Some(command) } else { None };
         for command in node.program.iter().map(|program| &program.command).chain([&node.command]).chain(probe) {
             let words = self.words(command).unwrap_or_default();

@@ -32,7 +32,7 @@ pub struct ServiceNode {
     /// The container image [default: Debian with the packages of `program`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// Instead of `image`: a folder of the lab with a Dockerfile.
+    /// Instead of `image`: a folder with a Dockerfile, in the lab or in its Git repository. Its `.dockerignore` applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
     /// The command in a container, as in Compose [default: that of `program`, or else that of the image].

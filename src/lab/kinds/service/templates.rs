@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use super::{FOLDER, FileSource, Scalar, ServiceNode, secrets};
 use crate::diagnostic::{Code, Diagnostic};
 use crate::kinds::{ConfigFile, LocalFolders, Site, TemplateError, postgres};
+use crate::on_disk::LargeFile;
 use crate::{Library, Text, expr, text};
 
 /// The limits for the files of a node: their number, and their size together in MiB.
@@ -108,32 +109,74 @@ pub fn in_container(path: &str) -> String {
     if path.starts_with('/') { path.to_owned() } else { format!("{FOLDER}/{path}") }
 }
 
-/// The unrendered texts that an entry of `files` stands for, with their paths on the node.
+/// The unrendered texts that an entry of `files` stands for, with their paths on the node. A copied file that is large or no text
+/// gets a line that stands for it.
 pub fn read(library: &Library, path: &str, source: &FileSource) -> Result<Vec<(String, String)>, Diagnostic> {
-    let Some(from) = source.template.as_ref().or(source.copy.as_ref()) else {
-        return Ok(vec![(path.to_owned(), source.text.clone().unwrap_or_default())]);
-    };
-    let from = from.trim_start_matches("./").trim_end_matches('/');
-    let below = if source.copy.is_some() { library.files_below(from, MAX_FILES + 1)? } else { Vec::new() };
-    let mut pairs: Vec<_> = below.iter().map(|name| (format!("{path}/{name}"), format!("{from}/{name}"))).collect();
-    if pairs.is_empty() {
-        pairs.push((path.to_owned(), from.to_owned()));
+    if let Some(from) = &source.template {
+        return Ok(vec![(path.to_owned(), text_of(library, plain_path(from))?)]);
     }
+    if source.copy.is_none() {
+        return Ok(vec![(path.to_owned(), source.text.clone().unwrap_or_default())]);
+    }
+
     let mut texts: Vec<(String, String)> = Vec::new();
-    for (path, from) in pairs {
-        let missing = || {
-            let message = text!("в папке лабораторной нет `{from}`", "the lab's folder has no `{from}`");
-            Diagnostic::error(Code::MissingFile, message).advice(text!(
-                "укажите путь от папки, в которой лежит lab.yaml",
-                "write the path from the folder that contains lab.yaml"
-            ))
+    for (path, from) in copied_paths(library, path, source)? {
+        let text = match stand_in(library, &from) {
+            Some(line) => line,
+            None => text_of(library, &from)?,
         };
-        let text = &library.file(&from)?.ok_or_else(missing)?.text;
-        // Git on Windows converts line ends, and the kernel would take the carriage return for a part of the interpreter.
-        texts.push((path, if text.starts_with("#!") { text.replace("\r\n", "\n") } else { text.clone() }));
+        texts.push((path, text));
         within_limits(texts.iter().map(|(_, text)| text))?;
     }
     Ok(texts)
+}
+
+/// Each file of a `copy`: its path on the node, and that in the lab's folder.
+pub fn copied_paths(library: &Library, path: &str, source: &FileSource) -> Result<Vec<(String, String)>, Diagnostic> {
+    let Some(from) = source.copy.as_deref().map(plain_path) else { return Ok(Vec::new()) };
+    let below = library.files_below(from, MAX_FILES + 1)?;
+    if below.is_empty() {
+        return Ok(vec![(path.to_owned(), from.to_owned())]);
+    }
+    Ok(below.iter().map(|name| (format!("{path}/{name}"), format!("{from}/{name}"))).collect())
+}
+
+/// The files of an entry for which [`read`] gives only a line.
+pub fn large_files(library: &Library, path: &str, source: &FileSource) -> Vec<LargeFile> {
+    let mut files = Vec::new();
+    for (path, from) in copied_paths(library, path, source).unwrap_or_default() {
+        if stand_in(library, &from).is_some()
+            && let Some(source) = library.real_path(&from)
+        {
+            files.push(LargeFile { path, source });
+        }
+    }
+    files
+}
+
+/// The line that stands for the lab's file `from`, if that is large or no text.
+pub fn stand_in(library: &Library, from: &str) -> Option<String> {
+    LargeFile::stand_in(&library.real_path(from)?, from)
+}
+
+fn plain_path(written: &str) -> &str {
+    written.trim_start_matches("./").trim_end_matches('/')
+}
+
+fn text_of(library: &Library, from: &str) -> Result<String, Diagnostic> {
+    let Some(file) = library.file(from)? else {
+        let message = text!("в папке лабораторной нет `{from}`", "the lab's folder has no `{from}`");
+        return Err(Diagnostic::error(Code::MissingFile, message).advice(text!(
+            "укажите путь от папки, в которой лежит lab.yaml",
+            "write the path from the folder that contains lab.yaml"
+        )));
+    };
+    Ok(with_script_line_ends(&file.text))
+}
+
+/// Git on Windows converts line ends, and the kernel would take the carriage return for a part of the interpreter.
+pub fn with_script_line_ends(text: &str) -> String {
+    if text.starts_with("#!") { text.replace("\r\n", "\n") } else { text.to_owned() }
 }
 
 pub fn within_limits<'t>(texts: impl ExactSizeIterator<Item = &'t String>) -> Result<(), Diagnostic> {

@@ -37,13 +37,18 @@ pub fn validate(node: &ServiceNode, meaning: &mut Meaning<'_>, site: &Site<'_>, 
     validator.readiness(&public);
     validator.environment(&private);
     validator.files(&private);
+    if node.client {
+        validator.only_small_texts();
+    }
     validator.volumes();
 }
 
 /// Validates only the `files`, for a node of another kind.
 pub fn files(node: &ServiceNode, meaning: &mut Meaning<'_>, site: &Site<'_>, name: &str) {
     let values = Values(type_of(&Templates::new(site, name, node, None).private));
-    Validator { node, name, site, meaning }.files(&values);
+    let mut validator = Validator { node, name, site, meaning };
+    validator.files(&values);
+    validator.only_small_texts();
 }
 
 impl Validator<'_, '_> {
@@ -62,7 +67,7 @@ impl Validator<'_, '_> {
                 self.error(&["build"], Code::UnknownValue, message);
             }
             Some(folder) => {
-                if let Err(finding) = own_image(self.site, self.name, folder) {
+                if let Err(finding) = own_image(self.site.library, self.name, folder) {
                     self.add(&["build"], finding);
                 }
             }
@@ -250,6 +255,18 @@ impl Validator<'_, '_> {
                         "{help}если это не шаблон labrun, напишите `{path}: {{copy: …}}`",
                         "{help}if this is not a template for labrun, write `{path}: {{copy: …}}`"
                     ));
+                }
+            }
+        }
+    }
+
+    /// Only a service of the lab's own deployment can get large or binary files.
+    fn only_small_texts(&mut self) {
+        for (path, file) in &self.node.files {
+            let Ok(copied) = templates::copied_paths(self.site.library, path, &file.source()) else { continue };
+            for (_, from) in copied.iter().filter(|(_, from)| templates::stand_in(self.site.library, from).is_some()) {
+                if let Err(finding) = self.site.library.file(from) {
+                    self.add(&["files", path], finding);
                 }
             }
         }
