@@ -30,30 +30,43 @@ impl Args {
         // The files of services can only be validated in their folder.
         let loaded = labrun_lab::load(&file.display().to_string())?;
         let backend = if loaded.lab.file.topology.service_nodes().next().is_some() { " --backend docker" } else { "" };
+        let code = if imported.lost_services.is_empty() { exit::OK } else { exit::CHECK_FAILED };
         if globals.json {
-            output::json(
-                &serde_json::json!({"lab": file, "left_out": shown(&imported.left_out), "changed": shown(&imported.changed)}),
-            )?;
-        } else {
-            output::line(&file.display().to_string())?;
-            imported
-                .changed
-                .iter()
-                .for_each(|what| output::message!("{}", localized!("изменено: {what}", "changed: {what}")));
-            imported
-                .left_out
-                .iter()
-                .for_each(|what| output::message!("{}", localized!("не перенесено: {what}", "not imported: {what}")));
-            output::message!(
-                "{}",
-                localized!(
-                    "дальше: labrun validate {0}; labrun run {0}{backend}",
-                    "next: labrun validate {0}; labrun run {0}{backend}",
-                    self.to.display()
-                )
+            output::json(&serde_json::json!({
+                "lab": file,
+                "left_out": shown(&imported.left_out),
+                "changed": shown(&imported.changed),
+                "lost_services": imported.lost_services,
+            }))?;
+            return Ok(code);
+        }
+
+        output::line(&file.display().to_string())?;
+        for what in &imported.changed {
+            output::message!("{}", localized!("изменено: {what}", "changed: {what}"));
+        }
+        for what in &imported.left_out {
+            output::message!("{}", localized!("не перенесено: {what}", "not imported: {what}"));
+        }
+        output::message!("{}", self.next_step(&imported.lost_services, backend));
+        Ok(code)
+    }
+
+    fn next_step(&self, lost_services: &[String], backend: &str) -> String {
+        if lost_services.is_empty() {
+            return localized!(
+                "дальше: labrun validate {0}; labrun run {0}{backend}",
+                "next: labrun validate {0}; labrun run {0}{backend}",
+                self.to.display()
             );
         }
-        Ok(exit::OK)
+        let services = lost_services.join("`, `");
+        localized!(
+            "лабораторная неполная: в ней нет `{services}`. Допишите эти сервисы сами или проверьте приложение при смене лидера прямо \
+             из его файла compose: labrun init ПАПКА --from application --compose ФАЙЛ",
+            "the lab is incomplete: it lacks `{services}`. Add these services yourself, or test the application during a failover \
+             straight from its compose file: labrun init DIR --from application --compose FILE"
+        )
     }
 }
 

@@ -41,6 +41,8 @@ pub struct Imported {
     pub left_out: Vec<Text>,
     /// Parts of the project that are different in the lab, as text.
     pub changed: Vec<Text>,
+    /// The services that were to become nodes, but could not. Without them, the lab is not the project.
+    pub lost_services: Vec<String>,
 }
 
 /// How a lab differs from its project, as text.
@@ -50,6 +52,7 @@ pub struct Differences {
     changed: Vec<Text>,
     /// The entry of `left_out` for each service that is no node of the cluster.
     other_services: HashMap<String, Text>,
+    lost_services: Vec<String>,
 }
 
 /// Converts the project's cluster to a lab with this name. All files must be valid.
@@ -80,7 +83,7 @@ pub fn to_lab(submission: &Submission, name: &str, linter: Linter) -> Result<Imp
     let text = text(&topology, name)?;
     let loaded = load_text(name, &text).map_err(|error| refused(&error, &differences))?;
     differences.changed.extend(corrected::corrected(submission, &loaded, linter));
-    Ok(Imported { text, left_out: differences.left_out, changed: differences.changed })
+    Ok(Imported { text, left_out: differences.left_out, changed: differences.changed, lost_services: Vec::new() })
 }
 
 fn within_limit(topology: &Value) -> Result<(), Diagnostic> {

@@ -74,7 +74,7 @@ fn beside_cluster(
     let corrected: Vec<_> = cluster.changed.into_iter().filter(is_new).collect();
     let (left_out, changed) =
         ([differences.left_out, unread(submission)].concat(), [differences.changed, corrected].concat());
-    Ok(Imported { text: text(&topology, name)?, left_out, changed })
+    Ok(Imported { text: text(&topology, name)?, left_out, changed, lost_services: differences.lost_services })
 }
 
 fn alone(
@@ -98,7 +98,12 @@ fn alone(
     files.push(NewFile { path: format!("checks/{CHECK}.yaml"), text: yaml(&check(&topology))?, secret: false });
     let part = json!({"id": "start", "title": {"ru": "Запуск", "en": "Start"}, "checks": [{"use": CHECK}]});
     let lab = json!({"lab": "labrun/v1", "name": name, "title": name, "topology": topology, "parts": [part]});
-    Ok(Imported { text: yaml(&lab)?, left_out: differences.left_out, changed: differences.changed })
+    Ok(Imported {
+        text: yaml(&lab)?,
+        left_out: differences.left_out,
+        changed: differences.changed,
+        lost_services: differences.lost_services,
+    })
 }
 
 /// Adds the services that are no nodes yet, and returns their number.
@@ -130,7 +135,10 @@ fn add(
                 }
                 nodes.insert(name, node);
             }
-            Err(why) => differences.left_out.push(text!("сервис `{old}`: {why}", "the service `{old}`: {why}")),
+            Err(why) => {
+                differences.left_out.push(text!("сервис `{old}`: {why}", "the service `{old}`: {why}"));
+                differences.lost_services.push(old.clone());
+            }
         }
     }
     nodes.len() - before
