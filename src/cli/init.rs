@@ -17,7 +17,7 @@ pub struct Args {
     /// Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions.
     #[arg(long)]
     course: bool,
-    /// Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer. No file is overwritten.
+    /// Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer; beside a lab with the check `application`, a job that runs that lab. No file is overwritten.
     #[arg(long, conflicts_with = "course")]
     ci: bool,
     /// Instead, write the copy of an SQL homework for students: its project and tasks, without the model queries.
@@ -72,13 +72,20 @@ impl Args {
     }
 
     fn add_ci(&self, globals: &Globals) -> Result<u8, CliError> {
-        let ci::Added { files, kept } = ci::add(&self.dir, ci::PUBLISHED_IMAGE, self.repository.as_ref())?;
+        let labs = ci::application_labs(&self.dir)?;
+        let ci::Added { files, kept } = ci::add_for(&labs, &self.dir, ci::PUBLISHED_IMAGE, self.repository.as_ref())?;
         if let Some(root) = ci::repository_above(&self.dir) {
             let root = root.display();
-            let warning = localized!(
-                "предупреждение: GitHub и GitLab ищут задания только в корне репозитория, поэтому эти не запустятся. Выполните команду в {root} и допишите в заданиях папку проекта после .labrun/check.sh",
-                "warning: GitHub and GitLab look for jobs only in the root of a repository, so these will not run. Run the command in {root}, and add the project's folder after .labrun/check.sh in the jobs"
+            let mut warning = localized!(
+                "предупреждение: GitHub и GitLab ищут задания только в корне репозитория, поэтому эти не запустятся. Выполните команду в {root}",
+                "warning: GitHub and GitLab look for jobs only in the root of a repository, so these will not run. Run the command in {root}"
             );
+            if labs.is_empty() {
+                warning += &localized!(
+                    " и допишите в заданиях папку проекта после .labrun/check.sh",
+                    ", and add the project's folder after .labrun/check.sh in the jobs"
+                );
+            }
             output::message!("{warning}");
         }
         if globals.json {
@@ -86,6 +93,10 @@ impl Args {
             return Ok(exit::OK);
         }
         output::print(&files.iter().map(|file| format!("{}\n", file.display())).collect::<String>())?;
+        if !labs.is_empty() {
+            self.advise_on_job_for_labs(&kept);
+            return Ok(exit::OK);
+        }
         for file in kept.iter().map(|file| file.display()) {
             let note = localized!(
                 "примечание: ваш файл {file} не изменён; файл от labrun можно получить в другой папке: labrun init --ci ПАПКА",
@@ -109,6 +120,27 @@ impl Args {
         };
         output::message!("{next}");
         Ok(exit::OK)
+    }
+
+    fn advise_on_job_for_labs(&self, kept: &[PathBuf]) {
+        for file in kept.iter().map(|file| file.display()) {
+            let note = localized!(
+                "примечание: ваш файл {file} не изменён; заданию нужны Docker, команда `sh .labrun/run.sh` и папка ci-report/ с результатами",
+                "note: your {file} was kept; a job needs Docker, runs `sh .labrun/run.sh`, and keeps the results in ci-report/"
+            );
+            output::message!("{note}");
+        }
+        let next = match &self.repository {
+            Some(source) => localized!(
+                "дальше: добавьте эти файлы в коммит и отправьте его; задание возьмёт labrun из {source} и запустит лабораторные, указанные в конце .labrun/run.sh",
+                "next: commit and push these files; the job gets labrun from {source}, and runs the labs at the end of .labrun/run.sh"
+            ),
+            None => localized!(
+                "дальше: задайте в настройках репозитория переменную LABRUN_SOURCE, адрес репозитория labrun; задание запустит лабораторные, указанные в конце .labrun/run.sh",
+                "next: in the repository's settings, set the variable LABRUN_SOURCE to the address of labrun's repository; the job runs the labs at the end of .labrun/run.sh"
+            ),
+        };
+        output::message!("{next}");
     }
 
     fn create_course(&self, globals: &Globals) -> Result<u8, CliError> {

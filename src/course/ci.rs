@@ -1,4 +1,5 @@
-//! `labrun init --ci` adds to a student's repository what runs `labrun check` at each push, and a devcontainer.
+//! `labrun init --ci` adds to a student's repository what runs `labrun check` at each push, and a devcontainer. A
+//! repository with labs that test its application gets a job that runs those instead.
 
 use std::path::{Path, PathBuf};
 
@@ -6,6 +7,7 @@ use labrun_lab::library::builtin;
 use labrun_lab::{Diagnostic, NewFile, add_to_folder};
 
 use crate::Source;
+pub use crate::ci_labs::{ApplicationLab, application_labs};
 
 /// The templates with their places. The names of templates do not start with a dot, because labrun does not contain hidden files.
 const FILES: [(&str, &str); 5] = [
@@ -15,6 +17,16 @@ const FILES: [(&str, &str); 5] = [
     ("gitlab.yml", ".gitlab-ci.yml"),
     ("devcontainer.json", ".devcontainer/devcontainer.json"),
 ];
+
+/// The same for a repository with an application.
+const FILES_FOR_LABS: [(&str, &str); 4] = [
+    ("run.sh", ".labrun/run.sh"),
+    ("gitattributes", ".labrun/.gitattributes"),
+    ("github-run.yml", ".github/workflows/labrun.yml"),
+    ("gitlab-run.yml", ".gitlab-ci.yml"),
+];
+/// The line of `run.sh` that the labs replace.
+const IN_SCRIPT: &str = "\nLABS\n";
 
 /// The image of this version in a registry, if the program was built for a release.
 pub const PUBLISHED_IMAGE: Option<&str> = option_env!("LABRUN_PUBLISHED_IMAGE");
@@ -31,13 +43,27 @@ pub struct Added {
 /// Adds the files that `dir` does not have yet. Unless its variables say otherwise, the job uses the image `published`,
 /// or else builds one from `source`.
 pub fn add(dir: &Path, published: Option<&str>, source: Option<&Source>) -> Result<Added, Diagnostic> {
+    add_for(&[], dir, published, source)
+}
+
+/// The same with a job that runs these labs, if there are any.
+pub fn add_for(
+    labs: &[ApplicationLab],
+    dir: &Path,
+    published: Option<&str>,
+    source: Option<&Source>,
+) -> Result<Added, Diagnostic> {
+    let files: &[(&str, &str)] = if labs.is_empty() { &FILES } else { &FILES_FOR_LABS };
+    let lines: Vec<String> = labs.iter().map(ApplicationLab::line).collect();
+
     let mut added = Added::default();
-    for (name, path) in FILES {
+    for &(name, path) in files {
         let template = builtin(&format!("templates/ci/{name}")).unwrap_or_default();
         let mut text = template.replace("published=''", &format!("published='{}'", published.unwrap_or_default()));
         if let Some(source) = source {
             text = source.written_into(&text);
         }
+        text = text.replace(IN_SCRIPT, &format!("\n{}\n", lines.join("\n")));
         let target = dir.join(path);
         if target.symlink_metadata().is_err() {
             add_to_folder(dir, &NewFile { path: path.to_owned(), text: text.clone(), secret: false })?;

@@ -12,6 +12,7 @@
 //! Each lab of the catalogue, except the [`EXCLUDED_LABS`], becomes an `Exercise`, whose mistake is one of its mutants.
 
 pub mod ci;
+mod ci_labs;
 mod exercise;
 mod files;
 mod mistake;

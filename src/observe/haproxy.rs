@@ -198,6 +198,24 @@ pub fn parse(csv: &str) -> Result<ProxyView, Text> {
     Ok(view)
 }
 
+/// How many connections an HAProxy has accepted for its servers since its start, also while none of them was up.
+pub fn accepted_connections(csv: &str) -> Option<u64> {
+    let mut lines = csv.lines();
+    let total = lines.next()?.split(',').position(|column| column == "stot")?;
+    let view = parse(csv).ok()?;
+
+    let mut sum = 0;
+    for line in lines {
+        let cells: Vec<&str> = line.split(',').collect();
+        if let [section, "BACKEND", ..] = cells[..]
+            && view.servers.iter().any(|server| server.section == section)
+        {
+            sum += cells.get(total)?.parse::<u64>().ok()?;
+        }
+    }
+    Some(sum)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -208,6 +226,13 @@ mod tests {
         postgres,pg-master,2,UP,L7OK,200,\n\
         postgres,pg-slave,0,DOWN,* L7STS,503,\n\
         postgres,BACKEND,2,UP,,,\n";
+
+    #[test]
+    fn connections_to_the_statistics_page_are_not_counted() {
+        let csv = "# pxname,svname,scur,stot,status,check_status,check_code,\n\
+            stats,BACKEND,0,9,UP,,,\npg,FRONTEND,0,70,OPEN,,,\npg,a,0,20,DOWN,L4CON,,\npg,BACKEND,0,70,DOWN,,,\n";
+        assert_eq!((accepted_connections(csv), accepted_connections(CSV)), (Some(70), None));
+    }
 
     #[test]
     fn only_servers_are_read_not_frontends_and_backends() {

@@ -51,7 +51,7 @@ pub fn render(run: &Run, lang: Lang, templates: &Templates) -> Result<Report, Re
             let values = drill::values(&layout, cluster, &page.artist);
             Files { report: page.file("report/drill.md.j2", values)?, ..Files::default() }
         }
-        None => page.files(LAYOUT, &Names::default())?,
+        None => page.files(super::application::layout(run, templates), &Names::default())?,
     };
     let pictures = page.artist.pictures();
     let css = ["report/page.css", "report/picture.css"].map(|name| templates.get(name).unwrap_or_default());

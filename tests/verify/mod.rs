@@ -38,3 +38,4 @@ mod storage;
 mod survival;
 mod survival_limits;
 mod watched;
+mod whole_application;

@@ -313,8 +313,8 @@
   "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts` или `minimal`; `application` для своей программы; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
 "Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions":
   "Создать курс: папку для студентов с заданиями из встроенных лабораторных и папку для преподавателей с решениями"
-"Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer. No file is overwritten":
-  "Только добавить в репозиторий DIR файлы для запуска `labrun check` на GitHub, GitLab и в devcontainer. Существующие файлы не перезаписываются"
+"Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer; beside a lab with the check `application`, a job that runs that lab. No file is overwritten":
+  "Только добавить в репозиторий DIR файлы для запуска `labrun check` на GitHub, GitLab и в devcontainer, а рядом с лабораторной с проверкой `application` — задание, которое её запускает. Существующие файлы не перезаписываются"
 "Instead, write the copy of an SQL homework for students: its project and tasks, without the model queries":
   "Только записать копию домашней работы по SQL для студентов: проект и задачи без запросов-образцов"
 "With --ci or --course: the Git repository from which CI jobs build labrun [default: with the launcher, the origin of its clone]":

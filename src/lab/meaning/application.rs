@@ -14,7 +14,9 @@ impl Meaning<'_> {
             let StepAction::Application(step) = &step.action else { continue };
             match step.options(&check.known_values()) {
                 Ok(options) => {
-                    self.request(&options.write, topology, &[path, &["with", "write"]].concat());
+                    if let Some(write) = &options.write {
+                        self.request(write, topology, &[path, &["with", "write"]].concat());
+                    }
                     if let Some(probe) = &options.probe {
                         self.request(probe, topology, &[path, &["with", "probe"]].concat());
                     }

@@ -4,12 +4,13 @@ use labrun_lab::model::{ApplicationFault, Targets};
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
-use super::recovery::longest_relapse_ms;
-use super::{Case, Finding, FindingKind, Rows, USUAL_PATIENCE, time};
+use super::outage::judge_times;
+use super::tolerance::services_staying_down;
+use super::{BrokenRule, Case, Downtime, Finding, FindingKind, Holdings, Rows};
 use crate::history::losses::losses;
 use crate::history::{Op, most_frequent_error};
 use crate::outage::clients::NO_ANSWER;
-use crate::outage::targets::{line_for_lost_writes, line_for_outage, time_beside_limit};
+use crate::outage::targets::line_for_lost_writes;
 
 /// The ids that a message names.
 const MOST_IDS: usize = 4;
@@ -55,6 +56,8 @@ pub struct RefusedOnStandby {
 pub struct Observed {
     /// The node that got the requests.
     pub node: String,
+    /// Whether the lab has no `write`, so that it is unknown whether the application works.
+    pub is_without_requests: bool,
     pub requests: Vec<Op>,
     /// When the fault was first felt.
     pub began_us: u64,
@@ -73,6 +76,11 @@ pub struct Observed {
     pub had_readers: bool,
     pub refused: Option<RefusedOnStandby>,
     pub endings: Vec<Ending>,
+    /// They are measured only if the lab tolerates ends.
+    pub downtimes: Vec<Downtime>,
+    /// The locks and listeners that have not come back.
+    pub lacking: Holdings,
+    pub broken_rules: Vec<BrokenRule>,
     /// The last error of the second request, if that did not succeed again.
     pub probe_error: Option<String>,
     /// The acknowledged writes that labrun's own clients have lost, if that is known.
@@ -87,6 +95,7 @@ pub fn judge(measured: &Case, observed: &Observed, targets: Targets) -> Case {
 
     if let Some(back_us) = observed.cluster_back_us
         && !case.is_back
+        && !observed.is_without_requests
     {
         case.findings.push(not_back(case.fault, observed, back_us));
     }
@@ -96,8 +105,12 @@ pub fn judge(measured: &Case, observed: &Observed, targets: Targets) -> Case {
             text!("сначала запись возобновилась, но затем {}", "writes worked again at first, but then {}", again.seen);
         case.findings.push(Finding { seen, ..again });
     }
+    suspect_leak(&mut case);
     case.findings.extend(observed.refused.as_ref().map(stays_on_standby));
     case.findings.extend(observed.endings.iter().map(|ending| Finding::new(FindingKind::Ends, ending.text())));
+    case.findings.extend(services_staying_down(observed));
+    case.findings.extend(observed.lacking.findings());
+    case.findings.extend(observed.broken_rules.iter().map(BrokenRule::finding));
 
     judge_rows(&mut case, observed, targets);
     if let Some(error) = &observed.probe_error {
@@ -109,6 +122,23 @@ pub fn judge(measured: &Case, observed: &Observed, targets: Targets) -> Case {
     }
     judge_times(&mut case, observed, targets.max_outage_ms);
     case
+}
+
+/// A further round is tried only after one without findings. So the usual remedies for a failing pool are in place.
+fn suspect_leak(case: &mut Case) {
+    if case.round.is_none_or(|round| round < 2) {
+        return;
+    }
+    for finding in &mut case.findings {
+        if matches!(finding.kind, FindingKind::Hangs | FindingKind::KeepsFailing) {
+            finding.remedy = text!(
+                "раньше приложение пережило этот сбой, так что каждый сбой, вероятно, что-то расходует; возвращайте соединение или \
+                 его место в пул и после ошибки",
+                "the application survived this fault before, so each fault probably uses something up; give a connection or its \
+                 place back to the pool after an error, too"
+            );
+        }
+    }
 }
 
 fn stays_on_standby(refused: &RefusedOnStandby) -> Finding {
@@ -210,50 +240,6 @@ fn blame_asynchronous_cluster(case: &mut Case, lost: &[u64], targets: Targets) {
         }
         _ => case.findings.push(Finding { accepted_by: Some(line_for_lost_writes(count)), ..finding }),
     }
-}
-
-/// The outage is the longest of three: that of the requests, that of rows which came late, and one after the recovery.
-fn judge_times(case: &mut Case, observed: &Observed, max_outage_ms: Option<u64>) {
-    let (Some(back_us), Some(cluster_back_us)) = (observed.back_us, observed.cluster_back_us) else { return };
-    if observed.relapse_us.is_some() || observed.has_stalled {
-        return;
-    }
-    let node = &observed.node;
-    let of_requests = case.application_back_ms;
-    let of_rows = observed.rows.outage_ms(&observed.requests, observed.began_us, back_us.max(cluster_back_us));
-    let of_relapse = longest_relapse_ms(&observed.requests, back_us.max(cluster_back_us));
-    case.application_back_ms = of_requests.max(of_rows).max(of_relapse);
-
-    let usual_ms = case.cluster_back_ms.unwrap_or(0) + USUAL_PATIENCE.as_secs() * 1000;
-    let limit_ms = max_outage_ms.unwrap_or(usual_ms);
-    let Some(outage_ms) = case.application_back_ms.filter(|ms| *ms > limit_ms) else { return };
-
-    let outage = time_beside_limit(outage_ms, limit_ms);
-    let mut kind = FindingKind::TooSlow;
-    let seen = if let Some(cluster_ms) = case.cluster_back_ms.filter(|ms| *ms > limit_ms) {
-        kind = FindingKind::Cluster;
-        let cluster = time_beside_limit(cluster_ms, limit_ms);
-        text!("сам кластер вернулся только через {cluster}", "the cluster itself was back only after {cluster}")
-    } else if of_requests == Some(outage_ms) {
-        text!("приложение {node} вернулось через {outage}", "{node} was back after {outage}")
-    } else if of_rows == Some(outage_ms) {
-        text!(
-            "подтверждённые записи не потеряны, но сохранены только через {outage}",
-            "acknowledged writes were not lost, but stored only after {outage}"
-        )
-    } else {
-        text!(
-            "позже запросы к {node} снова не выполнялись {outage}",
-            "later, requests to {node} failed again for {outage}"
-        )
-    };
-
-    let limit = time(limit_ms);
-    let seen = match max_outage_ms {
-        Some(_) => text!("{seen}, а `max_outage` допускает {limit}", "{seen}, and `max_outage` allows {limit}"),
-        None => text!("{seen}, а по умолчанию допускается {limit}", "{seen}, and the default allows {limit}"),
-    };
-    case.findings.push(Finding { accepted_by: Some(line_for_outage(outage_ms)), ..Finding::new(kind, seen) });
 }
 
 /// Why requests still failed after the cluster was back at `back_us`.

@@ -141,3 +141,24 @@ fn the_time_in_which_a_fault_is_still_being_injected_is_no_outage() {
     assert_eq!([start_us(7_000, Some(6_000_000)), start_us(5_000, Some(6_000_000))], [6_000_000, 5_000_000]);
     assert_eq!([start_us(20_000, Some(20_000_000)), start_us(7_000, None)], [9_000_000, 1_000_000]);
 }
+
+#[test]
+fn a_tolerated_end_passes_only_if_the_service_runs_again_in_time() {
+    let ending = Ending { node: "worker".into(), times: 1, last_error: None };
+    let with = |from_us, to_us, tolerated: &[FindingKind]| {
+        let downtimes = vec![Downtime { node: "worker".into(), from_us, to_us }];
+        let seen = Observed { endings: vec![ending.clone()], downtimes, ..observed(Vec::new(), &[]) };
+        tolerate(judged(true, &seen, Some(15_000)), tolerated)
+    };
+    let ends = [FindingKind::Ends];
+
+    let in_time = with(2_000_000, Some(12_000_000), &ends);
+    assert_eq!((kinds(&in_time), in_time.application_back_ms), (vec![], Some(12_000)));
+    assert_eq!(in_time.accepted[0].accepted_by.as_deref(), Some("tolerate: [ends]"));
+    assert_eq!(kinds(&with(2_000_000, Some(20_000_000), &ends)), [FindingKind::TooSlow]);
+    assert_eq!(kinds(&with(19_000_000, Some(20_000_000), &ends)), [], "a later end counts from its own start");
+    assert_eq!(kinds(&with(2_000_000, None, &ends)), [FindingKind::StaysDown]);
+
+    let refused = with(2_000_000, Some(12_000_000), &[FindingKind::LosesLock]);
+    assert_eq!(refused.findings[0].accepted_by.as_deref(), Some("tolerate: [loses-lock, ends]"));
+}

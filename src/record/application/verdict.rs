@@ -14,21 +14,18 @@ pub fn assess(application: &Application) -> Assessment {
     let mut named = Vec::new();
     for case in &application.cases {
         for finding in &case.findings {
-            if named.contains(&finding.kind) {
-                continue;
+            if !named.contains(&finding.kind) {
+                named.push(finding.kind);
+                assessment.add_finding(failing(finding, in_fault(case, &finding.seen)));
             }
-            named.push(finding.kind);
-            let waiver = finding.accepted_by.clone().map_or(Waiver::Impossible, Waiver::Possible);
-            let seen = in_fault(case, &finding.seen);
-            assessment.add_finding(Finding { seen, repair: Some(finding.remedy.clone()), waiver });
         }
         for finding in &case.accepted {
-            let waiver = finding.accepted_by.clone().map_or(Waiver::Impossible, Waiver::Given);
-            assessment.add_finding(Finding { seen: in_fault(case, &finding.seen), repair: None, waiver });
+            assessment.add_finding(accepted(finding, in_fault(case, &finding.seen)));
         }
     }
 
-    for gap in [untested_fault(application), left_out(application)].into_iter().flatten() {
+    for gap in [missing_options(application), untested_fault(application), left_out(application)].into_iter().flatten()
+    {
         assessment.add_gap(gap);
     }
 
@@ -46,14 +43,74 @@ pub fn assess(application: &Application) -> Assessment {
     assessment
 }
 
-/// The first such fault, because it can be the reason for the others.
-fn untested_fault(application: &Application) -> Option<Gap> {
-    let case = application.cases.iter().find(|case| case.doubt.is_some())?;
-    let untested = in_fault(case, case.doubt.as_ref()?);
+/// The same claim for one fault.
+pub fn assess_case(case: &Case, application: &Application) -> Assessment {
+    let mut assessment = Assessment::default();
+    for finding in &case.findings {
+        assessment.add_finding(failing(finding, finding.seen.clone()));
+    }
+    for finding in &case.accepted {
+        assessment.add_finding(accepted(finding, finding.seen.clone()));
+    }
 
-    let tested: Vec<&Case> = application.cases.iter().filter(|case| case.doubt.is_none()).collect();
-    let waiver = if tested.is_empty() { Waiver::Impossible } else { Waiver::Possible(line_with(tested)) };
-    Some(Gap { untested, waiver })
+    if let Some(why) = &case.doubt {
+        assessment.add_gap(Gap { untested: why.clone(), waiver: without_untested_faults(application) });
+    } else if let Some(gap) = missing_options(application) {
+        assessment.add_gap(gap);
+    }
+    assessment
+}
+
+fn failing(finding: &super::Finding, seen: Text) -> Finding {
+    let waiver = finding.accepted_by.clone().map_or(Waiver::Impossible, Waiver::Possible);
+    Finding { seen, repair: Some(finding.remedy.clone()), waiver }
+}
+
+fn accepted(finding: &super::Finding, seen: Text) -> Finding {
+    Finding { seen, repair: None, waiver: finding.accepted_by.clone().map_or(Waiver::Impossible, Waiver::Given) }
+}
+
+fn lacks_requests(application: &Application) -> bool {
+    application.missing.iter().any(|option| option == "write")
+}
+
+fn missing_options(application: &Application) -> Option<Gap> {
+    let untested = if lacks_requests(application) {
+        text!(
+            "неизвестно, работает ли приложение после сбоев; добавьте в проверку `write`, запрос, который сохраняет число \
+             `{{{{ id }}}}`, и `stored`, SQL-запрос, который возвращает сохранённые числа",
+            "it is unknown whether the application works after the faults; add `write` to the check, a request that stores the \
+             number `{{{{ id }}}}`, and `stored`, a query that returns the stored numbers"
+        )
+    } else if !application.missing.is_empty() {
+        text!(
+            "неизвестно, теряет ли приложение записи и не пишет ли дважды; добавьте в проверку `stored`, SQL-запрос, который \
+             возвращает сохранённые числа",
+            "it is unknown whether the application loses writes, or stores them twice; add `stored` to the check, a query that \
+             returns the stored numbers"
+        )
+    } else {
+        return None;
+    };
+    Some(Gap { untested, waiver: Waiver::Impossible })
+}
+
+/// The first such fault, because it can be the reason for the others. One that only lacks `write` has its gap already.
+fn untested_fault(application: &Application) -> Option<Gap> {
+    let mut untested = application.cases.iter().filter(|case| case.doubt.is_some());
+    let case = untested.find(|case| !(case.fault.needs_requests() && lacks_requests(application)))?;
+    Some(Gap { untested: in_fault(case, case.doubt.as_ref()?), waiver: without_untested_faults(application) })
+}
+
+fn without_untested_faults(application: &Application) -> Waiver {
+    let mut tested: Vec<&Case> = application.cases.iter().collect();
+    for untested in application.cases.iter().filter(|case| case.doubt.is_some()) {
+        tested.retain(|case| case.fault != untested.fault);
+    }
+    if tested.is_empty() || lacks_requests(application) {
+        return Waiver::Impossible;
+    }
+    Waiver::Possible(line_with(tested))
 }
 
 fn left_out(application: &Application) -> Option<Gap> {
@@ -73,11 +130,15 @@ fn left_out(application: &Application) -> Option<Gap> {
 
 /// The line of a lab that selects the faults of these cases.
 fn line_with<'c>(cases: impl IntoIterator<Item = &'c Case>) -> String {
-    let mut words: Vec<&str> = cases.into_iter().map(|case| case.fault.word()).collect();
-    words.dedup();
+    let mut words = Vec::new();
+    for case in cases {
+        if !words.contains(&case.fault.word()) {
+            words.push(case.fault.word());
+        }
+    }
     format!("faults: [{}]", words.join(", "))
 }
 
 fn in_fault(case: &Case, text: &Text) -> Text {
-    text!("{}: {text}", case.fault.title())
+    text!("{}: {text}", case.title())
 }

@@ -4,12 +4,16 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::Path;
 
-use super::{checks, line};
-use crate::format;
+use super::faults::{self, FaultTest};
+use super::{checks, has_points, line};
+use crate::application::{is_of_application, remarks_and_logs};
+use crate::survival::capitalized;
 use crate::words::sign;
+use crate::{format, markdown};
 use labrun_lab::model::Lang;
-use labrun_record::Run;
+use labrun_lab::text;
 use labrun_record::outage::words;
+use labrun_record::{Run, caveats};
 
 /// The environment variable with the path of the file.
 pub const VARIABLE: &str = "GITHUB_STEP_SUMMARY";
@@ -20,10 +24,10 @@ pub fn summary(run: &Run, lang: Lang) -> String {
         Lang::Ru => ("Часть", "Проверка", "Заняла", "Баллы"),
         Lang::En => ("Part", "Check", "Took", "Points"),
     };
-    let unless_drill = |text: String| if run.drill.is_some() { String::new() } else { text };
+    let if_graded = |text: String| if has_points(run) { text } else { String::new() };
     let (reached, of) = run.points;
-    let total = unless_drill(format!(" · {reached}/{of}"));
-    let (column, rule) = (unless_drill(format!(" {points} |")), unless_drill(" --- |".to_owned()));
+    let total = if_graded(format!(" · {reached}/{of}"));
+    let (column, rule) = (if_graded(format!(" {points} |")), if_graded(" --- |".to_owned()));
     let mut text = format!(
         "### {} {}: {} {}{total}\n\n| | {part} | {check} | {took} |{column}\n| --- | --- | --- | --- |{rule}\n",
         cell(&run.lab.name),
@@ -31,17 +35,46 @@ pub fn summary(run: &Run, lang: Lang) -> String {
         sign(run.verdict),
         run.verdict.word()
     );
+    let mut tables = String::new();
     for (part, check) in checks(run) {
-        let why = line(check.reason.as_ref(), lang);
+        let of_faults = faults::of_check(run, check);
+        tables += &table_of_faults(&of_faults, lang);
+        let why = line(check.reason.as_ref().filter(|_| !faults::explain(&of_faults, check)), lang);
         let why = if why.is_empty() { String::new() } else { format!(": {}", cell(&why)) };
         let took = format::millis(check.span_ms.1.saturating_sub(check.span_ms.0), lang);
         let (reached, of) = check.points;
-        let points = unless_drill(format!(" {reached}/{of} |"));
+        let points = if_graded(format!(" {reached}/{of} |"));
         text.push_str(&format!("| {} | {part} | {}{why} | {took} |{points}\n", sign(check.verdict), cell(&check.id)));
     }
+    text += &tables;
+    if is_of_application(run) {
+        let notes = run.notes.iter().chain(&caveats::of(run)).map(|note| line(Some(note), lang)).collect::<Vec<_>>();
+        text.extend(notes.iter().map(|note| format!("\n> {}\n", markdown::with_code_spans(note))));
+    }
+
     let outages = words::of_run(run, lang);
     if !outages.is_empty() {
         text.push_str(&format!("\n```text\n{}\n```\n", outages.join("\n").replace("```", "'''")));
+    }
+    text
+}
+
+/// A row for each fault of an application, and then why each one has not passed.
+fn table_of_faults(tests: &[FaultTest], lang: Lang) -> String {
+    let Some(first) = tests.first() else { return String::new() };
+    let mut header = vec![String::new(), capitalized(text!("сбой", "fault").get(lang))];
+    header.extend(first.figures.iter().map(|(heading, _)| capitalized(heading.get(lang))));
+    let mut text = format!("\n| {} |\n|{}\n", header.join(" | "), " --- |".repeat(header.len()));
+    for test in tests {
+        let mut cells = vec![sign(test.verdict).to_owned(), cell(test.case.title().get(lang))];
+        cells.extend(test.figures.iter().map(|(_, figure)| cell(figure.get(lang))));
+        text += &format!("| {} |\n", cells.join(" | "));
+    }
+
+    for test in tests {
+        let Some(reason) = &test.reason else { continue };
+        text += &format!("\n**{}**\n\n", capitalized(test.case.title().get(lang)));
+        text += &remarks_and_logs(&test.case, std::slice::from_ref(reason), lang);
     }
     text
 }

@@ -1,72 +1,138 @@
-//! JUnit XML: a test suite for each part, a test case for each check.
+//! JUnit XML: a test suite for each part, and a test case for each check, or for each fault of an application.
 
 use std::fmt::Write;
 
-use super::line;
+use super::faults::{self, FaultTest};
+use super::{has_points, line};
+use crate::application::{log_lines, log_title};
 use crate::picture::svg::escape;
 use labrun_lab::model::Lang;
 use labrun_record::run::PartResult;
 use labrun_record::{CheckResult, Run, Verdict};
 
+struct Test {
+    class: String,
+    name: String,
+    took_ms: u64,
+    verdict: Verdict,
+    reason: String,
+    points: Option<(u32, u32)>,
+    /// The figures and log lines of a fault.
+    output: Vec<String>,
+}
+
 /// The run as JUnit XML.
 pub fn junit(run: &Run, lang: Lang) -> String {
+    let suites: Vec<Vec<Test>> = run.parts.iter().map(|part| tests_of(part, run, lang)).collect();
     let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-    let all: Vec<&CheckResult> = run.parts.iter().flat_map(|part| &part.checks).collect();
     let _ = writeln!(
         xml,
         "<testsuites name=\"{}\" {} time=\"{}\">",
         escape(&format!("{} {}", run.lab.name, run.id)),
-        counts(&all),
+        counts(suites.iter().flatten()),
         seconds(run.took_ms)
     );
-    run.parts.iter().for_each(|part| suite(&mut xml, run, part, lang));
+    for (part, tests) in run.parts.iter().zip(&suites) {
+        write_suite(&mut xml, run, part, tests);
+    }
     xml.push_str("</testsuites>\n");
     xml
 }
 
-fn suite(xml: &mut String, run: &Run, part: &PartResult, lang: Lang) {
-    let checks: Vec<&CheckResult> = part.checks.iter().collect();
-    let took: u64 = checks.iter().map(|check| check.span_ms.1.saturating_sub(check.span_ms.0)).sum();
+fn tests_of(part: &PartResult, run: &Run, lang: Lang) -> Vec<Test> {
+    let mut tests = Vec::new();
+    for check in &part.checks {
+        let class = format!("{}.{}", part.id, check.id);
+        // In an assignment, the points belong to the whole check.
+        let of_faults = if has_points(run) { Vec::new() } else { faults::of_check(run, check) };
+        tests.extend(of_faults.iter().map(|fault| test_of_fault(fault, &class, lang)));
+        if faults::explain(&of_faults, check) {
+            continue;
+        }
+
+        tests.push(Test {
+            class,
+            name: format!("{}: {}", check.id, line(Some(&check.title), lang)),
+            took_ms: took_ms(check),
+            verdict: check.verdict,
+            reason: line(check.reason.as_ref(), lang),
+            points: Some(check.points).filter(|_| has_points(run)),
+            output: Vec::new(),
+        });
+    }
+    tests
+}
+
+fn test_of_fault(fault: &FaultTest, class: &str, lang: Lang) -> Test {
+    let mut output = vec![fault.figures_line(lang)];
+    output.extend(fault.notes.iter().map(|note| line(Some(note), lang)));
+    for log in &fault.case.logs {
+        output.push(log_title(log).get(lang).to_owned());
+        output.extend(log_lines(log, lang).lines().map(|line| format!("  {line}")));
+    }
+    output.retain(|line| !line.is_empty());
+
+    Test {
+        class: class.to_owned(),
+        name: format!("{}: {}", fault.id(), fault.case.title().get(lang)),
+        took_ms: fault.case.took_ms.unwrap_or(0),
+        verdict: fault.verdict,
+        reason: line(fault.reason.as_ref(), lang),
+        points: None,
+        output,
+    }
+}
+
+fn took_ms(check: &CheckResult) -> u64 {
+    check.span_ms.1.saturating_sub(check.span_ms.0)
+}
+
+fn write_suite(xml: &mut String, run: &Run, part: &PartResult, tests: &[Test]) {
     let _ = writeln!(
         xml,
         "  <testsuite name=\"{}\" {} time=\"{}\" timestamp=\"{}\">",
         escape(&part.id),
-        counts(&checks),
-        seconds(took),
+        counts(tests),
+        seconds(part.checks.iter().map(took_ms).sum()),
         escape(&run.started)
     );
-    checks.into_iter().for_each(|check| case(xml, run, part, check, lang));
+    for test in tests {
+        write_test(xml, test);
+    }
     xml.push_str("  </testsuite>\n");
 }
 
-fn case(xml: &mut String, run: &Run, part: &PartResult, check: &CheckResult, lang: Lang) {
-    let took = check.span_ms.1.saturating_sub(check.span_ms.0);
-    let name = format!("{}: {}", check.id, line(Some(&check.title), lang));
-    let (class, name) = (escape(&format!("{}.{}", part.id, check.id)), escape(&name));
-    let _ = writeln!(xml, "    <testcase classname=\"{class}\" name=\"{name}\" time=\"{}\">", seconds(took));
-    if run.drill.is_none() {
-        let (reached, of) = check.points;
+fn write_test(xml: &mut String, test: &Test) {
+    let class = escape(&test.class);
+    let name = escape(&test.name);
+    let _ = writeln!(xml, "    <testcase classname=\"{class}\" name=\"{name}\" time=\"{}\">", seconds(test.took_ms));
+    if let Some((reached, of)) = test.points {
         let _ = writeln!(
             xml,
             "      <properties><property name=\"points\" value=\"{reached}\"/><property name=\"points_of\" value=\"{of}\"/></properties>"
         );
     }
-    let why = escape(&line(check.reason.as_ref(), lang));
-    let _ = match check.verdict {
-        Verdict::Pass => Ok(()),
+
+    // GitLab shows only the text of the element, others only the attribute.
+    let why = escape(&test.reason);
+    let output: Vec<String> = test.output.iter().map(|line| escape(line)).collect();
+    let details = [std::slice::from_ref(&why), &output].concat().join("\n");
+    let _ = match test.verdict {
+        Verdict::Pass if output.is_empty() => Ok(()),
+        Verdict::Pass => writeln!(xml, "      <system-out>{}</system-out>", output.join("\n")),
         Verdict::Skipped => writeln!(xml, "      <skipped message=\"{why}\"/>"),
-        // GitLab shows only the text of the element, others only the attribute.
-        Verdict::InfraError => writeln!(xml, "      <error type=\"infra_error\" message=\"{why}\">{why}</error>"),
-        other => writeln!(xml, "      <failure type=\"{}\" message=\"{why}\">{why}</failure>", other.word()),
+        Verdict::InfraError => writeln!(xml, "      <error type=\"infra_error\" message=\"{why}\">{details}</error>"),
+        other => writeln!(xml, "      <failure type=\"{}\" message=\"{why}\">{details}</failure>", other.word()),
     };
     xml.push_str("    </testcase>\n");
 }
 
-fn counts(checks: &[&CheckResult]) -> String {
-    let of = |wanted: &[Verdict]| checks.iter().filter(|check| wanted.contains(&check.verdict)).count();
+fn counts<'t>(tests: impl IntoIterator<Item = &'t Test>) -> String {
+    let verdicts: Vec<Verdict> = tests.into_iter().map(|test| test.verdict).collect();
+    let of = |wanted: &[Verdict]| verdicts.iter().filter(|verdict| wanted.contains(verdict)).count();
     format!(
         "tests=\"{}\" failures=\"{}\" errors=\"{}\" skipped=\"{}\"",
-        checks.len(),
+        verdicts.len(),
         of(&[Verdict::Fail, Verdict::Inconclusive]),
         of(&[Verdict::InfraError]),
         of(&[Verdict::Skipped])

@@ -4,6 +4,7 @@
 //! These formats have no `inconclusive`: it is reported as a failure of that type, never as a pass. A check that did
 //! not run is reported as skipped, with the reason.
 
+mod faults;
 pub mod github;
 pub mod grading;
 pub mod junit;
@@ -15,6 +16,11 @@ use labrun_record::{CheckResult, Run};
 /// Every check of a run with the id of its part, in order.
 fn checks(run: &Run) -> impl Iterator<Item = (&str, &CheckResult)> {
     run.parts.iter().flat_map(|part| part.checks.iter().map(move |check| (part.id.as_str(), check)))
+}
+
+/// Whether its points mean something to its reader.
+fn has_points(run: &Run) -> bool {
+    run.drill.is_none() && !crate::application::is_of_application(run)
 }
 
 /// A text on one line; empty if there is none.

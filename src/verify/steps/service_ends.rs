@@ -14,6 +14,24 @@ use labrun_topology::Service;
 const LOG_END: usize = 64 * 1024;
 /// The longest quoted line, in characters.
 const LONGEST_LINE: usize = 200;
+/// How many of the last errors can be the cause of an end.
+const LAST_ERRORS: usize = 8;
+const ERROR_WORDS: [&str; 4] = ["error", "exception", "fatal", "panic"];
+/// What PostgreSQL, its drivers and the system say when a session fails.
+const DATABASE_WORDS: [&str; 12] = [
+    "terminating connection",
+    "read-only transaction",
+    "the database system is",
+    "server closed the connection",
+    "could not connect",
+    "connection to server",
+    "connection refused",
+    "connection reset",
+    "connection terminated",
+    "econnre",
+    "broken pipe",
+    "sqlstate",
+];
 
 /// The services of a deployment since some moment.
 #[derive(Default)]
@@ -99,14 +117,44 @@ async fn log_after(node: &str, mark: u64, world: &dyn World) -> String {
     String::from_utf8_lossy(&end).into_owned()
 }
 
+/// The last error in a log. A crash often ends with general lines such as “Database error.”, so one of the last few errors that
+/// says what the database did is preferred.
 fn last_error(log: &str) -> Option<String> {
-    let is_error = |line: &&str| {
-        let line = line.to_lowercase();
-        // An indented line belongs to a stack trace.
-        !line.starts_with([' ', '\t'])
-            && ["error", "exception", "fatal", "panic"].iter().any(|word| line.contains(word))
-    };
-    let line = log.lines().rfind(is_error)?;
+    let errors: Vec<&str> = log.lines().rev().filter(|line| is_error(line)).take(LAST_ERRORS).collect();
+    let line = errors.iter().find(|line| is_about_database(line)).or(errors.first())?;
+    Some(quoted(line))
+}
+
+pub(super) fn is_error(line: &str) -> bool {
+    // An indented line belongs to a stack trace.
+    !line.starts_with([' ', '\t']) && (has_any(line, &ERROR_WORDS) || is_about_database(line))
+}
+
+pub(super) fn is_about_database(line: &str) -> bool {
+    has_any(line, &DATABASE_WORDS)
+}
+
+fn has_any(line: &str, words: &[&str]) -> bool {
+    let line = line.to_lowercase();
+    words.iter().any(|word| line.contains(word))
+}
+
+/// A line of a log, short and without what looks like a password.
+pub(super) fn quoted(line: &str) -> String {
     let line = labrun_lab::diagnostic::passwords::masked(line.trim());
-    Some(bounded(&line, LONGEST_LINE).replace(char::is_control, " "))
+    bounded(&line, LONGEST_LINE).replace(char::is_control, " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_of_the_database_is_preferred_to_the_general_lines_after_it() {
+        let cause = "error: terminating connection due to administrator command";
+        let log =
+            format!("{cause}\n    at parse (error.js:1)\nEmitted 'error' event on BoundPool instance at:\nstarted\n");
+        assert_eq!(last_error(&log).as_deref(), Some(cause));
+        assert_eq!(last_error("Error: one\nError: two\ndone\n").as_deref(), Some("Error: two"));
+    }
 }

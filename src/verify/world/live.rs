@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use hyper::Method;
 use serde_json::Value;
 
-use super::{Dial, Session, World, entries};
+use super::{Dial, OwnConnections, Session, World, entries};
 use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
@@ -274,6 +274,7 @@ pub struct Sessions {
     addresses: BTreeMap<String, (SocketAddr, Option<&'static str>)>,
     entries: BTreeMap<String, entries::Host>,
     credentials: Credentials,
+    own: Mutex<OwnConnections>,
 }
 
 impl Sessions {
@@ -286,7 +287,16 @@ impl Sessions {
             points.chain([(node.name.clone(), (node.main, None))])
         });
         let entries = entries::hosts(deployment).into_iter().collect();
-        Sessions { addresses: addresses.collect(), entries, credentials: deployment.credentials().clone() }
+        Sessions {
+            addresses: addresses.collect(),
+            entries,
+            credentials: deployment.credentials().clone(),
+            own: Mutex::default(),
+        }
+    }
+
+    fn own(&self) -> std::sync::MutexGuard<'_, OwnConnections> {
+        self.own.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -297,6 +307,20 @@ impl Dial for Sessions {
     }
 
     async fn open_as(&self, node: &str, login: &Login, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
+        let name = node.split_once(':').map_or(node, |(name, _)| name);
+        *self.own().attempts.entry(name.to_owned()).or_default() += 1;
+        let session = self.connect(node, login, limit).await?;
+        self.own().sessions += 1;
+        Ok(session)
+    }
+
+    fn own_connections(&self) -> OwnConnections {
+        self.own().clone()
+    }
+}
+
+impl Sessions {
+    async fn connect(&self, node: &str, login: &Login, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
         let credentials = login.applied_to(&self.credentials);
         if let Some(host) = self.entries.get(node) {
             return Ok(Box::new(host.open(&credentials, limit).await?));

@@ -9,6 +9,7 @@ pub mod modelled;
 #[cfg(test)]
 pub mod simulated;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -70,6 +71,19 @@ pub trait Dial: Send + Sync {
     async fn open_as(&self, node: &str, _: &Login, limit: Duration) -> Result<Box<dyn Session>, SqlError> {
         self.open(node, limit).await
     }
+    /// How many sessions labrun has asked for so far. Counts of an application's connections must not include them.
+    fn own_connections(&self) -> OwnConnections {
+        OwnConnections::default()
+    }
+}
+
+/// The connections of labrun itself.
+#[derive(Debug, Clone, Default)]
+pub struct OwnConnections {
+    /// The attempts at each node, whatever their entry point.
+    pub attempts: BTreeMap<String, u64>,
+    /// How many of all attempts have become sessions.
+    pub sessions: u64,
 }
 
 /// The environment of a run.

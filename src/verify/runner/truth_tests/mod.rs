@@ -3,6 +3,7 @@
 
 mod designs;
 mod programs;
+mod whole_programs;
 
 use std::ops::Range;
 use std::time::Duration;
@@ -18,6 +19,9 @@ use crate::{Cancel, cancellation};
 use labrun_lab::model::Lang;
 use labrun_record::{Run, Verdict};
 
+/// The first seed of [`whole_programs`].
+const WHOLE_PROGRAMS: u64 = 100_000;
+
 /// A lab, what runs in it, and whether it deserves a pass.
 #[derive(Debug)]
 struct Generated {
@@ -30,9 +34,12 @@ struct Generated {
 }
 
 impl Generated {
-    /// Even seeds give designs, and odd ones programs.
+    /// Even seeds give designs, and odd ones programs. The highest ones give programs with further parts.
     fn of_seed(seed: u64) -> Generated {
         let random = &mut Rng::with_seed(seed);
+        if seed >= WHOLE_PROGRAMS {
+            return whole_programs::generate(seed - WHOLE_PROGRAMS, random);
+        }
         if seed.is_multiple_of(2) { designs::generate(seed / 2, random) } else { programs::generate(seed / 2, random) }
     }
 
@@ -108,6 +115,11 @@ fn a_sample_of_designs_and_programs_is_judged_rightly() {
     assert_judged_rightly(0..40);
 }
 
+#[test]
+fn a_sample_of_programs_with_transactions_locks_listeners_and_restarts_is_judged_rightly() {
+    assert_judged_rightly(WHOLE_PROGRAMS..WHOLE_PROGRAMS + 12);
+}
+
 /// HAProxy's first check after the switchover comes late, and it does not close sessions.
 #[test]
 fn clients_start_only_when_the_proxy_has_left_the_old_leader() {
@@ -136,4 +148,10 @@ fn more_cases_part_3() {
 #[ignore = "slow"]
 fn more_cases_part_4() {
     assert_judged_rightly(2_500..3_000);
+}
+
+#[test]
+#[ignore = "slow"]
+fn more_cases_part_5() {
+    assert_judged_rightly(WHOLE_PROGRAMS + 12..WHOLE_PROGRAMS + 240);
 }

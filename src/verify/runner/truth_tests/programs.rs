@@ -14,6 +14,13 @@ use labrun_record::Verdict;
 const KINDS: u64 = 20;
 /// A mistake that shows later than this after its cause lies outside the claim, in s.
 const LATEST_S: u64 = 25;
+/// The faults that make these programs fail a request. They have no transaction of several statements.
+const FAULTS: [ApplicationFault; 4] = [
+    ApplicationFault::Switchover,
+    ApplicationFault::Partition,
+    ApplicationFault::CommitKept,
+    ApplicationFault::CommitLost,
+];
 
 pub(super) fn generate(number: u64, random: &mut Rng) -> Generated {
     let design = Blueprint { is_synchronous: random.bool(), phase: between(random, 0..2), ..design() };
@@ -27,9 +34,9 @@ pub(super) fn generate(number: u64, random: &mut Rng) -> Generated {
 
     // The lab has the fault that reveals the mistake, and often others.
     let revealing = add_mistake(number % KINDS, &mut generated, random);
-    let mut faults: Vec<ApplicationFault> = ApplicationFault::ALL.to_vec();
+    let mut faults: Vec<ApplicationFault> = FAULTS.to_vec();
     faults.retain(|fault| *fault == revealing || random.u8(..3) == 0);
-    if faults.len() < ApplicationFault::ALL.len() {
+    if faults.len() < FAULTS.len() {
         random.shuffle(&mut faults);
         let words: Vec<&str> = faults.into_iter().map(ApplicationFault::word).collect();
         generated.options.push(format!("faults: [{}]", words.join(", ")));
@@ -38,7 +45,7 @@ pub(super) fn generate(number: u64, random: &mut Rng) -> Generated {
 }
 
 /// Like a virtual address, its proxy closes no session. Its checks are slow enough for a session to reach the former leader.
-fn design() -> Blueprint {
+pub(super) fn design() -> Blueprint {
     Blueprint {
         store: vec!["m3"],
         proxies: vec!["m4"],
@@ -48,7 +55,7 @@ fn design() -> Blueprint {
     }
 }
 
-fn application_of(design: Blueprint, program: Program) -> Generated {
+pub(super) fn application_of(design: Blueprint, program: Program) -> Generated {
     let location = if program.redirects { ", expect_location: /orders" } else { "" };
     let options = vec![
         format!("write: {{on: app, method: POST, path: '/orders/{{{{ id }}}}'{location}}}"),
@@ -61,7 +68,7 @@ fn application_of(design: Blueprint, program: Program) -> Generated {
 fn add_mistake(kind: u64, generated: &mut Generated, random: &mut Rng) -> ApplicationFault {
     use ApplicationFault::{CommitKept, CommitLost, Partition, Switchover};
 
-    let any_fault = ApplicationFault::ALL[random.usize(..ApplicationFault::ALL.len())];
+    let any_fault = FAULTS[random.usize(..FAULTS.len())];
     let delay = between(random, 0..LATEST_S);
     let program = &mut generated.program;
     let (mistake, fault, failure) = match kind {

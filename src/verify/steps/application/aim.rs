@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::request::REQUEST_LIMIT;
 use super::stored;
 use super::trial::Trial;
+use super::tried::Tried;
 use crate::Observation;
 use crate::steps::harness::{Aim, OwnClients};
 use crate::steps::{Trouble, evidence};
@@ -48,9 +49,10 @@ impl Trial<'_> {
         leader: &String,
         view: &ClusterView,
         clients: &OwnClients<'_>,
-        case: &mut Case,
+        tried: &mut Tried,
     ) -> Result<Aim, Trouble> {
         let harness = self.harness;
+        let case = &mut tried.case;
         let victim = std::slice::from_ref(leader);
         match self.fault {
             ApplicationFault::Switchover => {
@@ -70,6 +72,7 @@ impl Trial<'_> {
                 clients.cut_off(victim);
                 Ok(Aim::Hit)
             }
+            ApplicationFault::MidTransaction => self.end_open_transactions(leader, tried).await,
             ApplicationFault::CommitKept => {
                 case.facts.push(harness.inject(FaultKind::Hang, &view.replicas).await?);
                 let aim = self.end_waiting_commits(leader, case).await;
@@ -127,7 +130,13 @@ impl Trial<'_> {
         let mut wait = self.harness.wait(COMMIT_LIMIT);
         loop {
             let ids = stored::ids_in(first_held..self.load.next_id(), self.options, self.harness.env).await;
-            if ids.is_ok_and(|ids| !ids.is_empty()) {
+            let is_hit = match ids {
+                Ok(Some(ids)) => !ids.is_empty(),
+                // Without `stored`, it is unknown whose COMMIT that was.
+                Ok(None) => !ended.is_empty(),
+                Err(_) => false,
+            };
+            if is_hit {
                 return Aim::Hit;
             }
             if !wait.again(&status).await {

@@ -25,7 +25,8 @@ const SEND_EVERY: Duration = Duration::from_millis(100);
 const MOST_PERIODS: usize = 200;
 
 pub(super) struct Load<'a> {
-    pub request: &'a Request,
+    /// Without one, nothing is sent.
+    pub request: Option<&'a Request>,
     pub first_id: u64,
     env: &'a StepEnv<'a>,
     state: Mutex<State>,
@@ -48,13 +49,14 @@ struct State {
 }
 
 impl<'a> Load<'a> {
-    pub fn new(request: &'a Request, first_id: u64, env: &'a StepEnv<'a>) -> Load<'a> {
+    pub fn new(request: Option<&'a Request>, first_id: u64, env: &'a StepEnv<'a>) -> Load<'a> {
         Load { request, first_id, env, state: Mutex::new(State { next_id: first_id, ..State::default() }) }
     }
 
     /// Sends requests for as long as `work` takes.
     pub async fn during<T>(&self, work: impl Future<Output = Result<T, Trouble>>) -> Result<T, Trouble> {
-        let clients = select_all((1..=CLIENTS).map(|client| Box::pin(self.send_all(client))));
+        let Some(write) = self.request else { return work.await };
+        let clients = select_all((1..=CLIENTS).map(|client| Box::pin(self.send_all(write, client))));
         tokio::select! {
             biased;
             done = work => done,
@@ -63,7 +65,7 @@ impl<'a> Load<'a> {
     }
 
     /// Ends only if a request cannot be sent, and returns why.
-    async fn send_all(&self, client: u32) -> Text {
+    async fn send_all(&self, write: &Request, client: u32) -> Text {
         let recorder = self.env.recorder;
         let mut shell = None;
         let mut ticks = tokio::time::interval(SEND_EVERY);
@@ -71,8 +73,7 @@ impl<'a> Load<'a> {
         loop {
             ticks.tick().await;
             let Some(request) = self.begin(client) else { continue };
-            let Answer { mut outcome, refusal } = match self.request.send(request.id, &mut shell, self.env.world).await
-            {
+            let Answer { mut outcome, refusal } = match write.send(request.id, &mut shell, self.env.world).await {
                 Ok(answer) => answer,
                 Err(why) => return why,
             };
@@ -215,7 +216,7 @@ impl<'a> Load<'a> {
         }
         let acked = requests.iter().filter(|request| request.acked_by().is_some()).count();
         Observation {
-            node: Some(self.request.node.clone()),
+            node: self.request.map(|request| request.node.clone()),
             role: None,
             source: Source::Step { action: "requests".to_owned(), command: None },
             output: format!(

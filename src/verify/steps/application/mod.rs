@@ -5,164 +5,76 @@
 
 mod aim;
 mod answer;
+mod connections;
+mod holdings;
 mod load;
+mod logs;
 mod recovery;
 mod request;
+mod restarts;
+mod rows;
+mod rules;
+mod series;
 mod standbys;
 mod start;
 mod stored;
+mod transactions;
 mod trial;
+mod tried;
 
 use serde_json::json;
 
-use self::load::Load;
 use self::request::Request;
-use self::trial::{Trial, Tried};
-use super::harness::{ATTEMPTS, Aim, Harness, conclude};
+use self::restarts::Restarts;
+use self::rules::Rules;
+use self::series::Series;
+use super::harness::{Harness, alongside, conclude};
 use super::service_ends::ServiceWatch;
 use super::{Attempt, StepEnv, Trouble};
-use labrun_lab::model::{ApplicationFault, ApplicationOptions, ApplicationStep};
-use labrun_lab::results::application::{ACTION, Application};
+use crate::world::World;
+use labrun_lab::model::{ApplicationFault, ApplicationOptions, ApplicationRequest, ApplicationStep};
+use labrun_lab::results::application::{ACTION, FindingKind};
 use labrun_lab::{Text, text};
 use labrun_record::application::{self, Ending};
+use labrun_topology::Service;
 
 pub(super) async fn run(step: &ApplicationStep, env: &StepEnv<'_>) -> Attempt {
     let options = step.options(&env.context())?;
     let harness = Harness::new(env, "labrun_application").await?;
-    let write = Request::prepare(&options.write, env).await?;
-    let probe = match &options.probe {
-        Some(probe) => Some(Request::prepare(probe, env).await?),
-        None => None,
-    };
+    let write = prepare(options.write.as_ref(), env).await?;
+    let probe = prepare(options.probe.as_ref(), env).await?;
+    let next_id = stored::first_free_id(&options, env).await?;
+    let rules = Rules::begin(&harness, &options).await?;
+    let restarts = Restarts::new(&harness, options.tolerated.contains(&FindingKind::Ends)).await;
 
     let mut series = Series {
         harness: &harness,
         options: &options,
-        write: &write,
+        write: write.as_ref(),
         probe: probe.as_ref(),
-        next_id: stored::first_free_id(&options, env).await?,
+        rules: &rules,
+        restarts: &restarts,
+        next_id,
         services: ServiceWatch::begin(env.world, env.faults).await,
         all: Vec::new(),
     };
-    let tried = Box::pin(series.try_faults()).await;
-    let restored = env.faults.restore_settings(env.world).await;
-    tried?;
-    restored.map_err(Trouble::Infra)?;
-
-    let watched_ms = series.look_again().await;
+    let watched_ms = alongside(Box::pin(series.run()), restarts.watch()).await?;
     let result = series.into_result(watched_ms);
     Ok(conclude(ACTION, &result, &application::table(&result), &application::assess(&result)))
 }
 
-/// The faults of one step.
-struct Series<'a> {
-    harness: &'a Harness<'a>,
-    options: &'a ApplicationOptions,
-    write: &'a Request,
-    probe: Option<&'a Request>,
-    next_id: u64,
-    /// Counts the ends of services that no case has yet.
-    services: ServiceWatch,
-    /// Each attempt so far.
-    all: Vec<Tried>,
+async fn prepare(written: Option<&ApplicationRequest>, env: &StepEnv<'_>) -> Result<Option<Request>, Trouble> {
+    match written {
+        Some(written) => Request::prepare(written, env).await.map(Some),
+        None => Ok(None),
+    }
 }
 
-impl Series<'_> {
-    async fn try_faults(&mut self) -> Result<(), Trouble> {
-        let faults = &self.options.faults;
-        let mut is_blocked = false;
-        for (number, &fault) in (1..).zip(faults) {
-            if is_blocked {
-                let why = text!("предыдущий сбой проверить не удалось", "an earlier fault could not be tested");
-                self.all.push(Tried::untested(fault, why));
-                continue;
-            }
-            self.harness.begin_case(number, faults.len(), &fault.title());
-            is_blocked = !Box::pin(self.try_fault(fault, number == faults.len())).await?;
-        }
-        Ok(())
-    }
-
-    /// Tries a fault until it hits its aim. Returns whether the next fault can be tried.
-    async fn try_fault(&mut self, fault: ApplicationFault, is_last: bool) -> Result<bool, Trouble> {
-        let Series { harness, options, write, probe, .. } = *self;
-        for attempt in 1..=ATTEMPTS {
-            let load = Load::new(write, self.next_id, harness.env);
-            let trial = Trial { harness, options, load: &load, probe, fault, attempt, is_last };
-            let mut tried = Tried::new(fault);
-            let outcome = Box::pin(trial.run(&mut tried, &mut self.services, self.all.last_mut())).await;
-            self.next_id = load.next_id();
-
-            let can_go_on = outcome.is_ok();
-            let case = tried.judged(options);
-            match outcome {
-                Ok(Aim::Hit) => {}
-                Ok(Aim::Missed(why)) if attempt < ATTEMPTS && case.findings.is_empty() => {
-                    harness.announce_next_attempt(&why);
-                    self.all.push(Tried { is_repeated: true, ..tried });
-                    continue;
-                }
-                Ok(Aim::Missed(why)) | Err(Trouble::NotThere(why) | Trouble::NoValue(why)) => {
-                    tried.case.doubt = Some(why);
-                }
-                Err(trouble) => return Err(trouble),
-            }
-            harness.announce_case(&tried.judged(options).brief());
-            self.all.push(tried);
-            return Ok(can_go_on);
-        }
-        Ok(true)
-    }
-
-    /// Looks at the rows of all cases and at the services once more. Returns how long ago the last fault was.
-    async fn look_again(&mut self) -> Option<u64> {
-        let env = self.harness.env;
-        let last_fault_us = self.all.iter().filter_map(|tried| tried.fault_us).max()?;
-
-        let own_rows = self.harness.final_rows().await;
-        for tried in self.all.iter_mut().filter(|tried| tried.fault_us.is_some()) {
-            let began_us = env.recorder.now_us();
-            match stored::ids_in(tried.ids.clone(), self.options, env).await {
-                Ok(ids) => tried.observed.rows.add_look(&tried.observed.requests, ids, began_us),
-                Err(trouble) => {
-                    tried.case.doubt.get_or_insert(trouble.into_text());
-                    continue;
-                }
-            }
-            if let Ok(own_rows) = &own_rows {
-                tried.observed.lost_by_labrun = Some(tried.own_writes.compared_with(own_rows).lost.len() as u64);
-            }
-            let observation = stored::observation(&tried.ids, &tried.observed, self.options);
-            tried.case.facts.push(self.harness.observed(began_us / 1000, observation));
-        }
-
-        let endings = take_endings(&mut self.services, env).await;
-        self.all.iter_mut().rfind(|tried| tried.fault_us.is_some())?.add_endings(endings);
-        Some((env.recorder.now_us() - last_fault_us) / 1000)
-    }
-
-    fn into_result(self, watched_ms: Option<u64>) -> Application {
-        let options = self.options;
-        let mut limits = limits_of_claim(options, self.harness);
-        let mut cases = Vec::new();
-        for tried in &self.all {
-            let case = tried.judged(options);
-            // An attempt that has missed its aim is of no interest, unless something was found later.
-            if !tried.is_repeated || !case.findings.is_empty() || case.doubt.is_some() {
-                cases.push(case);
-                limits.extend(tried.bystanders.iter().map(|note| text!("{}: {note}", tried.case.fault.title())));
-            }
-        }
-
-        Application {
-            cases,
-            max_outage_ms: options.targets.max_outage_ms,
-            max_lost_writes: options.targets.max_lost_writes,
-            left_out: ApplicationFault::ALL.into_iter().filter(|fault| !options.faults.contains(fault)).collect(),
-            limits,
-            watched_ms,
-        }
-    }
+/// The services of the application: all but the lab's own clients.
+fn services_of(world: &dyn World) -> Vec<String> {
+    let deployment = world.deployment();
+    let generic = deployment.nodes.iter().filter(|node| matches!(node.service, Service::Generic { .. }));
+    generic.map(|node| node.name.clone()).filter(|name| !deployment.plan.clients.contains(name)).collect()
 }
 
 /// The services that have ended since the last call. The new watch begins first, so that no end falls between the two.
@@ -204,8 +116,8 @@ fn limits_of_claim(options: &ApplicationOptions, harness: &Harness<'_>) -> Vec<T
     }
     if options.probe.is_none() {
         limits.push(text!(
-            "проверена только запись; если приложение использует LISTEN или блокировки сеанса, добавьте второй запрос в `probe`",
-            "only writes were tested; if the application uses LISTEN or session locks, add a second request as `probe`"
+            "labrun не видит каналов LISTEN и не всегда видит сам LISTEN; если приложение его использует, добавьте второй запрос в `probe`",
+            "labrun sees no channels of LISTEN, and not always LISTEN itself; if the application uses it, add a second request as `probe`"
         ));
     }
     limits

@@ -1,13 +1,14 @@
-//! After a fault: waits for the cluster, for the requests, and for their rows.
+//! After a fault: waits for the cluster, for the requests, and for what the sessions had.
 
 use std::time::Duration;
 
+use super::holdings::HoldingsWatch;
 use super::request::REQUEST_LIMIT;
 use super::standbys::{StandbyUse, StandbyWatch};
-use super::stored;
-use super::trial::{Injected, Trial, Tried};
+use super::trial::{Injected, Trial};
+use super::tried::Tried;
+use crate::steps::clients;
 use crate::steps::harness::OwnClients;
-use crate::steps::{Trouble, clients};
 use labrun_lab::model::{ApplicationFault, Budget};
 use labrun_lab::results::application::{Case, Finding, FindingKind};
 use labrun_lab::results::clients::Clients;
@@ -17,22 +18,21 @@ use labrun_record::application::{USUAL_DELAY, USUAL_PATIENCE, back_at_us, is_ste
 /// The least time that an application gets. It shows whether requests fail or get no answer.
 const LEAST_PATIENCE: Duration = Duration::from_secs(12);
 /// How long it gets to finish a series of successes that has begun, or to store anything again, after its time is over.
-const OVERTIME: Duration = Duration::from_secs(60);
+pub(super) const OVERTIME: Duration = Duration::from_secs(60);
 /// A request that is open for longer hangs, although it has not failed yet.
 const HANGING_US: u64 = 2_000_000;
-const READ_ROWS_EVERY: Duration = Duration::from_secs(1);
 
 impl Trial<'_> {
-    fn now_us(&self) -> u64 {
+    pub(super) fn now_us(&self) -> u64 {
         self.harness.env.recorder.now_us()
     }
 
-    fn since(&self, at_us: u64) -> Duration {
+    pub(super) fn since(&self, at_us: u64) -> Duration {
         Duration::from_micros(self.now_us().saturating_sub(at_us))
     }
 
     /// The time that an outage may last, from the fault if the lab has a target, and otherwise from the cluster's return.
-    fn allowed_outage(&self) -> Duration {
+    pub(super) fn allowed_outage(&self) -> Duration {
         self.options.targets.max_outage_ms.map_or(USUAL_PATIENCE, Duration::from_millis)
     }
 
@@ -56,8 +56,7 @@ impl Trial<'_> {
         let status = text!("ожидание кластера", "waiting for the cluster");
         let is_back = self.harness.until(&status, limit, || {
             let counts = clients.counts(&path);
-            let has_leader =
-                self.fault == ApplicationFault::CommitKept || counts.last_by.as_ref() != Some(&fault.former_leader);
+            let has_leader = !self.fault.changes_leader() || counts.last_by.as_ref() != Some(&fault.former_leader);
             // One write may have been acknowledged just before the fault.
             has_leader && counts.acked >= acked_at_fault + 2
         });
@@ -86,6 +85,12 @@ impl Trial<'_> {
         if self.fault == ApplicationFault::Switchover {
             let _ = self.harness.until_ready().await;
         }
+        if self.load.request.is_none() {
+            let status = text!("наблюдение за приложением", "watching the application");
+            self.harness.let_pass(&status, USUAL_DELAY).await;
+            tried.observed.probe_error = self.probe_error().await;
+            return;
+        }
         let mut is_back = self.until_steady(self.patience(fault, cluster_back_us)).await;
         let back_us = self.load.with_ended(|ended| back_at_us(ended, fault.at_us, cluster_back_us));
 
@@ -105,17 +110,40 @@ impl Trial<'_> {
         tried.observed.probe_error = self.probe_error().await;
     }
 
+    /// Waits for the locks and listeners that the application had. This must happen while the fault lasts, too: a session that
+    /// hangs gets an error only when the former leader returns, and after a real failover that may never happen.
+    pub(super) async fn watch_holdings(&self, fault: &Injected, holdings: &HoldingsWatch<'_>, tried: &mut Tried) {
+        let Some(cluster_back_us) = tried.observed.cluster_back_us.filter(|_| tried.may_work()) else { return };
+        if holdings.before.count() == 0 || tried.observed.lacking.count() > 0 || tried.observed.relapse_us.is_some() {
+            return;
+        }
+
+        let began_ms = self.now_us() / 1000;
+        let (lacking, observation) = match holdings.until_restored(self.patience(fault, cluster_back_us)).await {
+            Ok(found) => found,
+            Err(trouble) => {
+                tried.case.doubt = Some(trouble.into_text());
+                return;
+            }
+        };
+        if lacking.count() > 0 || !tried.has_seen_holdings {
+            tried.case.facts.push(self.harness.observed(began_ms, observation));
+        }
+        tried.has_seen_holdings = true;
+        tried.observed.lacking = lacking;
+    }
+
     /// After the fault is undone: the return of the former leader is an event of its own, and a timer of the application can
     /// fire late.
     pub(super) async fn watch_aftermath(&self, is_final: bool, standbys: &StandbyWatch, tried: &mut Tried) {
-        let Some(cluster_back_us) = tried.observed.cluster_back_us.filter(|_| tried.case.is_back) else { return };
+        let Some(cluster_back_us) = tried.observed.cluster_back_us.filter(|_| tried.may_work()) else { return };
         if is_final {
             let status = text!("наблюдение за поздними последствиями", "watching for late effects");
             self.harness.let_pass(&status, USUAL_PATIENCE.saturating_sub(self.since(cluster_back_us))).await;
         }
 
         let since_us = self.now_us();
-        if !self.until_steady(self.allowed_outage().max(LEAST_PATIENCE)).await {
+        if self.load.request.is_some() && !self.until_steady(self.allowed_outage().max(LEAST_PATIENCE)).await {
             tried.observed.relapse_us = Some(since_us);
             return self.explain_failures(standbys, tried).await;
         }
@@ -125,7 +153,7 @@ impl Trial<'_> {
         let (seen, found) = standbys.until_left(self.harness, patience.max(LEAST_PATIENCE)).await;
         match found {
             StandbyUse::Harmless(bystanders) if bystanders.is_empty() => return,
-            StandbyUse::Harmless(bystanders) => tried.bystanders = bystanders,
+            StandbyUse::Harmless(bystanders) => tried.outside_claim.extend(bystanders),
             StandbyUse::Refused(refused) => tried.observed.refused = Some(refused),
             StandbyUse::Unknown(why) => tried.case.doubt = Some(why),
         }
@@ -186,53 +214,6 @@ impl Trial<'_> {
             };
             if !wait.again(&status).await {
                 return Some(env.recorder.masked(error));
-            }
-        }
-    }
-
-    /// The stored ids of this attempt.
-    pub(super) async fn stored_ids(&self) -> Result<Vec<u64>, Trouble> {
-        stored::ids_in(self.load.first_id..self.load.next_id(), self.options, self.harness.env).await
-    }
-
-    async fn look_at_rows(&self) -> Result<(), Trouble> {
-        let began_us = self.now_us();
-        let stored = self.stored_ids().await?;
-        self.load.add_look(stored, began_us);
-        Ok(())
-    }
-
-    /// Looks at the rows again and again during `work`, which shows how late they arrive.
-    pub(super) async fn while_looking_at_rows<T>(&self, work: impl Future<Output = T>) -> T {
-        let looking = async {
-            loop {
-                // A look can fail while the cluster changes. The last one must not.
-                let _ = self.look_at_rows().await;
-                tokio::time::sleep(READ_ROWS_EVERY).await;
-            }
-        };
-        tokio::select! {
-            biased;
-            done = work => done,
-            never = looking => never,
-        }
-    }
-
-    /// Waits until each acknowledged write is stored, or is known to be too late. Returns whether the application stores
-    /// nothing any more.
-    pub(super) async fn until_rows_have_arrived(&self, cluster_back_us: u64) -> Result<bool, Trouble> {
-        let allowed = self.allowed_outage().max(USUAL_DELAY) + 2 * READ_ROWS_EVERY;
-        let status = text!("ожидание строк", "waiting for the rows");
-        let mut wait = self.harness.wait(allowed + OVERTIME).every(READ_ROWS_EVERY);
-        loop {
-            self.look_at_rows().await?;
-            let Some(acked_us) = self.load.latest_missing_us() else { return Ok(false) };
-
-            // If later rows are there, the missing ones are hardly on their way.
-            let has_stalled = self.load.has_stalled();
-            let is_too_late = self.since(acked_us.max(cluster_back_us)) > allowed;
-            if (is_too_late && !has_stalled) || !wait.again(&status).await {
-                return Ok(has_stalled);
             }
         }
     }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::trial::{Trial, Tried};
+use super::trial::Trial;
+use super::tried::Tried;
 use crate::steps::harness::OwnClients;
 use crate::steps::{Trouble, bounded};
 use labrun_lab::results::application::{Finding, FindingKind};
@@ -14,6 +15,8 @@ use labrun_record::history::{Op, most_frequent_error};
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// After this time with nothing but redirects and statuses from 400 to 499, the request itself is wrong.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(5);
+/// How long an application that gets no requests works on its own before a fault.
+const TIME_WITHOUT_REQUESTS: Duration = Duration::from_secs(3);
 /// The longest request in a message, in characters.
 const LONGEST_REQUEST: usize = 200;
 
@@ -48,7 +51,11 @@ impl Trial<'_> {
         let own_path = self.own_client().path();
         let mut wait = self.harness.wait(START_LIMIT);
         loop {
-            if self.load.with_ended(|ended| is_steady(ended, 0)) && clients.counts(&own_path).acked > 0 {
+            let is_working = match self.load.request {
+                Some(_) => self.load.with_ended(|ended| is_steady(ended, 0)),
+                None => wait.elapsed() >= TIME_WITHOUT_REQUESTS,
+            };
+            if is_working && clients.counts(&own_path).acked > 0 {
                 return Ok(());
             }
             let is_hopeless = wait.elapsed() >= REFUSAL_LIMIT && self.load.is_always_refused();
@@ -59,7 +66,7 @@ impl Trial<'_> {
     }
 
     fn why_requests_fail(&self, requests: &[Op]) -> Text {
-        let Some((error, _)) = most_frequent_error(requests) else {
+        let Some((write, (error, _))) = self.load.request.zip(most_frequent_error(requests)) else {
             return text!("до сбоя было слишком мало записей", "there were too few writes before the fault");
         };
         let all = requests.len();
@@ -77,7 +84,7 @@ impl Trial<'_> {
         };
 
         let example = requests.iter().find(|request| request.outcome.error() == Some(error));
-        let sent = self.load.request.shown(example.map_or(self.load.first_id, |request| request.id));
+        let sent = write.shown(example.map_or(self.load.first_id, |request| request.id));
         let env = self.harness.env;
         let sent = env.world.deployment().plan.masked(&env.recorder.masked(sent));
         let sent = bounded(&sent, LONGEST_REQUEST).replace('\n', " ");
@@ -85,7 +92,7 @@ impl Trial<'_> {
             "{failures}; например, на `{sent}` получено «{error}»",
             "{failures}; for example, `{sent}` got “{error}”"
         );
-        match self.load.request.advice(self.load.last_refusal()) {
+        match write.advice(self.load.last_refusal()) {
             Some(advice) => text!("{seen}; {advice}"),
             None => seen,
         }
@@ -97,7 +104,7 @@ impl Trial<'_> {
         let mut wait = self.harness.wait(USUAL_DELAY).every(Duration::from_millis(500));
 
         let mut stored = loop {
-            let stored = self.stored_ids().await?;
+            let Some(stored) = self.stored_ids().await? else { return Ok(()) };
             let missing = requests.iter().find(|request| request.acked_by().is_some() && !stored.contains(&request.id));
             let Some(Op { id, .. }) = missing else { break stored };
             if !wait.again(&status).await {

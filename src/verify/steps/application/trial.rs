@@ -1,79 +1,40 @@
 //! One attempt of a fault: the application works, the fault is injected and undone, and the rows are read.
 
-use std::ops::Range;
-
+use super::connections::ConnectionRate;
+use super::holdings::{self, HoldingsWatch};
 use super::load::Load;
+use super::logs::LogMarks;
 use super::request::Request;
+use super::restarts::Restarts;
+use super::rules::Rules;
 use super::standbys::StandbyWatch;
-use super::{choose_mode, take_endings};
+use super::tried::Tried;
+use super::{choose_mode, services_of, take_endings};
 use crate::steps::Trouble;
-use crate::steps::harness::{ATTEMPTS, Aim, Harness, OwnClients, OwnWrites};
+use crate::steps::harness::{ATTEMPTS, Aim, Harness, OwnClients, alongside};
 use crate::steps::service_ends::ServiceWatch;
 use crate::workload::{GIVE_UP, Judged, KeptSession};
 use labrun_lab::model::{ApplicationFault, ApplicationOptions, FaultKind};
-use labrun_lab::results::application::Case;
+use labrun_lab::results::application::FindingKind;
 use labrun_lab::{Text, text};
-use labrun_record::application::{Ending, Observed, judge, outage_start_us};
-use labrun_topology::Service;
+use labrun_record::application::outage_start_us;
+
+/// The findings after which a service does not work as before, although requests may succeed.
+const LASTING_FINDINGS: [FindingKind; 3] =
+    [FindingKind::StaysDown, FindingKind::LosesLock, FindingKind::StopsListening];
 
 pub(super) struct Trial<'a> {
     pub harness: &'a Harness<'a>,
     pub options: &'a ApplicationOptions,
     pub load: &'a Load<'a>,
     pub probe: Option<&'a Request>,
+    pub rules: &'a Rules<'a>,
+    pub restarts: &'a Restarts<'a>,
     pub fault: ApplicationFault,
     /// Its number, from 1.
     pub attempt: u32,
     /// Whether no other fault follows.
     pub is_last: bool,
-}
-
-/// All that is known about an attempt. It can still grow until the end of the step.
-pub(super) struct Tried {
-    /// Its times and its evidence, without findings about the application.
-    pub case: Case,
-    pub observed: Observed,
-    /// When labrun began the fault, if it did.
-    pub fault_us: Option<u64>,
-    /// The ids of its requests.
-    pub ids: Range<u64>,
-    pub own_writes: OwnWrites,
-    /// The clients that have not followed the leader, although no write of theirs was refused.
-    pub bystanders: Vec<Text>,
-    /// Whether it has missed its aim, and another attempt followed.
-    pub is_repeated: bool,
-}
-
-impl Tried {
-    pub fn new(fault: ApplicationFault) -> Tried {
-        Tried {
-            case: Case::new(fault),
-            observed: Observed::default(),
-            fault_us: None,
-            ids: 0..0,
-            own_writes: OwnWrites::default(),
-            bystanders: Vec::new(),
-            is_repeated: false,
-        }
-    }
-
-    pub fn untested(fault: ApplicationFault, why: Text) -> Tried {
-        Tried { case: Case { doubt: Some(why), ..Case::new(fault) }, ..Tried::new(fault) }
-    }
-
-    /// The case with what has been found so far.
-    pub fn judged(&self, options: &ApplicationOptions) -> Case {
-        judge(&self.case, &self.observed, options.targets)
-    }
-
-    pub fn add_endings(&mut self, endings: Vec<Ending>) {
-        for ending in endings {
-            match self.observed.endings.iter_mut().find(|known| known.node == ending.node) {
-                Some(known) => known.times += ending.times,
-                None => self.observed.endings.push(ending),
-            }
-        }
-    }
 }
 
 /// The fault, once it is injected.
@@ -91,44 +52,70 @@ impl Trial<'_> {
         &self,
         tried: &mut Tried,
         services: &mut ServiceWatch,
-        previous: Option<&mut Tried>,
+        mut previous: Option<&mut Tried>,
     ) -> Result<Aim, Trouble> {
         let harness = self.harness;
-        if self.fault.aims_at_commit() && !harness.design.can_be_synchronous() {
-            tried.case.doubt = Some(text!(
-                "чтобы задержать COMMIT, нужна реплика, которой теги позволяют быть синхронной",
-                "to hold a COMMIT, labrun needs a standby whose tags let it be synchronous"
-            ));
+        if let Some(why) = self.obstacle() {
+            tried.case.doubt = Some(why);
             return Ok(Aim::Hit);
         }
-        tried.observed.node = self.load.request.node.clone();
+        tried.observed.node = self.load.request.map_or_default(|request| request.node.clone());
+        tried.observed.is_without_requests = self.load.request.is_none();
         tried.observed.is_synchronous = choose_mode(self.fault, harness).await?;
         harness.until_ready_for_fault().await?;
 
         // Before the first request, only the sessions that the application keeps are open.
         let standbys = StandbyWatch::begin(harness.env.world).await;
-        let name = format!("application-{}", self.fault.word());
+        let first_look = holdings::look(harness, true).await?;
+        let mut logs = LogMarks::set(harness.env.world).await;
+        let name = match tried.case.round {
+            Some(round @ 2..) => format!("application-round-{round}-{}", self.fault.word()),
+            _ => format!("application-{}", self.fault.word()),
+        };
         let clients = harness.start_clients(&name, self.attempt, &[], vec![self.own_client()]).await?;
 
         let under_load = async {
-            let mut previous = previous.filter(|previous| previous.fault_us.is_some());
             self.until_working(&clients, previous.as_deref_mut()).await?;
-            let endings = take_endings(services, harness.env).await;
-            match previous {
-                Some(previous) => previous.add_endings(endings),
-                None => tried.add_endings(endings),
-            }
-            self.inject_and_watch(&clients, &standbys, tried).await
+            let holdings = HoldingsWatch::begin(harness, &first_look).await?;
+            self.collect_ends(services, previous.unwrap_or(tried)).await;
+
+            logs = LogMarks::set(harness.env.world).await;
+            let rate = ConnectionRate::default();
+            let watching = Box::pin(self.inject_and_watch(&clients, &standbys, &holdings, tried));
+            let aim = alongside(watching, rate.watch(harness.env.world)).await;
+            tried.case.connections_per_s = rate.highest();
+            aim
         };
         let aim = Box::pin(self.load.during(under_load)).await;
         let compared = Box::pin(self.compare(&clients, tried)).await;
         tried.own_writes = clients.finish().await;
 
-        tried.add_endings(take_endings(services, harness.env).await);
+        self.collect_ends(services, tried).await;
+        tried.case.logs = logs.excerpts(harness.env).await;
         let aim = aim?;
         compared?;
         self.restart_unless_sound(tried, services).await?;
         Ok(aim)
+    }
+
+    /// Why this fault cannot be tried in this lab.
+    fn obstacle(&self) -> Option<Text> {
+        if self.fault.needs_requests() && self.load.request.is_none() {
+            return Some(text!("для этого сбоя нужны запросы из `write`", "this fault needs the requests of `write`"));
+        }
+        if self.fault.aims_at_commit() && !self.harness.design.can_be_synchronous() {
+            return Some(text!(
+                "чтобы задержать COMMIT, нужна реплика, которой теги позволяют быть синхронной",
+                "to hold a COMMIT, labrun needs a standby whose tags let it be synchronous"
+            ));
+        }
+        None
+    }
+
+    /// Gives `tried` the ends of services since the last call, with their restarts.
+    async fn collect_ends(&self, services: &mut ServiceWatch, tried: &mut Tried) {
+        tried.observed.downtimes.extend(self.restarts.take(self.allowed_outage()).await);
+        tried.add_endings(take_endings(services, self.harness.env).await);
     }
 
     /// The client that shows when the cluster is back: it has a time limit, and connects again after any error.
@@ -140,6 +127,7 @@ impl Trial<'_> {
         &self,
         clients: &OwnClients<'_>,
         standbys: &StandbyWatch,
+        holdings: &HoldingsWatch<'_>,
         tried: &mut Tried,
     ) -> Result<Aim, Trouble> {
         let env = self.harness.env;
@@ -151,7 +139,7 @@ impl Trial<'_> {
         self.take_aim().await;
         let at_us = env.recorder.now_us();
         tried.fault_us = Some(at_us);
-        let aim = self.inject(&former_leader, &view, clients, &mut tried.case).await;
+        let aim = self.inject(&former_leader, &view, clients, tried).await;
         let fault = Injected { at_us, done_us: env.recorder.now_us(), former_leader };
         let aim = match aim {
             Ok(aim) => aim,
@@ -169,6 +157,7 @@ impl Trial<'_> {
         let watching = async {
             if let Some(back_us) = cluster_back_us {
                 self.watch_recovery(&fault, back_us, standbys, tried).await;
+                self.watch_holdings(&fault, holdings, tried).await;
             }
             // The return of the former leader must not end the outage that is measured.
             self.measure(&clients.stop().await?, &fault, tried);
@@ -180,9 +169,10 @@ impl Trial<'_> {
                 ))
             })?;
             self.watch_aftermath(is_final, standbys, tried).await;
+            self.watch_holdings(&fault, holdings, tried).await;
             Ok(aim)
         };
-        self.while_looking_at_rows(watching).await
+        alongside(watching, self.keep_looking(holdings)).await
     }
 
     /// Makes the times count from the first effect of the fault.
@@ -199,10 +189,12 @@ impl Trial<'_> {
         tried.case.application_back_ms = tried.case.application_back_ms.map(|ms| ms.saturating_sub(injection_ms));
     }
 
-    /// After the last request: waits for the rows, and reads those of labrun's own client.
+    /// After the last request: waits for the rows, reads those of labrun's own client, and tests the rules.
     async fn compare(&self, clients: &OwnClients<'_>, tried: &mut Tried) -> Result<(), Trouble> {
         let Some(fault_us) = tried.fault_us else { return Ok(()) };
-        tried.case.facts.push(self.harness.observed(fault_us / 1000, self.load.observation(fault_us)));
+        if self.load.request.is_some() {
+            tried.case.facts.push(self.harness.observed(fault_us / 1000, self.load.observation(fault_us)));
+        }
 
         let own = clients.compare().await?;
         tried.case.facts.push(own.fact);
@@ -213,6 +205,7 @@ impl Trial<'_> {
         let has_stalled = self.until_rows_have_arrived(tried.observed.cluster_back_us.unwrap_or(fault_us)).await;
         tried.observed.rows = self.load.rows();
         tried.observed.has_stalled = has_stalled?;
+        tried.observed.broken_rules = self.rules.newly_broken().await?;
         Ok(())
     }
 
@@ -221,21 +214,20 @@ impl Trial<'_> {
     async fn restart_unless_sound(&self, tried: &mut Tried, services: &mut ServiceWatch) -> Result<(), Trouble> {
         let observed = &tried.observed;
         let is_stuck = observed.relapse_us.is_some() || observed.has_stalled || observed.refused.is_some();
-        if tried.case.is_back && !is_stuck && observed.probe_error.is_none() {
+        let is_damaged = tried.judged(self.options).findings.iter().any(|it| LASTING_FINDINGS.contains(&it.kind));
+        if tried.may_work() && !is_stuck && !is_damaged && observed.probe_error.is_none() {
             return Ok(());
         }
 
         let env = self.harness.env;
-        let deployment = env.world.deployment();
-        let generic = deployment.nodes.iter().filter(|node| matches!(node.service, Service::Generic { .. }));
-        let names: Vec<String> =
-            generic.map(|node| node.name.clone()).filter(|name| !deployment.plan.clients.contains(name)).collect();
+        let names = services_of(env.world);
         if names.is_empty() {
             return Ok(());
         }
 
         self.harness.inject(FaultKind::Restart, &names).await?;
         *services = ServiceWatch::begin(env.world, env.faults).await;
+        self.restarts.begin().await;
         tried.case.remarks.push(text!("затем labrun перезапустил {}", "labrun then restarted {}", names.join(", ")));
         Ok(())
     }

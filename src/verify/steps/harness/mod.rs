@@ -19,6 +19,7 @@ use serde::Serialize;
 use serde_json::json;
 
 pub(super) use self::own_clients::{OwnClients, OwnWrites};
+pub(super) use self::wait::alongside;
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
 use crate::deadlines::{allowed, millis};

@@ -1,5 +1,6 @@
 //! The one way in which a case waits.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -49,6 +50,18 @@ impl<'h> Wait<'h> {
         }
         tokio::time::sleep(self.interval).await;
         true
+    }
+}
+
+/// Does `work`, while `watching` goes on beside it.
+pub(in crate::steps) async fn alongside<T>(
+    work: impl Future<Output = T>,
+    watching: impl Future<Output = Infallible>,
+) -> T {
+    tokio::select! {
+        biased;
+        done = work => done,
+        never = watching => match never {},
     }
 }
 

@@ -20,6 +20,8 @@ const START_TIME: Duration = Duration::from_millis(500);
 pub enum Table {
     OfLabrun,
     Orders,
+    /// Each order has one, if the program uses transactions.
+    Lines,
     Other,
 }
 
@@ -58,6 +60,26 @@ pub struct Backend {
     pub waiting: Option<u64>,
     pub is_ended_by_server: bool,
     pub is_closed_by_proxy: bool,
+    pub state: SessionState,
+}
+
+impl Backend {
+    pub fn is_open(&self) -> bool {
+        !self.is_ended_by_server && !self.is_closed_by_proxy
+    }
+}
+
+/// What a session has done, and what it holds.
+#[derive(Default)]
+pub struct SessionState {
+    pub statements: u64,
+    /// The last statement, while the session is idle in a transaction.
+    pub open_after: Option<&'static str>,
+    pub has_lock: bool,
+    /// The number of its statement LISTEN.
+    pub listens_since: Option<u64>,
+    /// How often notifications have woken it.
+    pub wakeups: u64,
 }
 
 pub struct Cluster {
@@ -75,6 +97,9 @@ pub struct Cluster {
     pub is_synchronous: bool,
     /// When labrun first read its rows, and the serial of the first one.
     pub first_read: Option<(Instant, u64)>,
+    /// The connections that other clients than labrun have asked for.
+    pub connections: u64,
+    pub application_log: String,
     store: Vec<String>,
     last_leader: usize,
     last_serial: u64,
@@ -116,6 +141,8 @@ impl Cluster {
             holder: Some(0),
             is_synchronous: design.is_synchronous,
             first_read: None,
+            connections: 0,
+            application_log: String::new(),
             store: (0..design.store.len()).map(store_server).collect(),
             last_leader: 0,
             last_serial: 0,

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::cluster::{Backend, Cluster, Row, Table};
+use super::cluster::{Backend, Cluster, Row, SessionState, Table};
 use labrun_lab::Text;
 use labrun_observe::SqlError;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// An error takes its time, so that clients do not spin.
 const ERROR_TIME: Duration = Duration::from_millis(300);
+pub const PAUSE_IN_TRANSACTION: Duration = Duration::from_millis(40);
 
 /// The cluster, for all tasks of a test.
 #[derive(Clone)]
@@ -77,7 +78,43 @@ impl Connection {
 
     /// Waits until the server gets a statement.
     pub async fn reach(&self) -> Result<(), SqlError> {
-        self.until(|_| true).await
+        self.until(|_| true).await?;
+        self.change(|state| state.statements += 1);
+        Ok(())
+    }
+
+    fn change(&self, change: impl FnOnce(&mut SessionState)) {
+        change(&mut self.cluster.now().backends.get_mut(&self.id).unwrap().state);
+    }
+
+    /// Runs a statement in a transaction, which stays open.
+    pub async fn run_in_transaction(&self, statement: &'static str) -> Result<(), SqlError> {
+        self.reach().await?;
+        self.change(|state| state.open_after = Some(statement));
+        sleep(PAUSE_IN_TRANSACTION).await;
+        self.change(|state| state.open_after = None);
+        Ok(())
+    }
+
+    /// Commits an order with its line.
+    pub async fn commit_with_line(&self, id: u64, has_key: bool) -> Result<(), SqlError> {
+        self.reach().await?;
+        self.append(Table::Lines, id, has_key);
+        self.commit(Table::Orders, id, has_key).await
+    }
+
+    /// A standby refuses this.
+    pub async fn listen(&self) -> Result<(), SqlError> {
+        self.commit(Table::Other, 0, false).await?;
+        self.change(|state| state.listens_since = Some(state.statements));
+        Ok(())
+    }
+
+    /// Takes the one advisory lock of the model. Its only user has no rival but its own former sessions.
+    pub async fn lock(&self) -> Result<(), SqlError> {
+        self.reach().await?;
+        self.change(|state| state.has_lock = true);
+        Ok(())
     }
 
     async fn until(&self, is_met: impl Fn(&Cluster) -> bool) -> Result<(), SqlError> {
@@ -150,6 +187,7 @@ impl Drop for Connection {
 
 /// The id of the new session and its server, unless the connection is refused.
 fn add_backend(cluster: &mut Cluster, at: &str, client: &'static str) -> Option<(u64, usize)> {
+    cluster.connections += u64::from(client != "labrun");
     let entry = cluster.entries.iter().position(|entry| entry.address == at);
     let server = match entry {
         Some(entry) if cluster.down.contains(&cluster.entries[entry].proxy) => return None,
@@ -161,8 +199,15 @@ fn add_backend(cluster: &mut Cluster, at: &str, client: &'static str) -> Option<
     }
 
     let id = cluster.next_serial();
-    let backend =
-        Backend { server, entry, client, waiting: None, is_ended_by_server: false, is_closed_by_proxy: false };
+    let backend = Backend {
+        server,
+        entry,
+        client,
+        waiting: None,
+        is_ended_by_server: false,
+        is_closed_by_proxy: false,
+        state: SessionState::default(),
+    };
     cluster.backends.insert(id, backend);
     Some((id, server))
 }

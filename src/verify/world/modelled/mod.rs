@@ -3,11 +3,13 @@
 //!
 //! [`super::simulated`] is the reference lab, with the statements of all built-in checks but without a network.
 
+mod background;
 pub mod blueprint;
 mod cluster;
 mod connection;
 pub mod program;
 mod proxy;
+mod sessions;
 mod sql;
 
 use std::path::Path;
@@ -127,8 +129,14 @@ impl World for Modelled {
         Ok(cluster.statistics(node))
     }
 
-    async fn http(&self, node: &str, _: &str) -> Result<Answer, ObserveError> {
-        Err(unreachable(node))
+    async fn http(&self, node: &str, path: &str) -> Result<Answer, ObserveError> {
+        if !path.ends_with(";csv") {
+            return Err(unreachable(node));
+        }
+        let total = self.cluster.now().connections;
+        let header = "# pxname,svname,scur,stot,status,check_status,check_code";
+        let body = format!("{header}\npg,pg-1,0,0,UP,,\npg,BACKEND,0,{total},UP,,\n");
+        Ok(Answer { status: 200, body, ..Answer::default() })
     }
 
     async fn send(&self, node: &str, call: &Call, limit: Duration) -> Result<Answer, Failure> {
@@ -199,7 +207,11 @@ impl World for Modelled {
 
     async fn logs(&self, node: &str, part: LogPart, take: &mut LogSink<'_>) -> Result<u64, DeployError> {
         let cluster = self.cluster.now();
-        let log = cluster.place(node).map_or("", |place| &cluster.servers[place].log);
+        let log = match cluster.place(node) {
+            Some(place) => &cluster.servers[place].log,
+            None if node == APPLICATION => &cluster.application_log,
+            None => "",
+        };
         let from = match part {
             LogPart::All => 0,
             LogPart::After(mark) => mark as usize,
@@ -213,8 +225,10 @@ impl World for Modelled {
         if self.cluster.now().down.contains(node) {
             return Ok(NodeStatus::Stopped);
         }
-        let restarts = if node == APPLICATION { self.process.lock().unwrap().restarts() } else { 0 };
-        Ok(NodeStatus::Running { pid: 1, restarts })
+        if node == APPLICATION {
+            return Ok(self.process.lock().unwrap().status());
+        }
+        Ok(NodeStatus::Running { pid: 1, restarts: 0 })
     }
 
     async fn stop(&self, node: &str) -> Result<(), DeployError> {

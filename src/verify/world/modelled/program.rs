@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::blueprint::proxy_node;
 use super::cluster::Table;
 use super::connection::{Connection, Shared};
+use labrun_deploy::NodeStatus;
 use labrun_observe::SqlError;
 use labrun_observe::http::Answer;
 
@@ -18,7 +19,6 @@ const POOL_SIZE: usize = 4;
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// Far slower than a real request, which keeps the histories short and the tests quick.
 const REQUEST_TIME: Duration = Duration::from_millis(400);
-const BACKGROUND_PAUSE: Duration = Duration::from_millis(300);
 
 /// The times count from the program's first error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +34,12 @@ pub enum Mistake {
     FailsFromThenOn(Duration),
     BackgroundStaysOnStandby,
     WorkerNeverReconnects,
+    /// After an error, it sends the rest of a transaction on a new session.
+    RepeatsOneStatement,
+    TrustsLostLock,
+    ListensOnlyOnce,
+    /// Each new session of its listener takes a slot of the pool for good.
+    LeaksSlot,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -48,6 +54,15 @@ pub struct Program {
     pub redirects: bool,
     /// Whether its requests are slow the first time that standbys hang, so that only the background waits in COMMIT then.
     pub evades_first_fault: bool,
+    /// Whether it stores a line with each order, in one transaction.
+    pub uses_transactions: bool,
+    pub has_scheduler: bool,
+    /// If set, it has a listener, which tests its session this often.
+    pub listener_ping: Option<Duration>,
+    /// The further connections that the listener tries after each failed one.
+    pub parallel_retries: usize,
+    /// If set, it has a job that ends at each error, and is started again after this time.
+    pub restart_delay: Option<Duration>,
 }
 
 /// One run of the program. Its tasks end with it.
@@ -56,10 +71,18 @@ pub struct Process {
     tasks: JoinSet<()>,
 }
 
-struct State {
-    program: Program,
-    cluster: Shared,
-    slots: Semaphore,
+/// The job that ends at each error, as its supervisor knows it.
+#[derive(Default)]
+pub(super) struct Job {
+    pub is_down: bool,
+    pub restarts: u32,
+}
+
+pub(super) struct State {
+    pub program: Program,
+    pub cluster: Shared,
+    pub slots: Semaphore,
+    pub job: Mutex<Job>,
     idle: Mutex<VecDeque<Connection>>,
     /// The broker, which outlives the process.
     queue: Arc<Mutex<VecDeque<u64>>>,
@@ -73,6 +96,7 @@ impl Process {
             program: program.clone(),
             cluster: cluster.clone(),
             slots: Semaphore::new(POOL_SIZE),
+            job: Mutex::default(),
             idle: Mutex::default(),
             queue: former.map_or_default(|former| Arc::clone(&former.state.queue)),
             first_error: OnceLock::new(),
@@ -89,6 +113,15 @@ impl Process {
         if program.has_exporter {
             tasks.spawn(Arc::clone(&state).keep_session("exporter", false));
         }
+        if program.has_scheduler {
+            tasks.spawn(Arc::clone(&state).schedule());
+        }
+        if let Some(ping) = program.listener_ping {
+            tasks.spawn(Arc::clone(&state).listen(ping));
+        }
+        if let Some(delay) = program.restart_delay {
+            tasks.spawn(Arc::clone(&state).end_at_errors(delay));
+        }
         Process { state, tasks }
     }
 
@@ -100,17 +133,22 @@ impl Process {
         receiver
     }
 
-    /// How often its supervisor has had to start it again.
-    pub fn restarts(&self) -> u32 {
-        match self.state.program.mistake {
+    /// What its supervisor says.
+    pub fn status(&self) -> NodeStatus {
+        let job = self.state.job.lock().unwrap();
+        let restarts = match self.state.program.mistake {
             Some(Mistake::Ends(delay)) => u32::from(self.state.is_after_first_error(delay)),
-            _ => 0,
+            _ => job.restarts,
+        };
+        if job.is_down {
+            return NodeStatus::Failing { last_exit: "exit code 1".into(), restarts };
         }
+        NodeStatus::Running { pid: 1, restarts }
     }
 }
 
 impl State {
-    fn has(&self, mistake: Mistake) -> bool {
+    pub fn has(&self, mistake: Mistake) -> bool {
         self.program.mistake == Some(mistake)
     }
 
@@ -171,7 +209,7 @@ impl State {
         Answer { status: 303, headers: [("location".to_owned(), location.to_owned())].into(), ..Answer::default() }
     }
 
-    async fn connect(&self, client: &'static str) -> Result<Connection, SqlError> {
+    pub async fn connect(&self, client: &'static str) -> Result<Connection, SqlError> {
         let limit = if self.has(Mistake::HasNoTimeLimit) { Duration::from_hours(1) } else { ANSWER_LIMIT };
         Connection::open(&self.cluster, &proxy_node(0), client, limit).await
     }
@@ -184,19 +222,37 @@ impl State {
             None => self.connect("shop").await?,
         };
 
-        let stored = connection.commit(Table::Orders, id, has_key).await;
+        let stored = self.write_order(&connection, id, has_key).await;
         let is_kept = match &stored {
             Ok(()) => true,
             Err(SqlError::Refused { .. }) => self.has(Mistake::KeepsReadOnlyConnections),
             Err(_) => self.has(Mistake::KeepsBrokenConnections),
         };
-        if stored.is_err() {
+        if let Err(error) = &stored {
+            self.cluster.now().application_log +=
+                &format!("error in order {id}: {}\n", labrun_lab::locale::english(error));
             self.first_error.get_or_init(Instant::now);
         }
         if is_kept {
             self.idle.lock().unwrap().push_back(connection);
         }
         stored
+    }
+
+    async fn write_order(&self, connection: &Connection, id: u64, has_key: bool) -> Result<(), SqlError> {
+        if !self.program.uses_transactions {
+            return connection.commit(Table::Orders, id, has_key).await;
+        }
+
+        connection.run_in_transaction("BEGIN").await?;
+        connection.run_in_transaction("INSERT INTO lines").await?;
+        if let Err(error) = connection.run_in_transaction("INSERT INTO orders").await {
+            if self.has(Mistake::RepeatsOneStatement) {
+                return self.connect("shop").await?.commit(Table::Orders, id, has_key).await;
+            }
+            return Err(error);
+        }
+        connection.commit_with_line(id, has_key).await
     }
 
     async fn work(self: Arc<Self>, pause: Duration) {
@@ -213,23 +269,6 @@ impl State {
                 return;
             } else {
                 sleep(pause).await;
-            }
-        }
-    }
-
-    /// A client with a session of its own, which it replaces after an error.
-    async fn keep_session(self: Arc<Self>, client: &'static str, writes: bool) {
-        loop {
-            let Ok(connection) = self.connect(client).await else { continue };
-            loop {
-                sleep(BACKGROUND_PAUSE).await;
-                let done =
-                    if writes { connection.commit(Table::Other, 0, false).await } else { connection.reach().await };
-                match done {
-                    Ok(()) => {}
-                    Err(SqlError::Refused { .. }) if self.has(Mistake::BackgroundStaysOnStandby) => {}
-                    Err(_) => break,
-                }
             }
         }
     }

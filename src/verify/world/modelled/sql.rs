@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::cluster::{Cluster, Table};
 use super::connection::{Connection, Shared};
+use super::sessions;
 use crate::world::{Dial, Session};
 use labrun_lab::model::ClientsStep;
 use labrun_observe::{Room, SqlError, SqlOutput};
@@ -47,6 +48,9 @@ impl Session for OwnSession {
         }
 
         connection.reach().await?;
+        if statements.contains("idle in transaction") {
+            return Ok(output(column(sessions::end_open_transactions(connection).await)));
+        }
         Ok(output(select(&mut connection.cluster.now(), connection.server, statements)))
     }
 }
@@ -86,7 +90,20 @@ fn select(cluster: &mut Cluster, place: usize, statement: &str) -> Vec<Vec<Strin
         return vec![vec![in_recovery, server.name.clone()]];
     }
     if statement == ClientsStep::QUERY {
-        return sessions(cluster, place, &in_recovery);
+        return clients(cluster, place, &in_recovery);
+    }
+    if statement.contains("labrun_row") {
+        let lines = cluster.visible_ids(place, Table::Lines);
+        return column(cluster.visible_ids(place, Table::Orders).into_iter().filter(|id| !lines.contains(id)));
+    }
+    if statement.contains("pg_locks") {
+        return sessions::locks_and_last_statements(cluster, place);
+    }
+    if statement.contains("voluntary_ctxt_switches") {
+        return sessions::pulses(cluster, place);
+    }
+    if statement.starts_with("NOTIFY") {
+        sessions::notify(cluster, place);
     }
     if statement.contains("SyncRep") {
         return waiting_clients(cluster, place, statement.contains("pg_terminate_backend"));
@@ -96,11 +113,10 @@ fn select(cluster: &mut Cluster, place: usize, statement: &str) -> Vec<Vec<Strin
     Vec::new()
 }
 
-fn sessions(cluster: &Cluster, place: usize, in_recovery: &str) -> Vec<Vec<String>> {
+fn clients(cluster: &Cluster, place: usize, in_recovery: &str) -> Vec<Vec<String>> {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for backend in cluster.backends.values() {
-        let is_open = !backend.is_ended_by_server && !backend.is_closed_by_proxy;
-        if backend.server == place && backend.client != "labrun" && is_open {
+        if backend.server == place && backend.client != "labrun" && backend.is_open() {
             *counts.entry(backend.client).or_default() += 1;
         }
     }
@@ -134,6 +150,7 @@ fn column(values: impl IntoIterator<Item = impl ToString>) -> Vec<Vec<String>> {
 }
 
 fn output(rows: Vec<Vec<String>>) -> SqlOutput {
-    let rows: Vec<Vec<Option<String>>> = rows.into_iter().map(|row| row.into_iter().map(Some).collect()).collect();
+    let cell = |text: String| Some(text).filter(|text| !text.is_empty());
+    let rows: Vec<Vec<Option<String>>> = rows.into_iter().map(|row| row.into_iter().map(cell).collect()).collect();
     SqlOutput { count: rows.len() as u64, rows, ..SqlOutput::default() }
 }

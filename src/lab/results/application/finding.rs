@@ -1,91 +1,6 @@
-//! The result of the step `application`: what each fault did to the cluster and to the application.
+//! The mistakes that the step `application` can find, and their remedies.
 
-use super::prelude::*;
-use crate::steps::ApplicationFault;
-
-/// The key of the step.
-pub const ACTION: &str = "application";
-
-/// The result of the step.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-pub struct Application {
-    /// The faults in their order.
-    pub cases: Vec<Case>,
-    /// `max_outage` in ms.
-    pub max_outage_ms: Option<u64>,
-    /// `max_lost_writes`.
-    #[serde(default)]
-    pub max_lost_writes: Option<u64>,
-    /// The faults that `faults` leaves out.
-    #[serde(default)]
-    pub left_out: Vec<ApplicationFault>,
-    /// What lies outside the claim, such as the mistakes that the route to the database hides.
-    #[serde(serialize_with = "crate::bilingual")]
-    pub limits: Vec<Text>,
-    /// The time from the last fault until labrun compared all rows once more.
-    #[serde(default)]
-    pub watched_ms: Option<u64>,
-}
-
-/// One fault.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-pub struct Case {
-    /// The fault.
-    pub fault: ApplicationFault,
-    /// The time from the fault until labrun's own client wrote again.
-    pub cluster_back_ms: Option<u64>,
-    /// The time until no request failed any more, or until labrun gave up.
-    pub application_back_ms: Option<u64>,
-    /// Whether the application came back.
-    pub is_back: bool,
-    /// The number of successful requests.
-    pub acked: u64,
-    /// The acknowledged ids that are not stored.
-    pub lost: Option<Vec<u64>>,
-    /// The ids that are stored more than once.
-    pub twice: Option<Vec<u64>>,
-    /// What fails the step.
-    pub findings: Vec<Finding>,
-    /// The findings that the lab accepts.
-    #[serde(default)]
-    pub accepted: Vec<Finding>,
-    /// What labrun did after a finding.
-    #[serde(serialize_with = "crate::bilingual")]
-    pub remarks: Vec<Text>,
-    /// Why the fault proves nothing.
-    #[serde(serialize_with = "crate::bilingual")]
-    pub doubt: Option<Text>,
-    /// The ids of its evidence.
-    pub facts: Vec<String>,
-}
-
-impl Case {
-    /// Nothing is known about it yet.
-    pub fn new(fault: ApplicationFault) -> Case {
-        Case {
-            fault,
-            cluster_back_ms: None,
-            application_back_ms: None,
-            is_back: false,
-            acked: 0,
-            lost: None,
-            twice: None,
-            findings: Vec::new(),
-            accepted: Vec::new(),
-            remarks: Vec::new(),
-            doubt: None,
-            facts: Vec::new(),
-        }
-    }
-
-    /// Its findings, or why it proves nothing, in one line.
-    pub fn brief(&self) -> Text {
-        let mut all: Vec<Text> = self.findings.iter().map(|finding| finding.seen.clone()).collect();
-        all.extend(self.accepted.iter().map(|finding| text!("риск принят: {}", "accepted: {}", finding.seen)));
-        all.extend(self.doubt.iter().map(|why| text!("не проверено: {why}", "not tested: {why}")));
-        if all.is_empty() { text!("ошибок не найдено", "nothing wrong") } else { Text::join(&all, "; ") }
-    }
-}
+use crate::results::prelude::*;
 
 /// A mistake, with its evidence in words.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -118,6 +33,8 @@ pub enum FindingKind {
     /// Requests fail although the cluster is back, as with a pool that keeps broken connections.
     KeepsFailing,
     Ends,
+    /// A service has ended, and does not run steadily again.
+    StaysDown,
     WritesTwice,
     AcknowledgesLostWrite,
     /// A request got a status from 400 to 499, but its row is stored.
@@ -126,6 +43,12 @@ pub enum FindingKind {
     StopsStoring,
     /// The second request no longer succeeds.
     ProbeFails,
+    /// A query of `never` returns rows.
+    BreaksRule,
+    /// Nobody holds an advisory lock that a session had kept before the fault.
+    LosesLock,
+    /// A session waited for notifications before the fault, and none has taken its place.
+    StopsListening,
     /// The application came back, but after `max_outage`.
     TooSlow,
     /// The mistake is not the application's.
@@ -133,17 +56,36 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
+    /// Those that `tolerate` can accept, with their names there. An application with one of the others does not work any more, or
+    /// has a parameter of its own for it.
+    pub const TOLERABLE: [(FindingKind, &str); 5] = [
+        (Self::Ends, "ends"),
+        (Self::LosesLock, "loses-lock"),
+        (Self::StopsListening, "stops-listening"),
+        (Self::WritesTwice, "writes-twice"),
+        (Self::RejectsStoredWrite, "rejects-stored-write"),
+    ];
+
+    /// Its name in `tolerate`.
+    pub fn word(self) -> Option<&'static str> {
+        Self::TOLERABLE.into_iter().find(|(kind, _)| *kind == self).map(|(_, word)| word)
+    }
+
     pub fn title(self) -> Text {
         match self {
             Self::StaysOnStandby => text!("остаётся на реплике", "stays on a standby"),
             Self::Hangs => text!("зависает", "hangs"),
             Self::KeepsFailing => text!("ошибки не прекращаются", "keeps failing"),
             Self::Ends => text!("завершается", "ends"),
+            Self::StaysDown => text!("не запускается снова", "stays down"),
             Self::WritesTwice => text!("пишет дважды", "writes twice"),
             Self::AcknowledgesLostWrite => text!("подтверждает потерянную запись", "acknowledges a lost write"),
             Self::RejectsStoredWrite => text!("отклоняет сохранённую запись", "rejects a stored write"),
             Self::StopsStoring => text!("перестаёт сохранять", "stops storing"),
             Self::ProbeFails => text!("второй запрос не работает", "the second request fails"),
+            Self::BreaksRule => text!("нарушает правило", "breaks a rule"),
+            Self::LosesLock => text!("теряет блокировку", "loses a lock"),
+            Self::StopsListening => text!("перестаёт слушать", "stops listening"),
             Self::TooSlow => text!("возвращается слишком поздно", "too slow"),
             Self::Cluster => text!("сбой кластера", "the cluster fails"),
         }
@@ -169,6 +111,10 @@ impl FindingKind {
                 "обрабатывайте ошибки соединений, в том числе простаивающих в пуле",
                 "handle the errors of connections, also of those that are idle in the pool"
             ),
+            Self::StaysDown => text!(
+                "сервису, который завершается намеренно, нужен перезапуск без ограничения числа попыток, например `restart: unless-stopped`",
+                "a service that ends on purpose needs a restart policy that never gives up, such as `restart: unless-stopped`"
+            ),
             Self::WritesTwice => text!(
                 "после ошибки в COMMIT исход неизвестен, поэтому повторяйте запись только с уникальным ключом",
                 "after an error in COMMIT the outcome is unknown, so repeat a write only with a unique key"
@@ -188,6 +134,20 @@ impl FindingKind {
             Self::ProbeFails => text!(
                 "LISTEN, блокировки и настройки пропадают вместе с сеансом, поэтому восстанавливайте их в каждом новом",
                 "LISTEN, locks and settings end with their session, so restore them in each new one"
+            ),
+            Self::BreaksRule => text!(
+                "открытая транзакция и блокировки пропадают вместе с сеансом, поэтому повторяйте всю транзакцию, а не один оператор, \
+                 и берите блокировки заново",
+                "an open transaction and locks end with their session, so repeat the whole transaction instead of one statement, and \
+                 take locks again"
+            ),
+            Self::LosesLock => text!(
+                "блокировка пропадает вместе с сеансом, поэтому после ошибки останавливайте работу под ней и берите её заново",
+                "a lock ends with its session, so after an error, stop the work that it guards, and take it again"
+            ),
+            Self::StopsListening => text!(
+                "выполняйте LISTEN в каждом новом сеансе и регулярно проверяйте этот сеанс запросом с ограничением времени",
+                "run LISTEN in each new session, and test that session regularly with a statement that has a time limit"
             ),
             Self::TooSlow => text!(
                 "сократите его время ожидания и паузы между попытками",
