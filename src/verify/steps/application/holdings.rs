@@ -1,36 +1,27 @@
 //! Finds the advisory locks and the listeners that an application has before a fault, and waits for them afterwards.
-//!
-//! PostgreSQL shows that a session listens only while LISTEN is its last statement. For the others, labrun sends notifications on
-//! a channel of its own, and sees which processes they wake. That needs Linux, and PostgreSQL before version 19.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde_json::json;
 
+use super::listeners::woken_pids;
 use crate::Observation;
 use crate::steps::harness::Harness;
 use crate::steps::{Trouble, target};
-use crate::world::Session;
 use labrun_lab::text;
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::sql::Login;
-use labrun_observe::{SqlError, table};
+use labrun_observe::table;
 use labrun_record::Source;
-use labrun_record::application::{Holder, Holdings, Lock, Pulse, is_woken};
+use labrun_record::application::{Holder, Holdings, Lock};
 
 /// A row for each session of the application, and for each of its advisory locks.
 const SESSIONS: &str = r"SELECT a.pid, usename, datname, application_name, query ~* '^\s*LISTEN\s',
     CASE objsubid WHEN 1 THEN ((classid::bigint << 32) | objid::bigint)::text ELSE classid::int || '/' || objid::int END
     FROM pg_stat_activity a LEFT JOIN pg_locks l ON l.pid = a.pid AND locktype = 'advisory' AND granted
-    WHERE backend_type = 'client backend' AND application_name NOT IN ('labrun', 'Patroni') ORDER BY 4, 1";
-const PULSES: &str = r"SELECT pid, state_change,
-    substring(pg_read_file('/proc/' || pid || '/status', 0, 8192, true) FROM '\svoluntary_ctxt_switches:\s*(\d+)')
-    FROM pg_stat_activity WHERE state = 'idle' AND datname = current_database() AND application_name NOT IN ('labrun', 'Patroni')";
-const NOTIFICATIONS: usize = 10;
-/// The time that a listener gets to wake up and to sleep again.
-const WAKING_TIME: Duration = Duration::from_millis(20);
+    WHERE backend_type = 'client backend' AND application_name !~ '^(labrun|Patroni)' ORDER BY 4, 1";
 /// What is held for a shorter time belongs to a single request or job.
 const LASTING: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -129,7 +120,7 @@ pub(super) async fn look(harness: &Harness<'_>, notifies: bool) -> Result<Holdin
     let databases: BTreeSet<&String> = holdings.sessions.iter().map(|session| &session.database).collect();
     for database in databases {
         let login = Login { database: Some(database.clone()), ..Login::default() };
-        let Ok(session) = world.dial().open_as(&leader, &login, QUESTION_LIMIT).await else { continue };
+        let Ok(session) = world.dial().open_as(&leader, &login, 2 * QUESTION_LIMIT).await else { continue };
         let woken = woken_pids(&*session).await.unwrap_or_default();
         for holder in holdings.sessions.iter().filter(|holder| woken.contains(&holder.pid)) {
             if !holdings.listeners.contains(holder) {
@@ -157,40 +148,6 @@ fn add_row(holdings: &mut Holdings, node: &str, row: Vec<Option<String>>) {
         holdings.listeners.push(holder.clone());
     }
     holdings.sessions.push(holder);
-}
-
-/// The sessions of this one's database that notifications wake.
-async fn woken_pids(session: &dyn Session) -> Result<Vec<u64>, SqlError> {
-    session.run("SET synchronous_commit = off").await?;
-    let mut rounds = vec![pulses(session).await];
-    for _ in 0..NOTIFICATIONS {
-        session.run("NOTIFY labrun_listeners").await?;
-        tokio::time::sleep(WAKING_TIME).await;
-        rounds.push(pulses(session).await);
-    }
-
-    let pids: BTreeSet<u64> = rounds.iter().flat_map(BTreeMap::keys).copied().collect();
-    let mut woken = Vec::new();
-    for pid in pids {
-        let of_session: Vec<Option<Pulse>> = rounds.iter().map(|round| round.get(&pid).cloned()).collect();
-        if is_woken(&of_session) {
-            woken.push(pid);
-        }
-    }
-    Ok(woken)
-}
-
-/// Empty if they cannot be read, as when a process ends just then.
-async fn pulses(session: &dyn Session) -> BTreeMap<u64, Pulse> {
-    let mut pulses = BTreeMap::new();
-    for row in session.run(PULSES).await.map_or_default(|output| output.rows) {
-        if let [Some(pid), Some(idle_since), Some(sleeps)] = &row[..]
-            && let (Ok(pid), Ok(sleeps)) = (pid.parse(), sleeps.parse())
-        {
-            pulses.insert(pid, Pulse { idle_since: idle_since.clone(), sleeps });
-        }
-    }
-    pulses
 }
 
 fn observation(before: &Holdings, after: &Holdings) -> Observation {

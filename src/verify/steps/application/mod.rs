@@ -7,6 +7,7 @@ mod aim;
 mod answer;
 mod connections;
 mod holdings;
+mod listeners;
 mod load;
 mod logs;
 mod recovery;

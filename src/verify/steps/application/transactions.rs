@@ -103,7 +103,7 @@ BEGIN
     LOOP
         PERFORM pg_stat_clear_snapshot();
         FOR other IN SELECT pid, state, query FROM pg_stat_get_activity(NULL)
-            WHERE backend_type = 'client backend' AND application_name NOT IN ('labrun', 'Patroni') AND pid <> ALL (pids)
+            WHERE backend_type = 'client backend' AND application_name !~ '^(labrun|Patroni)' AND pid <> ALL (pids)
             AND (state = 'idle in transaction' OR (commits = 0 AND query_start > began AND query ~* '^\s*(commit|end)\M'))
         LOOP
             IF other.state <> 'idle in transaction' THEN

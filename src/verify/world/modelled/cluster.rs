@@ -78,8 +78,6 @@ pub struct SessionState {
     pub has_lock: bool,
     /// The number of its statement LISTEN.
     pub listens_since: Option<u64>,
-    /// How often notifications have woken it.
-    pub wakeups: u64,
 }
 
 pub struct Cluster {

@@ -9,6 +9,7 @@ use super::cluster::{Backend, Cluster};
 use super::connection::{Connection, PAUSE_IN_TRANSACTION};
 
 const SEARCH_TIME: Duration = Duration::from_secs(3);
+const NOTIFICATIONS: u64 = 6;
 const ENDS_PER_STATEMENT: u64 = 4;
 
 fn of_application(cluster: &mut Cluster, place: usize) -> impl Iterator<Item = (&u64, &mut Backend)> {
@@ -27,18 +28,16 @@ pub fn locks_and_last_statements(cluster: &mut Cluster, place: usize) -> Vec<Vec
     rows
 }
 
-pub fn notify(cluster: &mut Cluster, place: usize) {
-    for (_, backend) in of_application(cluster, place) {
-        backend.state.wakeups += u64::from(backend.state.listens_since.is_some());
-    }
-}
-
-pub fn pulses(cluster: &mut Cluster, place: usize) -> Vec<Vec<String>> {
-    let mut rows = Vec::new();
+/// Each notification wakes the listeners once.
+pub fn pulses(cluster: &mut Cluster, place: usize) -> Vec<String> {
+    let mut lines = Vec::new();
     for (pid, Backend { state, .. }) in of_application(cluster, place) {
-        rows.push([*pid, state.statements, state.statements + state.wakeups].map(|number| number.to_string()).to_vec());
+        for round in 0..NOTIFICATIONS {
+            let sleeps = if state.listens_since.is_some() { round } else { 0 };
+            lines.push(format!("{round},{pid},{sleeps},{}", state.statements));
+        }
     }
-    rows
+    lines
 }
 
 /// Returns the numbers of ended sessions, of statements before them, and of commits that it has seen apart from those.

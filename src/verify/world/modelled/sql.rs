@@ -99,11 +99,8 @@ fn select(cluster: &mut Cluster, place: usize, statement: &str) -> Vec<Vec<Strin
     if statement.contains("pg_locks") {
         return sessions::locks_and_last_statements(cluster, place);
     }
-    if statement.contains("voluntary_ctxt_switches") {
-        return sessions::pulses(cluster, place);
-    }
-    if statement.starts_with("NOTIFY") {
-        sessions::notify(cluster, place);
+    if statement.contains("current_setting('labrun.pulses')") {
+        return column(sessions::pulses(cluster, place));
     }
     if statement.contains("SyncRep") {
         return waiting_clients(cluster, place, statement.contains("pg_terminate_backend"));
