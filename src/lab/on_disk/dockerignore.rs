@@ -98,7 +98,7 @@ mod tests {
             ("node_modules", "node_modules/a/b.js", "web/node_modules/a.js"),
             ("**/node_modules/", "web/node_modules/a.js", "node_modules.txt"),
             ("*.md\n!README*.md\nREADME-secret.md", "README-secret.md", "README.md"),
-            ("*.md", "a.md", "docs/a.md"),
+            ("*.md", "a.md", "text/a.md"),
             ("*/temp?", "a/temp1/b", "a/b/temp1"),
             ("*\n!src\n", "tests/a.py", "src/a/b.py"),
             ("\u{feff}/./a/../b/\r\n# c\r\n", "b", "# c"),
