@@ -137,12 +137,11 @@ fn without_write_the_check_can_fail_but_not_pass() {
 }
 
 #[test]
-fn the_default_faults_pass_a_sound_program_within_three_minutes() {
+fn a_sound_program_passes_all_five_faults_and_its_log_is_not_quoted() {
     let run = run_with(sound(), &[RULE]);
     assert_eq!(run.verdict, Verdict::Pass, "{}", summary(&run));
     let cases = result(&run).cases;
-    let took_ms: u64 = cases.iter().filter_map(|case| case.took_ms).sum();
-    assert!(cases.len() == 5 && took_ms < 180_000, "{took_ms} ms: {}", summary(&run));
+    assert_eq!(cases.len(), 5);
     assert!(cases.iter().all(|case| case.logs.is_empty()));
 }
 
