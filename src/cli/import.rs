@@ -62,10 +62,8 @@ impl Args {
         }
         let services = lost_services.join("`, `");
         localized!(
-            "лабораторная неполная: в ней нет `{services}`. Допишите эти сервисы сами или проверьте приложение при смене лидера прямо \
-             из его файла compose: labrun init ПАПКА --from application --compose ФАЙЛ",
-            "the lab is incomplete: it lacks `{services}`. Add these services yourself, or test the application during a failover \
-             straight from its compose file: labrun init DIR --from application --compose FILE"
+            "лабораторная неполная: в ней нет `{services}`. Допишите эти сервисы в её lab.yaml",
+            "the lab is incomplete: it lacks `{services}`. Add these services to its lab.yaml"
         )
     }
 }

@@ -166,7 +166,9 @@ impl<'a> Effects<'a> {
 }
 
 pub(crate) fn is_patroni(command: &Command) -> bool {
-    !command.is_label && ["patroni", "patroni.py", "labrun-agent"].contains(&command.program())
+    // `labrun-agent route` runs beside a proxy or a pooler, which is no member.
+    let is_router = command.words.get(1).is_some_and(|word| word == "route");
+    !command.is_label && !is_router && ["patroni", "patroni.py", "labrun-agent"].contains(&command.program())
 }
 
 /// Whether a word is a group of short options with this one, such as `-Ei`.

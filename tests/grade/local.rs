@@ -84,6 +84,8 @@ fn an_interrupted_call_counts_and_lists_the_students_that_it_has_not_reached() {
     }
     let to = to.path().canonicalize().unwrap();
     let (first, merged) = (to.join("first"), to.join("merged"));
+    // In a folder that labrun creates, the user `postgres` could not work.
+    fs::create_dir(&first).unwrap();
 
     // `b` belongs to the other part.
     let result = interrupted(dir.path(), &first, &["--backend", "local", "--jobs", "1", "--partition", "1/2"]);

@@ -56,7 +56,7 @@ fn tests_of(part: &PartResult, run: &Run, lang: Lang) -> Vec<Test> {
             took_ms: took_ms(check),
             verdict: check.verdict,
             reason: line(check.reason.as_ref(), lang),
-            points: Some(check.points).filter(|_| has_points(run)),
+            points: has_points(run).then_some(check.points),
             output: Vec::new(),
         });
     }

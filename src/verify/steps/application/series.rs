@@ -59,7 +59,7 @@ impl Series<'_> {
         let last = faults.iter().rposition(|fault| self.write.is_some() || !fault.needs_requests());
         let mut is_blocked = false;
         for (place, &fault) in faults.iter().enumerate() {
-            let case = Case { round: Some(round).filter(|_| *rounds > 1), ..Case::new(fault) };
+            let case = Case { round: (*rounds > 1).then_some(round), ..Case::new(fault) };
             if is_blocked {
                 let why = text!("предыдущий сбой проверить не удалось", "an earlier fault could not be tested");
                 self.all.push(Tried::new(Case { doubt: Some(why), ..case }));
