@@ -34,7 +34,8 @@ fn it_is_created_extended_corrected_and_handed_in() {
     sandbox.labrun(&["report", "--to", "hand-in", "--author", "A. Student"]).ends(0);
     let read = |name: &str| fs::read_to_string(sandbox.dir().join("hand-in").join(name)).unwrap();
     let report = read("README.md");
-    for words in ["A. Student", "Every book has a title", "All checks passed", "(evidence.md#f", "name=\"part-titles\""] {
+    for words in ["A. Student", "Every book has a title", "All checks passed", "(evidence.md#f", "name=\"part-titles\""]
+    {
         assert!(report.contains(words), "{words} in\n{report}");
     }
     assert!(read("evidence.md").contains("Dune"));

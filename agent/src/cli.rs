@@ -3,11 +3,13 @@
 //! It belongs to the library, so that `labrun` can do the agent's work where no separate `labrun-agent` is installed.
 
 use std::io::Write;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
+use crate::supervise::name::MovingName;
 use crate::supervise::network::Place;
 use crate::{agent, allocator, config, ctl, exit, first_process, guard, logging, name_lookup, route, supervise};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -88,6 +90,24 @@ enum Command {
         /// Instead, keep other users from the containers of a lab, until this process ends. The addresses are given as JSON.
         #[arg(long, value_name = "JSON", value_parser = reservation, conflicts_with_all = ["addresses", "look", "shield"])]
         reserve: Option<supervise::network::Reservation>,
+    },
+    /// Keep a lab's DNS name at the address of the leader.
+    Name {
+        /// The name; can be repeated.
+        #[arg(long = "name", value_name = "NAME", required = true)]
+        names: Vec<String>,
+        /// The REST API of a member; can be repeated.
+        #[arg(long = "member", value_name = "HOST:PORT", required = true)]
+        members: Vec<String>,
+        /// The time from a promotion until the name moves.
+        #[arg(long, value_name = "MS")]
+        delay_ms: u64,
+        /// Pass the sessions of this port on to the same port at the name's address.
+        #[arg(long, value_name = "ADDRESS:PORT")]
+        relay: SocketAddrV4,
+        /// Keep the name in this file, instead of answering DNS queries.
+        #[arg(long, value_name = "FILE")]
+        hosts: Option<PathBuf>,
     },
     /// Run a program in the network namespace of a process, and with its mounts.
     Enter {
@@ -188,6 +208,10 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         (Some(Command::Lose { shield: Some(shield), .. }), _) => supervised(supervise::network::shield(&shield)),
         (Some(Command::Lose { reserve: Some(wanted), .. }), _) => supervised(supervise::network::reserve(&wanted)),
         (Some(Command::Lose { addresses, look, .. }), _) => supervised(lose(&addresses, look)),
+        (Some(Command::Name { names, members, delay_ms, relay, hosts }), _) => {
+            let name = MovingName { names, members, delay: Duration::from_millis(delay_ms), relay, hosts };
+            supervised(supervise::name::serve(&name).map(|never| match never {}))
+        }
         (Some(Command::Enter { pid, node, admin, user, argv }), _) => {
             let place = node.map_or(Place::Process(pid), |address| Place::Node(pid, address));
             supervised(supervise::network::enter(place, admin, user.as_deref(), &argv).map(|never| match never {}))

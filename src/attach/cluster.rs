@@ -107,6 +107,7 @@ impl Member {
 /// A topology without nodes.
 pub fn empty_topology() -> Topology {
     Topology {
+        compose: None,
         preset: None,
         defaults: Default::default(),
         network: Default::default(),

@@ -241,6 +241,7 @@ fn deployment(
         }
     };
     let plan = Plan {
+        compose: None,
         topology: None,
         deployment: name.clone(),
         lab: loaded.lab.file.name.clone(),

@@ -106,6 +106,7 @@ fn in_container(
     let published = found.published.iter().map(|(inner, host)| (*host, *inner)).collect();
     let (volumes, files, agent, command, health, entrypoint, init) = Default::default();
     member.settings = Some(ContainerPlan {
+        aliases: Vec::new(),
         image: found.image.clone(),
         environment: found.environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
         working_dir: Some(if found.working_dir.is_empty() { "/".to_owned() } else { found.working_dir.clone() }),

@@ -26,7 +26,7 @@ pub struct Args {
     /// [default: the lab.yaml in the current folder, otherwise ha-postgres]
     pub lab: Option<String>,
     /// Where to run the nodes: as local processes or in Docker containers (DOCKER_HOST selects the engine)
-    /// [default: as deployed, or local]
+    /// [default: as deployed, or local; docker for a lab with `compose`]
     #[arg(long, value_name = "BACKEND")]
     pub backend: Option<BackendKind>,
     /// Add N to every published port [default: as deployed, or 0; `run` takes free ports if those are in use]
@@ -121,7 +121,11 @@ impl Args {
     /// `output` is where this process can read the output folder.
     pub fn decision(&self, intent: Intent, globals: &Globals, loaded: &Loaded, output: &Path) -> Decision {
         let name = globals.name.as_deref().unwrap_or(&loaded.lab.file.name);
-        Decision::new(intent, self.written_options(), name, output)
+        let mut written = self.written_options();
+        if loaded.lab.file.topology.compose.is_some() {
+            written.backend.get_or_insert(BackendKind::Docker);
+        }
+        Decision::new(intent, written, name, output)
     }
 
     /// The result of the command, if the launcher only asks whether it refuses the lab.

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use super::{Globals, exit, output};
 use labrun_attach::AttachError;
 use labrun_deploy::DeployError;
+use labrun_deploy::compose_copy::ProjectError;
 use labrun_drill::DrillError;
 use labrun_engine::EngineError;
 use labrun_grade::GradeError;
@@ -351,10 +352,11 @@ fn of_deploy(error: &DeployError) -> u8 {
         DeployError::Several { .. }
         | DeployError::BadName { .. }
         | DeployError::UnnamedLab { .. }
+        | DeployError::Project(ProjectError::Mismatch { .. })
         | DeployError::Plan(_) => exit::USAGE,
         DeployError::Edit(labrun_deploy::EditError::Rejected { .. }) => exit::USAGE,
         DeployError::Differs { .. } | DeployError::Edit(labrun_deploy::EditError::NotApplied { .. }) => exit::DIFFERS,
-        DeployError::Mistake { .. } => exit::CHECK_FAILED,
+        DeployError::Mistake { .. } | DeployError::Project(ProjectError::NotStarted { .. }) => exit::CHECK_FAILED,
         DeployError::Interrupted { .. } => exit::INTERRUPTED,
         _ => exit::FAILURE,
     }

@@ -62,7 +62,7 @@ impl Args {
         };
         let loaded = labrun_lab::load(&lab)?;
         output::warnings(&loaded);
-        labrun_topology::check_runnable(&loaded).map_err(DeployError::from)?;
+        labrun_topology::check_exportable(&loaded).map_err(DeployError::from)?;
         let mut plan = sketch(&loaded, 0).map_err(DeployError::from)?;
         plan.project = whole_project(&loaded).map_err(DeployError::from)?;
         plan.project.extend(exported_certificates(&plan)?);

@@ -4,7 +4,11 @@ use std::path::{Path, PathBuf};
 
 use super::{CliError, Globals, exit, output};
 use labrun_course::{Source, ci};
-use labrun_lab::{locale, localized};
+use labrun_deploy::compose_copy::{self, NewLab};
+use labrun_lab::{Code, Diagnostic, locale, localized, text};
+
+/// The lab to start from for the user's own program.
+const APPLICATION: &str = "application";
 
 /// Create a new lab from an included lab, or a minimal one.
 #[derive(Debug, clap::Args)]
@@ -14,6 +18,9 @@ pub struct Args {
     /// The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
     #[arg(long, value_name = "LAB", default_value = labrun_lab::REFERENCE, conflicts_with_all = ["course", "ci"])]
     from: String,
+    /// With `--from application`: your project's compose file. The lab then runs a copy of that project; can be repeated.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["course", "ci", "students_of"])]
+    compose: Vec<PathBuf>,
     /// Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions.
     #[arg(long)]
     course: bool,
@@ -29,7 +36,7 @@ pub struct Args {
 }
 
 impl Args {
-    pub fn run(self, globals: &Globals) -> Result<u8, CliError> {
+    pub async fn run(self, globals: &Globals) -> Result<u8, CliError> {
         if self.course {
             return self.create_course(globals);
         }
@@ -38,6 +45,9 @@ impl Args {
         }
         if let Some(lab) = &self.students_of {
             return self.copy_for_students(lab, globals);
+        }
+        if !self.compose.is_empty() {
+            return self.create_for_project(globals).await;
         }
         let files = labrun_lab::init(&self.dir, &self.from)?;
         if globals.json {
@@ -49,13 +59,43 @@ impl Args {
                 "{}",
                 localized!("дальше: измените {}, затем", "next: edit {}, then", self.dir.join("lab.yaml").display())
             );
-            // A folder with the name of an included lab starts its services only as `./NAME`.
-            let is_ambiguous = labrun_lab::library::builtin_labs().any(|lab| self.dir.as_os_str() == lab);
-            let lab = format!("{}{}", if is_ambiguous { "./" } else { "" }, self.dir.display());
+            let lab = self.as_argument();
             let command =
                 if labrun_lab::FOR_GRADING.contains(&self.from.as_str()) { "check PROJECT --lab" } else { "run" };
             output::message!("  labrun validate {lab}\n  labrun {command} {lab}");
         }
+        Ok(exit::OK)
+    }
+
+    /// The new lab in a command. A folder with the name of an included lab starts its services only as `./NAME`.
+    fn as_argument(&self) -> String {
+        let is_ambiguous = labrun_lab::library::builtin_labs().any(|lab| self.dir.as_os_str() == lab);
+        format!("{}{}", if is_ambiguous { "./" } else { "" }, self.dir.display())
+    }
+
+    async fn create_for_project(&self, globals: &Globals) -> Result<u8, CliError> {
+        if self.from != APPLICATION {
+            let message = text!(
+                "--compose подходит только к `--from {APPLICATION}`",
+                "--compose works only with `--from {APPLICATION}`"
+            );
+            return Err(Diagnostic::error(Code::NoSuchLab, message).into());
+        }
+        let name = labrun_lab::valid_name(&self.dir).unwrap_or_else(|| APPLICATION.to_owned());
+        let NewLab { text, summary } = compose_copy::new_lab(&name, &self.dir, &self.compose).await?;
+        let file = labrun_lab::write_lab(&self.dir, &text)?;
+
+        if globals.json {
+            output::json(&serde_json::json!({ "dir": self.dir, "files": [file] }))?;
+            return Ok(exit::OK);
+        }
+        output::line(&file.display().to_string())?;
+        let next = localized!(
+            "дальше: впишите в {} `write`, запрос, который сохраняет число, и `stored`, SQL-запрос этих чисел; затем",
+            "next: in {}, fill in `write`, a request that stores a number, and `stored`, the query for these numbers; then",
+            file.display()
+        );
+        output::message!("{summary}\n{next}\n  labrun run {}", self.as_argument());
         Ok(exit::OK)
     }
 

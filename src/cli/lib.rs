@@ -243,7 +243,7 @@ impl Command {
             Command::Images(args) => Box::pin(args.run(globals)).await,
             Command::Explain(args) => args.run(globals).map(|()| exit::OK),
             Command::Labs(args) => args.run(globals),
-            Command::Init(args) => args.run(globals),
+            Command::Init(args) => args.run(globals).await,
             Command::Schema(args) => args.run(),
             Command::Doctor(args) => args.run(globals).await,
             Command::Completions(args) => args.run(Cli::command()),

@@ -7,7 +7,7 @@ use futures_util::future::poll_immediate;
 use super::decision::{Decision, Intent};
 use super::verify::{What, code};
 use super::{CliError, Globals, deploy, exit, output, replication, report, series};
-use labrun_deploy::{Deployed, Deployment, Unready, destroy, destroy_locked, location, state};
+use labrun_deploy::{Deployed, Deployment, RUN_COMMAND, Unready, destroy, destroy_locked, location, state};
 use labrun_lab::{Loaded, locale, localized};
 use labrun_operation::stop;
 use labrun_record::series::Series;
@@ -89,7 +89,7 @@ impl Args {
         let deploy = deploy::Args { clean_on_failure: clean, ..self.deploy.clone() };
         // Hold the lock until the report is written, so that no other command changes the deployment.
         let Deployed { deployment, lock, already, unready, edit } =
-            deploy.deploy(globals, loaded, decision, "labrun run", self.what.verbosity.stages(globals)).await?;
+            deploy.deploy(globals, loaded, decision, RUN_COMMAND, self.what.verbosity.stages(globals)).await?;
         if let (Some(ms), false, false) = (deployment.ready_after_ms, already, globals.json) {
             output::message!("{}", deploy::ready(&deployment, Some(ms)));
         }

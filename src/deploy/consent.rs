@@ -10,8 +10,10 @@ use crate::{BackendKind, DeployError, Deployment};
 
 /// Fails for a lab with services in the current folder, if the user has named no lab, or has given the name of an included one.
 pub fn check_lab(name: Option<&str>, loaded: &Loaded, backend: BackendKind) -> Result<(), DeployError> {
-    let has_services = loaded.lab.file.topology.service_nodes().next().is_some();
-    if !has_services || backend != BackendKind::Local || loaded.source.starts_with("builtin:") {
+    let topology = &loaded.lab.file.topology;
+    let has_local_services = backend == BackendKind::Local && topology.service_nodes().next().is_some();
+    // A compose project reads the user's variables and files, and its builds can send them anywhere.
+    if !(has_local_services || topology.compose.is_some()) || loaded.source.starts_with("builtin:") {
         return Ok(());
     }
 

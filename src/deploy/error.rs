@@ -359,6 +359,10 @@ pub enum DeployError {
     #[error(transparent)]
     #[diagnostic(transparent)]
     Docker(#[from] crate::backends::containers::DockerError),
+    /// The copy of a compose project cannot be planned or started.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Project(#[from] crate::compose_copy::ProjectError),
     /// A signal asked labrun to stop.
     #[error("{}", localized!("прервано", "interrupted"))]
     #[diagnostic(code(LR0316), help("{left}"))]

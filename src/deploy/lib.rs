@@ -1,6 +1,7 @@
 //! Creates and removes deployments: the [`Backend`] trait, its implementations, and the state file.
 
 pub mod backends;
+pub mod compose_copy;
 pub mod consent;
 pub mod deployment;
 pub mod disk;
@@ -44,9 +45,9 @@ pub use remove::{destroy, destroy_locked};
 pub use start::certificates::for_exported_services as exported_certificates;
 pub use start::placement::{needs_own_network, sketch, sketch_for};
 pub use start::waves::{lacks_quorum, until_answers};
-pub use start::{Deployed, Request, all_run, deploy, preview};
+pub use start::{Deployed, RUN_COMMAND, Request, all_run, deploy, preview};
 pub use state::location::{self, Location};
 pub use state::lock::{self, Lock};
 
 pub use labrun_operation::progress::Progress;
-pub use labrun_supervise::Gate;
+pub use labrun_supervise::{Gate, own_users};

@@ -108,6 +108,7 @@ pub fn of_services() -> Deployment {
 
 fn plan() -> Plan {
     Plan {
+        compose: None,
         topology: None,
         deployment: "ha-postgres".into(),
         lab: "ha-postgres".into(),

@@ -95,7 +95,8 @@ pub fn name_of(dir: &Path) -> String {
     valid_name(dir).unwrap_or_else(|| REFERENCE.to_owned())
 }
 
-fn valid_name(dir: &Path) -> Option<String> {
+/// The folder's name, if it is valid for a lab.
+pub fn valid_name(dir: &Path) -> Option<String> {
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let name = absolute.file_name().map(|name| name.to_string_lossy().to_lowercase()).unwrap_or_default();
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';

@@ -49,7 +49,7 @@ pub mod yaml;
 pub use diagnostic::{Code, Diagnostic, LabError};
 pub use extend::included_check;
 pub use for_projects::for_projects;
-pub use init::{FOR_GRADING, NewFile, REFERENCE, add_to_folder, init, into_new_folder, name_of, write_lab};
+pub use init::{FOR_GRADING, NewFile, REFERENCE, add_to_folder, init, into_new_folder, name_of, valid_name, write_lab};
 pub use kinds::haproxy::entry_points;
 pub use kinds::pgbouncer::pooler;
 pub use labrun_formats::health_path::HealthPath;

@@ -38,6 +38,16 @@ pub fn complete_topology(lab: &mut LabFile, written: &yaml::Node) {
             "replication": {"username": "replicator", "password": "replicator"},
         }},
     });
+    if topology.compose.is_some() {
+        // The project keeps its own users. With the shortest lease, a series of faults takes least time.
+        usual["postgresql"]["authentication"] = json!({
+            "superuser": {"username": "labrun", "password": "postgres"},
+            "replication": {"username": "labrun_replicator", "password": "replicator"},
+        });
+        for (name, seconds) in [("ttl", 20), ("loop_wait", 2), ("retry_timeout", 5)] {
+            usual["bootstrap"]["dcs"][name] = json!(seconds);
+        }
+    }
     if !fragments.iter().any(names_standbys) {
         usual["bootstrap"]["dcs"]["synchronous_mode"] = json!(true);
     }
@@ -76,6 +86,7 @@ fn add_needs(topology: &mut Topology, written: &yaml::Node) {
             Node::Postgres(node) => &mut node.needs,
             Node::Haproxy(node) => &mut node.needs,
             Node::Pgbouncer(node) => &mut node.needs,
+            Node::Dns(node) => &mut node.needs,
             _ => continue,
         };
         *needs = usual_needs(name, topology);

@@ -13,6 +13,7 @@ mod error;
 mod forward;
 mod gate;
 mod log;
+pub mod name;
 mod netlink;
 pub mod network;
 pub mod pidfile;

@@ -39,6 +39,7 @@ pub fn plan(container: Container, images: &mut Vec<ImagePlan>) -> (Vec<ConfigFil
         working_dir: container.working_dir,
         user: container.user,
         init: container.init,
+        aliases: Vec::new(),
     };
     files.extend(container.mounts.into_iter().map(|(file, _)| file));
     (files, plan)

@@ -2,6 +2,7 @@
 
 use labrun_lab as lab;
 
+pub mod compose;
 mod containers;
 pub mod edit;
 mod make;
@@ -11,13 +12,14 @@ mod project;
 pub mod secrets;
 mod timing;
 
+pub use compose::ComposePlan;
 pub use containers::plan as plan_container;
 pub use lab::MAX_NODES;
 pub use lab::kinds::postgres::{Credentials, volume_of};
 pub use lab::kinds::{AGENT_FILE, ConfigFile, Service, node_address};
 pub use make::{
-    PlanError, PlanOptions, PlanPlace, check_runnable, node_ports, plan, plan_keeping, sketch, uses_agent,
-    whole_project,
+    PlanError, PlanOptions, PlanPlace, check_exportable, check_runnable, node_ports, plan, plan_keeping, sketch,
+    uses_agent, whole_project,
 };
 pub use plan::{ContainerPlan, EntryPoint, ImagePlan, NodePlan, Plan, Publish, RolesPlan, Timing};
 pub use timing::{REPORTED_SETTINGS, timing};

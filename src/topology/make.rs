@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::{ConfigFile, EntryPoint, ImagePlan, NodePlan, Plan, Publish, containers, project, timing};
+use super::{ComposePlan, ConfigFile, EntryPoint, ImagePlan, NodePlan, Plan, Publish, containers, project, timing};
 use crate::lab::kinds::{AGENT_PATH, LocalFolders, NodeNumbers, Purpose, Site, TemplateError, postgres};
 use crate::lab::model::{HaproxyNode, LabFile, Node, Topology};
 use crate::lab::order::waves;
@@ -98,11 +98,32 @@ pub enum PlanError {
         /// The lab as the user has named it.
         lab: String,
     },
+    /// The lab works only while labrun runs it.
+    #[error("{}", localized!("лабораторную с `{key}` нельзя экспортировать: без labrun она не работает",
+        "a lab with `{key}` cannot be exported, because it does not work without labrun"))]
+    #[diagnostic(code(LR0206), help("{}", localized!("запустите её командой labrun deploy", "start it with labrun deploy")))]
+    NeedsLabrun {
+        /// What it has.
+        key: &'static str,
+    },
+}
+
+/// The error if the lab cannot become a compose project.
+pub fn check_exportable(loaded: &Loaded) -> Result<(), PlanError> {
+    let topology = &loaded.lab.file.topology;
+    if topology.compose.is_some() {
+        return Err(PlanError::NeedsLabrun { key: "compose" });
+    }
+    if topology.moving_name().is_some() {
+        return Err(PlanError::NeedsLabrun { key: "kind: dns" });
+    }
+    check_runnable(loaded)
 }
 
 /// The error if labrun cannot start all nodes of the lab itself.
 pub fn check_runnable(loaded: &Loaded) -> Result<(), PlanError> {
-    let services = loaded.lab.file.topology.service_nodes().filter(|(_, node)| node.has_only_ports());
+    let topology = &loaded.lab.file.topology;
+    let services = topology.service_nodes().filter(|(_, node)| node.has_only_ports() && topology.compose.is_none());
     let nodes = lab::diagnostic::listed(services.map(|(name, _)| name));
     if nodes.is_empty() { Ok(()) } else { Err(PlanError::OnlyPorts { nodes, lab: loaded.source.clone() }) }
 }
@@ -159,9 +180,13 @@ pub fn plan_keeping(loaded: &Loaded, options: &PlanOptions, existing: &[NodePlan
         PlanPlace::Docker => None,
     };
     // The lab's parts name these files by the order of its nodes.
-    let project = project::files(&new_site(), Purpose::Report)?;
+    let project = match lab.topology.compose {
+        None => project::files(&new_site(), Purpose::Report)?,
+        Some(_) => Vec::new(),
+    };
     Ok(Plan {
         roles: super::RolesPlan::of(lab),
+        compose: ComposePlan::of(loaded),
         clients: lab.topology.client_names(),
         secrets: super::secrets::with_project(&site, folders, &project),
         ignored_files: Vec::new(),
@@ -242,6 +267,11 @@ fn node_plan(
             if let Node::Service(service) = node {
                 plan.large_files = service.large_files(site);
             }
+        }
+        PlanPlace::Docker if site.topology().is_from_compose(node) => {
+            // Of a PostgreSQL node's image, only the agent's configuration is needed.
+            plan.files = described.container(site, name, Purpose::Backend)?.build.map_or_default(|build| build.files);
+            plan.ready = described.ready(site, name, None)?;
         }
         PlanPlace::Docker => {
             let (files, container) = containers::plan(described.container(site, name, Purpose::Backend)?, images);

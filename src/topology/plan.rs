@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigFile, Credentials, Service};
+use super::{ComposePlan, ConfigFile, Credentials, Service};
 use crate::lab::kinds::{Probe, Process};
 use crate::lab::model::{AgentKind, Certificate, LabFile, RoleGroup};
 use crate::lab::on_disk::{BuildFolder, LargeFile};
@@ -57,6 +57,9 @@ pub struct Plan {
     /// The lab's own clients.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<String>,
+    /// The user's own compose project, if the lab has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose: Option<ComposePlan>,
     /// The lab's `topology`, to name what was edited. Attached clusters and state files of released versions have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topology: Option<serde_json::Value>,
@@ -66,6 +69,11 @@ impl Plan {
     /// Its hosts, and then its zones.
     pub fn groups(&self) -> Vec<Group> {
         places::groups(self.nodes.iter().map(|node| (node.name.as_str(), node.place.clone())))
+    }
+
+    /// Its node of `kind: dns`.
+    pub fn moving_name(&self) -> Option<&NodePlan> {
+        self.nodes.iter().find(|node| matches!(node.service, Service::Dns { .. }))
     }
 
     /// The node with this name.
@@ -142,6 +150,9 @@ pub struct ContainerPlan {
     /// Whether the engine's init process runs its program.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub init: bool,
+    /// Its further names in the network.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aliases: Vec<String>,
 }
 
 /// One node.
@@ -177,7 +188,7 @@ pub struct NodePlan {
     /// The signal that stops it, if that differs from its kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop_signal: Option<String>,
-    /// Its container, on the docker backend.
+    /// Its container, on the docker backend, unless Compose creates that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<ContainerPlan>,
     /// Patroni's `scope` of a PostgreSQL node that belongs to another cluster than [`Plan::scope`].

@@ -10,13 +10,14 @@ mod faults;
 mod labs;
 mod life;
 mod other_users;
+mod own_project;
 mod passes;
 mod remote;
 pub mod support;
 
 use libtest_mimic::Trial;
 
-const TESTS: [(&str, fn()); 16] = [
+const TESTS: [(&str, fn()); 19] = [
     ("build_folder::a_repository_is_built_as_docker_would_build_it", build_folder::repository),
     ("labs::a_recreated_container_keeps_only_its_volume", labs::recreate),
     ("labs::services_run_in_images_with_their_packages", labs::services),
@@ -26,6 +27,9 @@ const TESTS: [(&str, fn()); 16] = [
     ("labs::roles_and_commands_work_in_containers", labs::roles),
     ("life::a_cluster_in_containers_is_used_changed_repaired_and_removed", life::whole),
     ("life::destroy_removes_everything_that_a_killed_labrun_left", life::killed),
+    ("own_project::the_right_program_passes_and_one_with_a_cached_address_fails", own_project::cached_address),
+    ("own_project::the_copy_has_the_projects_data_and_settings_but_no_way_out", own_project::closed_copy),
+    ("own_project::a_failed_start_is_reported_with_the_services_log", own_project::failed_start),
     ("passes::the_reference_lab_passes_with_patroni_and_with_both_agents", passes::patroni),
     ("broken::names_and_ports_in_use_are_reported_before_anything_is_created", broken::taken),
     ("broken::a_failed_build_is_reported_with_its_last_lines", broken::build),

@@ -19,6 +19,7 @@ mod hollow;
 mod https;
 mod interrupted;
 mod mistakes;
+mod moving_name;
 mod one_check;
 mod output;
 mod passes;

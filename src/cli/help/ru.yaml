@@ -129,8 +129,8 @@
   "Файл лабораторной, папка с lab.yaml или имя встроенной лабораторной [по умолчанию: lab.yaml из текущей папки, иначе ha-postgres]"
 "Options:":
   "Параметры:"
-"Where to run the nodes: as local processes or in Docker containers (DOCKER_HOST selects the engine) [default: as deployed, or local]":
-  "Где запускать узлы: локальными процессами или в контейнерах Docker (его адрес задаёт DOCKER_HOST) [по умолчанию: как при развёртывании, иначе local]"
+"Where to run the nodes: as local processes or in Docker containers (DOCKER_HOST selects the engine) [default: as deployed, or local; docker for a lab with `compose`]":
+  "Где запускать узлы: локальными процессами или в контейнерах Docker (его адрес задаёт DOCKER_HOST) [по умолчанию: как при развёртывании, иначе local; для лабораторной с `compose` — docker]"
 "Possible values:":
   "Возможные значения:"
 "Local processes":
@@ -311,6 +311,8 @@
   "Создать лабораторную или целый курс"
 "The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists":
   "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts` или `minimal`; `application` для своей программы; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
+"With `--from application`: your project's compose file. The lab then runs a copy of that project; can be repeated":
+  "С `--from application`: файл compose вашего проекта. Тогда лабораторная запускает копию этого проекта; можно повторять"
 "Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions":
   "Создать курс: папку для студентов с заданиями из встроенных лабораторных и папку для преподавателей с решениями"
 "Instead, add to the repository in DIR what runs `labrun check` on GitHub, on GitLab and in a devcontainer; beside a lab with the check `application`, a job that runs that lab. No file is overwritten":

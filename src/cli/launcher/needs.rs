@@ -242,6 +242,7 @@ impl Finder<'_> {
             decision.options.port_offset = self.planner.request().port_offset;
         }
         self.command.environment.insert(launched::DECISION.to_owned(), decision.to_value());
+        self.pass_project(args.lab.as_deref(), &loaded);
 
         let Decision { name, options, beside, may_move_ports } = decision;
         let Some(dir) = self.dir_of(&name) else { return Action::Once(Equipment::default()) };
@@ -260,6 +261,19 @@ impl Finder<'_> {
             }
         }
         Action::Deploy(Deploy { dir, equipment, ports, replaces: args.replace, may_move_ports })
+    }
+
+    /// The copy of a compose project is built from the folders of its files, and from the one that contains the lab.
+    fn pass_project(&mut self, lab: Option<&str>, loaded: &Loaded) {
+        let (Some(lab), Some(project)) = (lab.map(Path::new), &loaded.lab.file.topology.compose) else { return };
+        let is_file = self.planner.locate(lab).is_some_and(|path| path.is_file());
+        let folder = if is_file { lab.parent().unwrap_or(lab) } else { lab };
+
+        let computer = self.planner.computer();
+        let around = computer.absolute(&folder.join(".."));
+        for file in project.files.iter().map(|file| computer.absolute(&folder.join(file))) {
+            self.command.paths.push(Wanted::Named(if file.starts_with(&around) { around.clone() } else { file }));
+        }
     }
 
     /// The folder of the deployment with this name, if the name is valid.

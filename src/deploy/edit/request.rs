@@ -114,6 +114,12 @@ fn of_options(there: &Deployment, request: &Request<'_>) -> Vec<Obstacle> {
         _ if there.phase == Phase::Destroying => {
             Obstacle::permanent(text!("его удаление не закончено", "it is partly removed"))
         }
+        _ if there.plan.compose.is_some() || request.loaded.lab.file.topology.compose.is_some() => {
+            Obstacle::permanent(text!(
+                "копию проекта compose нельзя обновить; проверить её как есть: labrun verify",
+                "the copy of a compose project cannot be updated; to check it as it is, use labrun verify"
+            ))
+        }
         _ if asked.backend != has => Obstacle {
             text: text!("среда — {}, а не {}", "its backend is {}, not {}", has.name(), asked.backend.name()),
             remedy: (has != BackendKind::Attached).then(|| without_option("--backend")),

@@ -221,7 +221,7 @@ pub fn reloads(node: &NodePlan) -> bool {
         Service::Postgres { .. } => true,
         Service::Haproxy { .. } => !is_routed && (node.container.is_some() || has_word(MASTER_MODE.into())),
         Service::Pgbouncer { .. } => !is_routed,
-        Service::Zookeeper { .. } | Service::Etcd { .. } | Service::Generic { .. } => false,
+        Service::Zookeeper { .. } | Service::Etcd { .. } | Service::Dns { .. } | Service::Generic { .. } => false,
     }
 }
 

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::backends::local;
+use crate::compose_copy::ProjectCopy;
 use crate::edit::{self, Edit, Existing};
 use crate::readiness::cluster::{ready_limit, until_ready};
 use crate::readiness::diagnosis::until_diagnosed;
@@ -17,6 +18,9 @@ use crate::{DeployError, Deployment, Lock, NodeStatus, Options, Phase, Progress,
 use labrun_lab::Loaded;
 use labrun_operation::file_error::FileAct;
 use placement::choose;
+
+/// The [`Request::command`] that deploys a lab for one run of its checks.
+pub const RUN_COMMAND: &str = "labrun run";
 
 /// What to deploy.
 pub struct Request<'a> {
@@ -80,6 +84,10 @@ pub async fn deploy(
         progress.stage(&localized!("{name} удаляется вместе с данными", "removing {name} with its data"));
         crate::remove::destroy_locked(&dir, lock, progress).await?;
         lock = take_lock(&dir, request.command)?;
+    } else if state::read(&dir)?.is_some_and(|there| is_used_copy(&there, &request)) {
+        progress.stage(&localized!("удаляется прежняя копия проекта", "removing the former copy of the project"));
+        crate::remove::destroy_locked(&dir, lock, progress).await?;
+        lock = take_lock(&dir, request.command)?;
     }
     let mut cancel = std::pin::pin!(cancel);
     let (mut deployment, edit) = match state::read(&dir)? {
@@ -93,6 +101,10 @@ pub async fn deploy(
         },
     };
     let fresh = edit.is_none();
+    let copy = match Box::pin(ProjectCopy::add_to(&mut deployment, request.command == RUN_COMMAND)).await {
+        Ok(copy) => copy,
+        Err(error) => return Err(leave_nothing(lock, &dir, error)),
+    };
     let clean_on_failure = request.clean_on_failure && fresh;
     if !fresh && deployment.phase == Phase::Ready && all_run(&deployment).await? {
         // The lab can have moved, and the user has now named it (see `consent`).
@@ -110,7 +122,7 @@ pub async fn deploy(
     let brought_up = tokio::select! {
         biased;
         () = cancel => None,
-        done = bring_up(&deployment, progress) => Some(done),
+        done = Box::pin(bring_up_with(copy, &mut deployment, progress)) => Some(done),
     };
     let error = match brought_up {
         Some(Ok(unready)) => {
@@ -139,7 +151,14 @@ pub async fn deploy(
 pub fn preview(request: &Request<'_>) -> Result<Option<Edit>, DeployError> {
     labrun_topology::check_runnable(request.loaded)?;
     let dir = state::dir_of(request.output, request.name.unwrap_or(&request.loaded.lab.file.name))?;
-    state::read(&dir)?.map(|there| Ok(edit::wanted(&there, request)?.edit)).transpose()
+    let there = state::read(&dir)?.filter(|there| !is_used_copy(there, request));
+    there.map(|there| Ok(edit::wanted(&there, request)?.edit)).transpose()
+}
+
+/// Whether this is the copy of a project that an earlier run or a failed start has left. The project may have changed since.
+fn is_used_copy(there: &Deployment, request: &Request<'_>) -> bool {
+    let Some(compose) = &there.plan.compose else { return false };
+    (compose.is_for_one_run || there.phase != Phase::Ready) && there.is_of(request.loaded)
 }
 
 /// Applies the difference between an existing deployment and the request.
@@ -205,6 +224,22 @@ fn take_lock(dir: &Path, command: &str) -> Result<Lock, DeployError> {
             taken => return taken,
         }
     }
+}
+
+/// With the copy of a project, its services start after the cluster is ready.
+async fn bring_up_with(
+    copy: Option<ProjectCopy>,
+    deployment: &mut Deployment,
+    progress: &dyn Progress,
+) -> Result<Option<Unready>, DeployError> {
+    let Some(copy) = copy else { return bring_up(deployment, progress).await };
+    copy.create(deployment, progress).await?;
+
+    let unready = Box::pin(bring_up(&copy.cluster_of(deployment), progress)).await?;
+    if unready.is_none() {
+        copy.start_services(deployment, progress).await?;
+    }
+    Ok(unready)
 }
 
 /// Starts all nodes and waits until the cluster is ready, or certainly will not become ready. A full disk ends this

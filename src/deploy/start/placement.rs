@@ -25,6 +25,11 @@ use labrun_topology::{NodePlan, Plan, PlanError, PlanOptions, PlanPlace};
 
 /// The plan of a lab, with the options, addresses and folders of an existing deployment.
 pub fn replanned(there: &Deployment, loaded: &Loaded) -> Result<Plan, DeployError> {
+    // The copy of a project also has the nodes that only Compose knows.
+    let topology = serde_json::to_value(&loaded.lab.file.topology).ok();
+    if there.plan.compose.is_some() && there.plan.topology == topology {
+        return Ok(there.plan.clone());
+    }
     let (block, place) = match &there.placement {
         Placement::Local(placement) => (
             inner_block(placement.block, placement.own_network),
@@ -73,6 +78,13 @@ pub async fn choose(request: &Request<'_>, name: &str, dir: &Path) -> Result<Dep
 }
 
 fn choose_here(request: &Request<'_>, name: &str, dir: &Path) -> Result<Deployment, DeployError> {
+    if request.loaded.lab.file.topology.compose.is_some() {
+        let why = text!(
+            "лабораторная с `compose` работает только в контейнерах; используйте `--backend docker`",
+            "a lab with `compose` runs only in containers; use `--backend docker`"
+        );
+        return Err(DeployError::process(text!("запустить локальные узлы", "start local nodes"), why));
+    }
     if let Some(address) = request.options.publish_on {
         let why = text!(
             "локальные узлы могут публиковать порты только на 127.0.0.1",
@@ -131,7 +143,10 @@ async fn choose_in_containers(request: &Request<'_>, name: &str, dir: &Path) -> 
         return Err(DeployError::BadUser { user: user.clone(), why });
     }
     let engine = Engine::connect(&Address::from_env()?).await?;
-    let placement = containers::choose(&engine, name, dir, request.options.publish_on).await?;
+    let mut placement = containers::choose(&engine, name, dir, request.options.publish_on).await?;
+    if request.loaded.lab.file.topology.compose.is_some() {
+        placement.project = containers::names::of_copy(name, &placement.owner);
+    }
     let plan =
         topology::plan(request.loaded, &plan_options(&request.options, name, placement.block, PlanPlace::Docker))?;
     containers::check(&engine, &placement, &plan).await?;
@@ -199,10 +214,13 @@ pub fn needs_own_network(loaded: &Loaded) -> bool {
     wanted_network(loaded) == NetworkKind::Separate || loaded.lab.adds_isolation()
 }
 
-/// The network that the lab selects. Network faults and limited disks need a separate one.
+/// The network that the lab selects. Network faults, limited disks and a moving name need a separate one.
 fn wanted_network(loaded: &Loaded) -> NetworkKind {
     let topology = &loaded.lab.file.topology;
-    match loaded.lab.faults().any(FaultKind::is_of_network) || has_limited_disks(topology) {
+    match loaded.lab.faults().any(FaultKind::is_of_network)
+        || has_limited_disks(topology)
+        || topology.moving_name().is_some()
+    {
         true => NetworkKind::Separate,
         false => topology.network,
     }

@@ -123,7 +123,7 @@ impl Known<'_> {
             return true;
         }
         match self.topology.nodes.get(target) {
-            Some(node) => matches!(node, Node::Service(_) | Node::Haproxy(_) | Node::Pgbouncer(_)),
+            Some(node) => matches!(node, Node::Service(_) | Node::Haproxy(_) | Node::Pgbouncer(_) | Node::Dns(_)),
             None => matches!(target, "replica" | "sync_standby" | "proxy" | "pooler"),
         }
     }

@@ -10,7 +10,7 @@ use crate::settings::haproxy_ms;
 pub struct CheckTimes {
     /// After this time, each server has been checked once.
     pub interval: Duration,
-    /// After this time, HAProxy has decided about each server, even if no check is answered.
+    /// After this time, HAProxy has decided about each server, even if no check is answered, and a DNS name has moved.
     pub decision: Duration,
 }
 
@@ -19,6 +19,7 @@ impl Routes {
     pub fn check_times(&self, entries: &[&Route]) -> CheckTimes {
         let mut slowest = CheckTimes::default();
         for route in self.reached_from(entries, &[]) {
+            slowest.decision = slowest.decision.max(route.name_delay.unwrap_or_default());
             let Some(point) = &route.balancer else { continue };
             let settings = &point.settings;
             let interval = duration(settings.inter.as_deref());

@@ -1,4 +1,6 @@
-//! Every path from a client into the first cluster, through any chain of HAProxy and PgBouncer.
+//! Every path from a client into the first cluster, through any chain of HAProxy and PgBouncer, or by a DNS name.
+
+use std::time::Duration;
 
 use indexmap::IndexMap;
 
@@ -22,10 +24,12 @@ pub struct Route {
     pub is_relay: bool,
     /// Its settings, if it is a port of HAProxy.
     pub balancer: Option<EntryPoint>,
+    /// The time after which it follows a new leader, if it is a DNS name.
+    pub name_delay: Option<Duration>,
 }
 
 impl Route {
-    /// The HAProxy or PgBouncer node.
+    /// Its node.
     pub fn node(&self) -> &str {
         entry_points::split(&self.at).map_or(&self.at, |(node, _)| node)
     }
@@ -71,6 +75,7 @@ impl Routes {
                     declared.extend(points.map(|point| haproxy_route(topology, name, point, &members)));
                 }
                 Node::Pgbouncer(node) => declared.extend(pooler_route(topology, name, node, &members)),
+                Node::Dns(node) => declared.push(name_route(name, node.delay(), &members)),
                 _ => {}
             }
         }
@@ -161,7 +166,7 @@ impl Routes {
 
     /// Where clients connect in order to write. There is no such route if they connect to the nodes directly.
     pub fn for_writes(&self) -> Vec<&Route> {
-        // If the lab has PgBouncer or a further HAProxy in front, clients are not meant to bypass it.
+        // If the lab has PgBouncer, a DNS name or a further HAProxy in front, clients are not meant to bypass it.
         let is_in_front = |route: &&Route| route.is_for_writes && (route.balancer.is_none() || route.is_relay);
         let in_front = Vec::from_iter(self.outermost().filter(is_in_front));
         if in_front.is_empty() { self.proxies() } else { in_front }
@@ -209,7 +214,27 @@ fn haproxy_route(topology: &Topology, name: &str, point: EntryPoint, members: &[
         None => Goal::Unknown,
     };
     let is_relay = point.is_relay(topology);
-    Route { at: point.address(name), next, is_for_writes: goal == Goal::Leader, goal, is_relay, balancer: Some(point) }
+    Route {
+        at: point.address(name),
+        next,
+        is_for_writes: goal == Goal::Leader,
+        goal,
+        is_relay,
+        balancer: Some(point),
+        name_delay: None,
+    }
+}
+
+fn name_route(name: &str, delay: Duration, members: &[String]) -> Route {
+    Route {
+        at: name.to_owned(),
+        next: members.to_vec(),
+        goal: Goal::Leader,
+        is_for_writes: true,
+        is_relay: false,
+        balancer: None,
+        name_delay: Some(delay),
+    }
 }
 
 fn pooler_route(topology: &Topology, name: &str, node: &PgbouncerNode, members: &[String]) -> Option<Route> {
@@ -221,6 +246,7 @@ fn pooler_route(topology: &Topology, name: &str, node: &PgbouncerNode, members: 
         is_for_writes,
         is_relay: false,
         balancer: None,
+        name_delay: None,
     };
 
     Some(match topology.nodes.get(&to)? {

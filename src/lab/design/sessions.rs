@@ -40,6 +40,10 @@ impl Routes {
                 "{name} closes the sessions of a server only after `fall` failed checks; reduce `inter`, `fall` and \
                  `timeout_check` in its `settings`"
             ),
+            None if last.name_delay.is_some() => text!(
+                "имя DNS {name} не закрывает сеансы; ограничьте время ожидания в клиенте",
+                "the DNS name {name} closes no session; limit the wait in the client"
+            ),
             None => text!(
                 "PgBouncer на {name} ждёт ответа без ограничения; задайте в его `settings` `query_timeout`",
                 "PgBouncer on {name} waits for an answer without a limit; set `query_timeout` in its `settings`"
@@ -66,11 +70,17 @@ impl Routes {
                  or hangs; a virtual address or a DNS name does not, so to test for those, set `shutdown_sessions: false` without `route: store`"
             ));
         }
-        let poolers = names(|route| route.balancer.is_none());
+        let poolers = names(|route| route.balancer.is_none() && route.name_delay.is_none());
         if !poolers.is_empty() {
             hidden.push(text!(
                 "PgBouncer ({poolers}) сам заменяет соединения с сервером и может скрывать ошибки в пуле приложения",
                 "PgBouncer ({poolers}) replaces connections to the server itself, which can hide mistakes in the application's pool"
+            ));
+        }
+        if !used.is_empty() && used.iter().all(|route| route.name_delay.is_none()) {
+            hidden.push(text!(
+                "адрес базы данных не менялся, поэтому не проверено, запоминает ли его приложение; для этого подключите его через узел `kind: dns`",
+                "the database's address never changed, so a cached address was not tested; for that, connect through a node of kind `dns`"
             ));
         }
         hidden

@@ -4,6 +4,7 @@
 //! description; only code that speaks the protocol of a server knows that server.
 
 mod description;
+pub mod dns;
 mod etcd;
 pub mod haproxy;
 mod launch;
@@ -35,14 +36,15 @@ pub use site::{Site, node_address};
 pub use store::DcsKind;
 pub use zookeeper::{ZookeeperDefaults, ZookeeperNode, ZookeeperPublish, ZookeeperSettings};
 
+use dns::DnsNode;
 use haproxy::{HaproxyDefaults, HaproxyNode};
 use pgbouncer::{PgbouncerDefaults, PgbouncerNode};
 use postgres::{AgentKind, PostgresDefaults, PostgresNode};
 use service::ServiceNode;
 
 /// All kinds, in the order for lists.
-pub const KINDS: [&Kind; 6] =
-    [&postgres::KIND, &zookeeper::KIND, &etcd::KIND, &haproxy::KIND, &pgbouncer::KIND, &service::KIND];
+pub const KINDS: [&Kind; 7] =
+    [&postgres::KIND, &zookeeper::KIND, &etcd::KIND, &haproxy::KIND, &pgbouncer::KIND, &dns::KIND, &service::KIND];
 
 /// Their names.
 pub const NAMES: [&str; KINDS.len()] = {
@@ -69,6 +71,8 @@ pub enum Node {
     Haproxy(Box<HaproxyNode>),
     /// PgBouncer, which shares a few connections to PostgreSQL among many clients.
     Pgbouncer(Box<PgbouncerNode>),
+    /// A DNS name that moves to the new leader, as with a managed database.
+    Dns(DnsNode),
     /// Any other program.
     Service(Box<ServiceNode>),
 }
@@ -82,6 +86,7 @@ impl Node {
             Node::Postgres(node) => node,
             Node::Haproxy(node) => &**node,
             Node::Pgbouncer(node) => &**node,
+            Node::Dns(node) => node,
             Node::Service(node) => &**node,
         }
     }
@@ -94,6 +99,7 @@ impl Node {
             Node::Postgres(node) => (&node.host, &node.zone),
             Node::Haproxy(node) => (&node.host, &node.zone),
             Node::Pgbouncer(node) => (&node.host, &node.zone),
+            Node::Dns(_) => (&None, &None),
             Node::Service(node) => (&node.host, &node.zone),
         };
         crate::places::Place { host: host.clone(), zone: zone.clone() }

@@ -4,7 +4,7 @@ use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{AgentKind, DcsKind, KINDS, Kind, Layer, etcd, haproxy, pgbouncer, postgres, service, zookeeper};
+use super::{AgentKind, DcsKind, KINDS, Kind, Layer, dns, etcd, haproxy, pgbouncer, postgres, service, zookeeper};
 
 /// The service of a node, and its ports at the node's address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -43,6 +43,11 @@ pub enum Service {
         /// Its port, for SQL and for its console.
         sql_port: u16,
     },
+    /// A DNS name that follows the leader.
+    Dns {
+        /// The port that passes sessions on to the address of the name.
+        sql_port: u16,
+    },
     /// A program that labrun only reaches through its ports and by running commands.
     #[serde(untagged)]
     Generic {
@@ -64,6 +69,7 @@ impl Service {
             Service::Postgres { .. } => &postgres::KIND,
             Service::Haproxy { .. } => &haproxy::KIND,
             Service::Pgbouncer { .. } => &pgbouncer::KIND,
+            Service::Dns { .. } => &dns::KIND,
             Service::Generic { kind, .. } => KINDS.into_iter().find(|it| it.name == kind).unwrap_or(&service::KIND),
         }
     }
@@ -111,7 +117,7 @@ impl Service {
             Service::Postgres { sql_port, agent: AgentKind::None, .. } => vec![("sql", *sql_port)],
             Service::Postgres { sql_port, rest_port, .. } => vec![("sql", *sql_port), ("rest", *rest_port)],
             Service::Haproxy { sql_port, stats_port } => vec![("sql", *sql_port), ("stats", *stats_port)],
-            Service::Pgbouncer { sql_port } => vec![("sql", *sql_port)],
+            Service::Pgbouncer { sql_port } | Service::Dns { sql_port } => vec![("sql", *sql_port)],
             Service::Generic { ports, .. } => ports.iter().map(|(name, port)| (name.as_str(), *port)).collect(),
         }
     }

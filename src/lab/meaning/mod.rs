@@ -7,6 +7,7 @@ mod assumptions;
 mod braces;
 mod certificates;
 mod check;
+mod compose;
 mod connections;
 mod constants;
 mod figures;
@@ -96,6 +97,7 @@ pub fn lab(
         meaning.places(&lab.topology);
         meaning.certificates(&lab.topology);
         meaning.upgrade(&lab.topology);
+        meaning.compose(&lab.topology);
         meaning.plain_postgres(&lab.topology);
         if !lab.topology.is_plain() {
             meaning.patroni(&lab.topology);

@@ -5,6 +5,7 @@
 
 mod certificate;
 mod check;
+mod compose;
 mod condition;
 mod duration;
 mod lab;
@@ -28,6 +29,7 @@ pub use crate::kinds::{
 pub use crate::steps::*;
 pub use certificate::Certificate;
 pub use check::{CheckFile, CheckFiles, CheckLevel, Param, REPEATED, Step, named_steps};
+pub use compose::ComposeProject;
 pub use condition::{DescribedCondition, StepCondition};
 pub use duration::{Budget, Deadline, Span};
 pub use lab::{

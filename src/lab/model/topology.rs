@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Backups, Certificate, DcsKind, Node, NodeDefaults, PostgresNode, RoleGroup, Upgrade};
+use super::{Backups, Certificate, ComposeProject, DcsKind, Node, NodeDefaults, PostgresNode, RoleGroup, Upgrade};
 use crate::kinds::Port;
 
 /// The nodes of a lab.
@@ -30,6 +30,9 @@ pub struct Topology {
     /// A second, newer version of PostgreSQL on all PostgreSQL nodes [default: none].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<Upgrade>,
+    /// Your own compose project. Its copy runs beside the nodes, and the cluster replaces its PostgreSQL service [default: none].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compose: Option<ComposeProject>,
     /// The nodes by name, which is also the host name, in the order for reports.
     pub nodes: IndexMap<String, Node>,
     /// How the roles of services are recognized, so that steps can name a role instead of a node.

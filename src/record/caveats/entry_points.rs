@@ -52,7 +52,7 @@ fn of_node(topology: &Topology, node: &str) -> Vec<String> {
         Some(Node::Haproxy(own)) => {
             entry_points::entry_points(topology, own).iter().map(|it| it.address(node)).collect()
         }
-        Some(Node::Pgbouncer(_)) => vec![node.to_owned()],
+        Some(Node::Pgbouncer(_) | Node::Dns(_)) => vec![node.to_owned()],
         _ => Vec::new(),
     }
 }

@@ -39,7 +39,7 @@ pub use disk::Disk;
 pub use join::{Place, enter, join};
 pub use lose::{lose, lost};
 pub use node::is_kept;
-pub use reserve::{RESERVED, Reservation, reserve};
+pub use reserve::{RESERVED, Reservation, Subnet, reserve};
 pub use shield::{Allowed, Shield, shield};
 pub use switch::{check, hold};
 

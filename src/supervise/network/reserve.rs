@@ -84,10 +84,19 @@ const CHAIN: &str = "output";
 pub struct Reservation {
     /// Root can always connect.
     pub users: Vec<u32>,
-    /// The first three bytes of the containers' addresses.
-    pub block: [u8; 3],
+    /// The networks of the containers.
+    pub subnets: Vec<Subnet>,
     /// The published ports on 127.0.0.1.
     pub ports: Vec<u16>,
+}
+
+/// The addresses that equal `first` in the bits of `mask`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Subnet {
+    /// Its lowest address.
+    pub first: Ipv4Addr,
+    /// Its netmask.
+    pub mask: Ipv4Addr,
 }
 
 /// Adds the rules, and keeps them until the process ends. This needs the right to administer the network, and Linux 5.12.
@@ -117,11 +126,19 @@ fn add_table(reservation: &Reservation) -> io::Result<Kernel> {
         rule.require(TCP_HEADER, DESTINATION_PORT, &port.to_be_bytes())?;
         batch.push(rule.refuse_others(&reservation.users, &table)?);
     }
-    let mut rule = Rule::default();
-    rule.require(IP_HEADER, DESTINATION, &reservation.block)?;
-    let last = rule.refuse_others(&reservation.users, &table)?;
+    for subnet in &reservation.subnets {
+        let mut rule = Rule::default();
+        rule.load(IP_HEADER, DESTINATION, 4)?;
+        rule.keep_bits(&subnet.mask.octets())?;
+        rule.compare(EQUAL, &subnet.first.octets())?;
+        batch.push(rule.refuse_others(&reservation.users, &table)?);
+    }
+
     // The kernel answers after it has applied the whole batch, and reports the errors first.
-    batch.extend([Request { flags: last.flags | NLM_F_ACK, ..last }, edge_of_batch(BATCH_END)]);
+    if let Some(last) = batch.last_mut() {
+        last.flags |= NLM_F_ACK;
+    }
+    batch.push(edge_of_batch(BATCH_END));
 
     let mut kernel = Kernel::reach(SockProtocol::NetlinkNetFilter)?;
     kernel.ask_together(batch)?;
@@ -137,7 +154,7 @@ impl Rule {
     fn refuse_others(mut self, users: &[u32], table: &str) -> io::Result<Request> {
         self.require(IP_HEADER, PROTOCOL, &[IPPROTO_TCP as u8])?;
         self.load(TCP_HEADER, TCP_FLAGS, 1)?;
-        self.keep_bits(SYN | ACK)?;
+        self.keep_bits(&[SYN | ACK])?;
         self.compare(EQUAL, &[SYN])?;
 
         self.add("meta", &[number(META_DREG, REGISTER), number(META_KEY, USER_OF_SOCKET)])?;
@@ -164,13 +181,13 @@ impl Rule {
         self.add("payload", &place)
     }
 
-    fn keep_bits(&mut self, bits: u8) -> io::Result<()> {
+    fn keep_bits(&mut self, bits: &[u8]) -> io::Result<()> {
         let operation = [
             number(BITWISE_SREG, REGISTER),
             number(BITWISE_DREG, REGISTER),
-            number(BITWISE_LEN, 1),
-            data(BITWISE_MASK, &[bits])?,
-            data(BITWISE_XOR, &[0])?,
+            number(BITWISE_LEN, bits.len() as u32),
+            data(BITWISE_MASK, bits)?,
+            data(BITWISE_XOR, &vec![0; bits.len()])?,
         ];
         self.add("bitwise", &operation)
     }

@@ -67,7 +67,7 @@ pub async fn versions(world: &dyn World) -> BTreeMap<String, String> {
                 let state = server::state(world.deployment().dcs(), node.main, LIMIT).await.ok();
                 state.and_then(|state| state.version).map(|version| (node.service.kind(), version))
             }
-            Service::Generic { .. } => None,
+            Service::Dns { .. } | Service::Generic { .. } => None,
         };
         reported.extend(found.map(|(name, version)| (name.to_owned(), version)));
     }

@@ -54,7 +54,7 @@ pub async fn check(engine: &Engine, placement: &DockerPlacement, plan: &Plan) ->
         .await
         .map_err(engine.failed(text!("получить список контейнеров", "list containers")))?;
     for node in &plan.nodes {
-        let name = names::container(placement, &plan.lab, &node.name);
+        let name = names::of_node(placement, plan, &node.name);
         let called = |names: &Vec<String>| names.iter().any(|other| other.trim_start_matches('/') == name);
         let Some(there) = all.iter().find(|there| there.names.as_ref().is_some_and(called)) else { continue };
         let labels = there.labels.clone().unwrap_or_default();
@@ -104,7 +104,7 @@ pub async fn nodes(
                 (machine, known.unwrap_or_else(|| ways_in.take())).into()
             }
         });
-        addresses.of_node(node, NodeLocation::Container(names::container(placement, &plan.lab, &node.name)))
+        addresses.of_node(node, NodeLocation::Container(names::of_node(placement, plan, &node.name)))
     };
     Ok(plan.nodes.iter().map(node).collect())
 }
@@ -112,7 +112,7 @@ pub async fn nodes(
 /// Whether this machine can reach the engine's networks directly, because their bridges are interfaces of this machine.
 /// This is not the case for an engine on another machine, in a virtual machine, or in its own network namespace
 /// (rootless).
-pub(super) async fn networks_are_here(engine: &Engine) -> Result<bool, EngineError> {
+pub async fn networks_are_here(engine: &Engine) -> Result<bool, EngineError> {
     if !matches!(engine.address(), Address::Unix(_)) {
         return Ok(false);
     }

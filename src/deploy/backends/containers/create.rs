@@ -18,18 +18,19 @@ use super::addresses::whose;
 use super::files::{File, ROOT, put, put_beside};
 use super::portable::PortableProgram;
 use super::stop_limit;
-use super::{DockerError, image, inherited, names};
+use super::{DockerError, Resolver, image, inherited, names};
 use crate::backends::local::addresses::endpoints;
 use crate::start::certificates;
 use crate::{DeployError, DeployedNode, Deployment, DockerPlacement, Progress};
 use labrun_engine::{Engine, EngineError};
 use labrun_lab::kinds;
-use labrun_topology::{ContainerPlan, NodePlan, volume_of};
+use labrun_topology::{ContainerPlan, NodePlan, Plan, Service, volume_of};
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// Creates the deployment's network. Its addresses are fixed, so that nodes keep them when they restart.
-pub async fn network(engine: &Engine, placement: &DockerPlacement) -> Result<(), DeployError> {
+/// Creates the deployment's network. Its addresses are fixed, so that nodes keep them when they restart. With the copy of a
+/// compose project, it has no way out.
+pub async fn network(engine: &Engine, placement: &DockerPlacement, plan: &Plan) -> Result<(), DeployError> {
     let name = names::network(placement);
     let found = engine.docker().inspect_network(&name, None::<InspectNetworkOptions>).await;
     match found.map_err(engine.failed(text!("проверить сеть {name}", "inspect the network {name}"))) {
@@ -43,6 +44,7 @@ pub async fn network(engine: &Engine, placement: &DockerPlacement) -> Result<(),
     let request = NetworkCreateRequest {
         name: name.clone(),
         driver: Some("bridge".to_owned()),
+        internal: plan.compose.is_some().then_some(true),
         ipam: Some(Ipam { config: Some(vec![config]), ..Default::default() }),
         labels: Some(names::network_labels(placement)),
         ..Default::default()
@@ -114,7 +116,7 @@ pub async fn container(
     let agent = agent.filter(|_| wanted.agent.is_some()).map(PortableProgram::read).transpose()?;
     let program = wanted.agent.iter().zip(&agent).flat_map(|(at, agent)| agent.files(at)).collect::<Vec<_>>();
     let node = deployment.known(&plan.name)?;
-    let name = names::container(placement, &deployment.plan.lab, &plan.name);
+    let name = names::of_node(placement, &deployment.plan, &plan.name);
     let is_built = deployment.plan.images.iter().any(|image| image.name == wanted.image);
     let tag = if is_built {
         names::image(placement, &wanted.image)
@@ -150,7 +152,12 @@ pub async fn container(
     volumes(engine, placement, plan, wanted).await?;
     let labels = names::container_labels(deployment, placement, &plan.name, &recipe);
     let mut body = body(placement, plan, node, wanted, tag, labels);
-    let binds = body.host_config.get_or_insert_default().binds.get_or_insert_default();
+    let host = body.host_config.get_or_insert_default();
+    if matches!(plan.service, Service::Generic { .. }) || deployment.plan.compose.is_some() {
+        let Resolver { servers, search, options } = Resolver::of(&deployment.plan);
+        (host.dns, host.dns_search, host.dns_options) = (Some(servers), Some(search), Some(options));
+    }
+    let binds = host.binds.get_or_insert_default();
     for volume in inherited::unnamed_volumes(engine, &name).await? {
         if !volume.is_hidden_by(wanted) {
             binds.push(format!("{}:{}", volume.id, volume.path));
@@ -190,9 +197,11 @@ fn body(
 ) -> ContainerCreateBody {
     let some = |words: &Vec<String>| (!words.is_empty()).then(|| words.clone());
     let ports = ports(placement, plan, node);
+    // The engine must not know a moving name, so that it asks that node for it.
+    let own_name = Some(plan.name.clone()).filter(|_| !matches!(plan.service, Service::Dns { .. }));
     let endpoint = EndpointSettings {
         ipam_config: Some(EndpointIpamConfig { ipv4_address: Some(plan.address.to_string()), ..Default::default() }),
-        aliases: Some(vec![plan.name.clone()]),
+        aliases: Some(own_name.iter().chain(&wanted.aliases).cloned().collect()),
         ..Default::default()
     };
     let network = names::network(placement);
@@ -207,7 +216,7 @@ fn body(
         ..Default::default()
     };
     ContainerCreateBody {
-        hostname: Some(plan.name.clone()),
+        hostname: own_name,
         image: Some(image),
         env: Some(wanted.environment.clone()),
         cmd: some(&wanted.command),

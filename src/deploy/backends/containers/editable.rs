@@ -18,7 +18,7 @@ impl Editable for Containers {
     async fn prepare(&self, wanted: &Plan, progress: &dyn Progress) -> Result<(), DeployError> {
         let (engine, placement) = (self.engine().await?, place_of(&self.deployment)?);
         image::ensure(engine, placement, wanted, agent_for(wanted)?.as_deref(), progress).await?;
-        create::network(engine, placement).await?;
+        create::network(engine, placement, &self.deployment.plan).await?;
         gate::provide(engine, placement, &[&self.deployment.plan, wanted]).await
     }
 
@@ -97,7 +97,7 @@ impl Editable for Containers {
 
 impl Containers {
     fn container_name(&self, node: &str) -> Result<String, DeployError> {
-        Ok(names::container(place_of(&self.deployment)?, &self.deployment.plan.lab, node))
+        Ok(names::of_node(place_of(&self.deployment)?, &self.deployment.plan, node))
     }
 
     /// The name of the node's container, if it exists. One that belongs to somebody else is an error.

@@ -70,8 +70,8 @@ pub enum DockerError {
         "other users of this machine, such as the owner of {}, would get the lab's files and data through the nodes: {why}",
         home.display()))]
     #[diagnostic(code(LR0333), help("{}", localized!(
-        "для этого нужен Linux 5.12 или новее с nftables; если вы доверяете всем пользователям, укажите `network: shared` в разделе `topology`",
-        "labrun needs Linux 5.12 or later with nftables for this; if you trust all users, write `network: shared` under `topology`")))]
+        "для этого нужны Docker Engine и Linux 5.12 или новее с nftables; если вы доверяете всем пользователям, укажите `network: shared` в разделе `topology`",
+        "labrun needs Docker Engine, and Linux 5.12 or later with nftables, for this; if you trust all users, write `network: shared` under `topology`")))]
     OpenToOthers {
         /// The home folder of one of them.
         home: std::path::PathBuf,

@@ -4,6 +4,7 @@
 //! are not open after a restart of the machine.
 
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -13,9 +14,10 @@ use labrun_engine::{Engine, visit};
 use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 use labrun_operation::wait::{Answer, Unmet, until};
-use labrun_supervise::network::{RESERVED, Reservation};
+use labrun_supervise::network::{RESERVED, Reservation, Subnet};
 use labrun_topology::Plan;
 
+use super::names::Labels;
 use super::portable::PortableProgram;
 use super::{DockerError, addresses, image, inherited, names};
 use crate::backends::local::neighbours;
@@ -31,12 +33,15 @@ const START_LIMIT: Duration = Duration::from_secs(60);
 /// Starts the gate for the ports of these plans, the last of which is the newest, and then removes the earlier gates.
 pub async fn provide(engine: &Engine, placement: &DockerPlacement, plans: &[&Plan]) -> Result<(), DeployError> {
     let mut wanted = None;
-    if !is_meant_for_others(placement, plans) && can_have_gate(engine).await? {
-        let ports: BTreeSet<u16> =
-            plans.iter().flat_map(|plan| &plan.nodes).flat_map(|node| &node.publish).map(|it| it.host_port).collect();
-        let users = labrun_supervise::own_users();
-        let reservation = Reservation { users, block: placement.block, ports: ports.into_iter().collect() };
-        wanted = start(engine, placement, &serde_json::json!(reservation).to_string()).await?;
+    if !is_meant_for_others(placement, plans) {
+        if can_have_gate(engine).await? {
+            wanted = start_for_lab(engine, placement, plans).await?;
+        } else if engine.address().is_here() && labrun_operation::launched::get().is_none() {
+            refuse_if_shared(text!(
+                "этот движок не позволяет закрыть порты от них",
+                "this engine does not let labrun close its ports to them"
+            ))?;
+        }
     }
 
     let mut filters = names::owned_by(&placement.owner);
@@ -64,48 +69,83 @@ async fn can_have_gate(engine: &Engine) -> Result<bool, DeployError> {
     Ok(addresses::networks_are_here(engine).await? && !engine.has_hidden_networks().await)
 }
 
-/// Returns the id of the container once its rules are in force; `None` if the machine can do without them.
-async fn start(engine: &Engine, placement: &DockerPlacement, reservation: &str) -> Result<Option<String>, DeployError> {
-    let name = format!("{}-{NAME}-{:.8}", placement.project, image::digest(&[reservation.as_bytes()]));
+async fn start_for_lab(
+    engine: &Engine,
+    placement: &DockerPlacement,
+    plans: &[&Plan],
+) -> Result<Option<String>, DeployError> {
+    let nodes = plans.iter().flat_map(|plan| &plan.nodes);
+    let ports: BTreeSet<u16> = nodes.flat_map(|node| &node.publish).map(|published| published.host_port).collect();
+    let [first, second, third] = placement.block;
+    let subnet = Subnet { first: Ipv4Addr::new(first, second, third, 0), mask: Ipv4Addr::new(255, 255, 255, 0) };
+    let reservation = reservation(vec![subnet], ports.into_iter().collect());
+
+    // The image of a node could make the agent load any library.
+    let image = names::image(placement, NAME);
+    if image::id(engine, &image).await?.is_none() {
+        let agent = PortableProgram::read(&Search::from_env().agent_for_images()?)?;
+        let packed =
+            visit::pack(&agent.files(visit::PROGRAM)).map_err(DeployError::io(FileAct::Pack, visit::PROGRAM))?;
+        engine.import_with_label(&image, packed, (names::OWNER, &placement.owner)).await?;
+    }
+
+    let labels = [(names::OWNER.to_owned(), placement.owner.clone())].into();
+    start(engine, &placement.project, &image, labels, &reservation).await
+}
+
+/// The argument with which labrun-agent admits only the user to these subnets and published ports.
+pub(super) fn reservation(subnets: Vec<Subnet>, ports: Vec<u16>) -> String {
+    serde_json::json!(Reservation { users: labrun_supervise::own_users(), subnets, ports }).to_string()
+}
+
+/// Starts a gate of `project` from an image with labrun-agent. Returns the id of the container once its rules are in force;
+/// `None` if the machine can do without them.
+pub(super) async fn start(
+    engine: &Engine,
+    project: &str,
+    image: &str,
+    mut labels: Labels,
+    reservation: &str,
+) -> Result<Option<String>, DeployError> {
+    let name = format!("{project}-{NAME}-{:.8}", image::digest(&[reservation.as_bytes()]));
+    labels.insert(LABEL.to_owned(), reservation.to_owned());
     let container = engine.container(&name);
     let id = match container.inspect().await {
         Ok(found) => found.id.unwrap_or_default(),
-        Err(error) if error.is_missing() => create(engine, placement, &name, reservation).await?,
+        Err(error) if error.is_missing() => create(engine, &name, image, labels, reservation).await?,
         Err(error) => return Err(error.into()),
     };
     container.start().await?;
 
     let Some(why) = failure(engine, &name).await? else { return Ok(Some(id)) };
+    // It would be restarted for ever.
+    inherited::remove(engine, &id).await?;
+    refuse_if_shared(why)?;
+    Ok(None)
+}
+
+/// Without a gate, the nodes may run only on a machine that no other person uses.
+fn refuse_if_shared(why: Text) -> Result<(), DeployError> {
     match neighbours::home_of_other_person() {
         Some(home) => Err(DockerError::OpenToOthers { home, why }.into()),
-        None => Ok(None),
+        None => Ok(()),
     }
 }
 
 async fn create(
     engine: &Engine,
-    placement: &DockerPlacement,
     name: &str,
+    image: &str,
+    labels: Labels,
     reservation: &str,
 ) -> Result<String, DeployError> {
-    // The image of a node could make the agent load any library.
-    let tag = names::image(placement, NAME);
-    if image::id(engine, &tag).await?.is_none() {
-        let agent = PortableProgram::read(&Search::from_env().agent_for_images()?)?;
-        let packed =
-            visit::pack(&agent.files(visit::PROGRAM)).map_err(DeployError::io(FileAct::Pack, visit::PROGRAM))?;
-        engine.import_with_label(&tag, packed, (names::OWNER, &placement.owner)).await?;
-    }
-
     let arguments = ["lose", "--reserve", reservation].map(str::to_owned);
-    let labels = [(names::OWNER, placement.owner.as_str()), (LABEL, reservation)];
-    let labels = labels.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let restart_policy = Some(RestartPolicy { name: Some(RestartPolicyNameEnum::ALWAYS), ..Default::default() });
     let host = HostConfig { restart_policy, ..visit::on_machine() };
     // As the first process of its container, the agent would ignore any other signal.
     let body = ContainerCreateBody {
         stop_signal: Some("SIGKILL".to_owned()),
-        ..visit::visitor(Some(tag), host, &arguments, labels)
+        ..visit::visitor(Some(image.to_owned()), host, &arguments, labels)
     };
     let options = CreateContainerOptionsBuilder::new().name(name).build();
     let created = engine.docker().create_container(Some(options), body).await;

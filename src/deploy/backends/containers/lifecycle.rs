@@ -28,7 +28,7 @@ pub async fn create_all(containers: &Containers, progress: &dyn Progress) -> Res
         "создаются сеть, тома и контейнеры",
         "creating the network, volumes and containers"
     ));
-    create::network(engine, placement).await?;
+    create::network(engine, placement, plan).await?;
     gate::provide(engine, placement, &[plan]).await?;
     for node in &plan.nodes {
         create::container(engine, deployment, (placement, agent.as_deref()), node, progress).await?;

@@ -18,6 +18,7 @@ pub mod portable;
 mod processes;
 mod recreate;
 pub mod remains;
+mod resolver;
 mod routes;
 pub mod shield;
 pub mod start_order;
@@ -38,17 +39,20 @@ use crate::{
     Backend, DeployError, DeployedNode, Deployment, ExecOutput, LogPart, LogSink, NetworkRule, NodeLocation,
     NodeStatus, ProcessGroup, ProcessSignal, Processes, Progress, whole_node,
 };
-pub use addresses::{check, choose, nodes, other_machine};
+pub use addresses::{check, choose, networks_are_here, nodes, other_machine};
+pub use create::network as create_network;
 pub use error::DockerError;
 pub use facts::ContainerFacts;
-pub use image::id as image_id;
+pub use gate::provide as provide_gate;
+pub use image::{id as image_id, inspect_base};
 use labrun_engine::container::Container;
 use labrun_engine::{Address, Engine, EngineError};
 use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::text;
 use labrun_topology::{ConfigFile, Service};
-pub use lifecycle::{base_images, lost, remove_lost, remove_visitors};
+pub use lifecycle::{base_images, lost, place_of, remove_lost, remove_visitors};
 pub use recreate::{LISTEN_LIMIT, START_LIMIT};
+pub use resolver::Resolver;
 
 /// The containers of a deployment.
 #[derive(Debug)]

@@ -6,6 +6,8 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use labrun_topology::Plan;
+
 use crate::{Deployment, DockerPlacement};
 
 /// The label of the owner.
@@ -31,7 +33,24 @@ pub fn owned_by(owner: &str) -> HashMap<String, Vec<String>> {
 /// The name of a node's container: the node's name, with a prefix if the deployment's name differs from the lab's, or if
 /// the name has one character, which Docker refuses.
 pub fn container(placement: &DockerPlacement, lab: &str, node: &str) -> String {
-    if placement.project == lab && node.len() > 1 { node.to_owned() } else { format!("{}-{node}", placement.project) }
+    if placement.project == lab && node.len() > 1 { node.to_owned() } else { prefixed(placement, node) }
+}
+
+/// The same for a node of this plan. The engine would answer for the name of a container, which must not happen to a moving name.
+pub fn of_node(placement: &DockerPlacement, plan: &Plan, node: &str) -> String {
+    let is_moving = plan.moving_name().is_some_and(|moving| moving.name == node);
+    if is_moving { prefixed(placement, node) } else { container(placement, &plan.lab, node) }
+}
+
+/// The name of a node's container with the prefix.
+pub fn prefixed(placement: &DockerPlacement, node: &str) -> String {
+    format!("{}-{node}", placement.project)
+}
+
+/// The project name of a deployment with the copy of a compose project. The user's own project can have the deployment's name, and
+/// so can the labs of the user's other projects.
+pub fn of_copy(deployment: &str, owner: &str) -> String {
+    format!("{deployment}-{}", &super::image::digest(&[owner.as_bytes()])[..6])
 }
 
 /// The name of the network, as in compose.

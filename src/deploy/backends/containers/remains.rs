@@ -69,7 +69,10 @@ pub async fn find(engine: &Engine, owner: &str, project: &str) -> Result<Found, 
         names.and_then(|names| names.into_iter().next()).unwrap_or_default().trim_start_matches('/').to_owned()
     };
     // Images that are built from one of ours inherit the label, so check the name as well.
-    let images = images.into_iter().filter(|image| image.repo_tags.iter().all(|tag| is_ours(tag, project)));
+    // Without the state file, it is not known whether the deployment has the copy of a project.
+    let of_copy = names::of_copy(project, owner);
+    let is_own_tag = |tag: &String| is_ours(tag, project) || is_ours(tag, &of_copy);
+    let images = images.into_iter().filter(|image| image.repo_tags.iter().all(is_own_tag));
     let called = |id: &str, tags: &[String]| tags.first().map_or_else(|| short(id), |tag| bare(tag).to_owned());
     Ok(Found {
         containers: containers.into_iter().filter_map(|one| Some((one.id?, first(one.names)))).collect(),

@@ -1,12 +1,15 @@
-//! Keeps the containers of somebody else from the services of the engine's machine.
+//! Keeps the containers of a compose project and the engine's machine from each other.
 
+use ipnet::Ipv4Net;
+use labrun_engine::project::PROJECT;
 use labrun_engine::{Engine, visit};
 use labrun_lab::{Text, text};
 use labrun_operation::file_error::FileAct;
 pub use labrun_supervise::network::Allowed;
-use labrun_supervise::network::{Shield, shield};
+use labrun_supervise::network::{Shield, Subnet, shield};
 use tokio::sync::OnceCell;
 
+use super::gate;
 use super::names::Labels;
 use super::portable::PortableProgram;
 use crate::DeployError;
@@ -55,6 +58,24 @@ impl Filters {
             "keep the containers from this machine's services (the kernel needs the modules sch_ingress and cls_bpf)"
         );
         Err(DeployError::process(what, Text::Same(ran.stderr.trim().to_owned())))
+    }
+
+    /// Refuses the machine's other users in the networks of a compose project, until that is removed.
+    pub async fn keep_others_out(&self, engine: &Engine, project: &str) -> Result<(), DeployError> {
+        let mut subnets = Vec::new();
+        for id in engine.project(project).networks().await? {
+            let network = engine.docker().inspect_network(&id, None).await;
+            let network = network.map_err(engine.failed(text!("проверить сеть {id}", "inspect the network {id}")))?;
+            let ranges = network.ipam.and_then(|ipam| ipam.config).unwrap_or_default();
+            for range in ranges.into_iter().filter_map(|range| range.subnet?.parse::<Ipv4Net>().ok()) {
+                subnets.push(Subnet { first: range.network(), mask: range.netmask() });
+            }
+        }
+
+        self.imported.get_or_try_init(|| self.import(engine)).await?;
+        let labels = [(PROJECT.to_owned(), project.to_owned())].into();
+        gate::start(engine, project, &self.image, labels, &gate::reservation(subnets, Vec::new())).await?;
+        Ok(())
     }
 
     async fn import(&self, engine: &Engine) -> Result<(), DeployError> {

@@ -17,8 +17,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use labrun_supervise::name::hosts_line;
 use labrun_supervise::network::{Disk, HOSTS, is_kept};
-use labrun_topology::{ConfigFile, NodePlan};
+use labrun_topology::{ConfigFile, NodePlan, Service};
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
@@ -63,7 +64,7 @@ pub fn admit(deployment: &Deployment, nodes_dir: &Path, address: Ipv4Addr) -> Re
     }
     let dir = switch_dir(nodes_dir);
     let Some(switch) = supervisor::held(&dir)? else { return Ok(()) };
-    node::write_files(&[hosts(deployment)], &dir)?;
+    write_hosts(deployment, &dir)?;
     let extension = extension_dir(nodes_dir, address);
     let link = extension.join(HOSTS);
     if is_kept(switch, address) || link.is_symlink() {
@@ -155,7 +156,7 @@ pub async fn ensure(deployment: &Deployment, placement: &LocalPlacement) -> Resu
                 .mode(0o755)
                 .create(&dir)
                 .map_err(DeployError::io(FileAct::Create, &dir))?;
-            node::write_files(&[hosts(deployment)], &dir)?;
+            write_hosts(deployment, &dir)?;
             let mut arguments = Vec::from_iter(own.iter().map(Ipv4Addr::to_string));
             for disk in disks(deployment, placement) {
                 arguments.extend(["--disk".to_owned(), serde_json::json!(disk).to_string()]);
@@ -210,10 +211,31 @@ async fn start(deployment: &Deployment, agent: &Path, dir: &Path, arguments: &[S
     })
 }
 
-/// The nodes' `/etc/hosts`: their names, then those of this machine.
-fn hosts(deployment: &Deployment) -> ConfigFile {
-    let nodes = deployment.plan.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name));
-    ConfigFile::plain(HOSTS, nodes.chain(std::fs::read_to_string("/etc/hosts")).collect())
+/// Writes the nodes' `/etc/hosts`: their names, then those of this machine.
+fn write_hosts(deployment: &Deployment, dir: &Path) -> Result<(), DeployError> {
+    let path = dir.join(HOSTS);
+    let former = std::fs::read_to_string(&path).unwrap_or_default();
+    let nodes = deployment.plan.nodes.iter().map(|node| match node.service {
+        // A moving name keeps the address that its node has given it.
+        Service::Dns { .. } => hosts_line(address_in(&former, &node.name).unwrap_or(node.address), &node.name),
+        _ => format!("{} {}\n", node.address, node.name),
+    });
+    let text: String = nodes.chain(std::fs::read_to_string("/etc/hosts")).collect();
+    if text != former {
+        node::write_files(&[ConfigFile::plain(HOSTS, text)], dir)?;
+    }
+
+    if deployment.plan.moving_name().is_some()
+        && let Some(user) = super::user::known(super::place_of(deployment)?.user.as_deref())?
+    {
+        node::own(&path, &user)?;
+    }
+    Ok(())
+}
+
+fn address_in(hosts: &str, name: &str) -> Option<Ipv4Addr> {
+    let line = hosts.lines().find(|line| line.split_whitespace().nth(1) == Some(name))?;
+    line.split_whitespace().next()?.parse().ok()
 }
 
 /// The disks with a limited size, for the data directories of their nodes.

@@ -96,7 +96,7 @@ fn write_file(path: &Path, content: &str, mode: u32) -> Result<(), DeployError> 
     written.map_err(DeployError::io(FileAct::Write, path))
 }
 
-fn own(path: &Path, user: &User) -> Result<(), DeployError> {
+pub fn own(path: &Path, user: &User) -> Result<(), DeployError> {
     std::os::unix::fs::lchown(path, Some(user.uid.as_raw()), Some(user.gid.as_raw()))
         .map_err(DeployError::io(FileAct::ChangeOwner, path))
 }

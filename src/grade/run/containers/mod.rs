@@ -8,7 +8,6 @@ mod build;
 mod builder;
 mod changes;
 mod confined;
-mod creation;
 mod differences;
 mod docker_config;
 mod doubts;
@@ -21,7 +20,6 @@ mod isolate;
 mod limits;
 mod nodes;
 mod outdated;
-mod process;
 mod program;
 mod reach;
 mod readiness;
@@ -91,7 +89,7 @@ pub struct Containers {
     /// The folder with the data of all containers, if it is accessible.
     data: Option<PathBuf>,
     own: Option<OwnContainer>,
-    /// Only for the projects of others.
+    /// `None` if the engine's networks can get none.
     filters: Option<Filters>,
     /// Whether builds may use BuildKit and any server.
     is_trusted: bool,
@@ -139,7 +137,7 @@ impl Containers {
         let mut found = Containers::find().await.map_err(GradeError::NoContainers)?;
         match Networks::of(&found.engine).await {
             Networks::Bridges => {
-                found.filters = Some(Filters::new(format!("{REPOSITORY}/{owner}-agent:filters")));
+                found.filters = Some(Filters::new(agent_image(owner)));
                 found.program.has_build_network = true;
             }
             Networks::OfPodman if !is_trusted => return Err(GradeError::Unconfined),
@@ -156,12 +154,20 @@ impl Containers {
         let outside = found.own.as_ref().and_then(|own| own.path_outside(project));
         let place = digest(outside.as_deref().unwrap_or(project).as_os_str().as_encoded_bytes());
         let owner = format!("check-{}", &place[..8]);
+        if Networks::of(&found.engine).await == Networks::Bridges {
+            found.filters = Some(Filters::new(agent_image(&owner)));
+        }
         Ok(Containers { label: Some(format!("{OWNER}={owner}")), owner, progress, ..found })
     }
 
     /// The name of everything that belongs to this call.
     pub fn owner(&self) -> &str {
         &self.owner
+    }
+
+    /// Whether the project is the user's own.
+    fn is_for_author(&self) -> bool {
+        self.label.is_some()
     }
 
     /// The folder with the data of all containers, if it is accessible.
@@ -268,8 +274,7 @@ impl Containers {
 
     /// Only the report that a student hands in shows the list.
     async fn list_services(&self, subject: &Subject<'_>) -> Option<ServiceList> {
-        let is_own_project = self.label.is_some();
-        if !is_own_project {
+        if !self.is_for_author() {
             return None;
         }
         self.program.list_services(subject.project, subject.name, &subject.runs.join(COMPOSE_FILE)).await
@@ -318,10 +323,11 @@ impl Containers {
         }
     }
 
-    /// The names of a project's containers.
+    /// The names of the containers of a project's services.
     pub async fn names(&self, project: &str) -> Vec<String> {
         let mut names = Vec::new();
-        for (id, _) in self.engine.project(project).containers().await.unwrap_or_default() {
+        let containers = self.engine.project(project).containers().await.unwrap_or_default();
+        for (id, _) in containers.into_iter().filter(|(_, service)| !service.is_empty()) {
             let name = self.engine.container(&id).inspect().await.ok().and_then(|found| found.name);
             names.extend(name.map(|name| name.trim_start_matches('/').to_owned()));
         }
@@ -341,6 +347,7 @@ impl Containers {
     pub async fn remove_old_images(&self) {
         if let Some(label) = &self.label {
             self.engine.remove_replaced_images(label).await;
+            self.engine.remove_images(&agent_image(&self.owner)).await;
         }
     }
 
@@ -369,6 +376,11 @@ fn out_of_reach() -> Text {
         "сети контейнеров отсюда недоступны; с Docker Desktop и с движком без root запускайте labrun из его образа",
         "the networks of containers cannot be reached from here; with Docker Desktop or a rootless engine, run labrun from its image"
     )
+}
+
+/// The name of the image with only labrun-agent.
+fn agent_image(owner: &str) -> String {
+    format!("{REPOSITORY}/{owner}-agent:filters")
 }
 
 /// The name of the image for a build.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use labrun_deploy::compose_copy::process::Process;
 use labrun_engine::Address;
 use labrun_lab::model::Text;
 use labrun_lab::text;
@@ -19,7 +20,6 @@ use super::build::Build;
 use super::builder::BuildKit;
 use super::failed_build::FailedBuild;
 use super::failure::{Failure, step_number};
-use super::process::Process;
 use super::{Subject, docker_config, image, outdated};
 
 /// The variables that the programs need to find the engine.

@@ -44,9 +44,13 @@ pub fn build_network(project: &str) -> String {
 }
 
 impl Containers {
-    /// Filters all networks of a project. Its containers must not have started yet.
+    /// Keeps the machine's other users from a project, and a submission from the machine. Its containers must not have started yet.
     pub(super) async fn shield_networks(&self, project: &str) -> Result<(), Text> {
         let Some(filters) = &self.filters else { return Ok(()) };
+        filters.keep_others_out(&self.engine, project).await.map_err(Text::of)?;
+        if self.is_for_author() {
+            return Ok(());
+        }
         let networks = self.engine.project(project).networks().await.map_err(Text::of)?;
         filters.add(&self.engine, &networks, Allowed::Answers, labels(project)).await.map_err(Text::of)
     }
@@ -54,6 +58,9 @@ impl Containers {
     /// Creates the [`build_network`], and returns its id. After a failure, it is removed with the project.
     pub(super) async fn create_build_network(&self, project: &str) -> Result<Option<String>, Text> {
         let Some(filters) = &self.filters else { return Ok(None) };
+        if self.is_for_author() {
+            return Ok(None);
+        }
         let docker = self.engine.docker();
         let name = build_network(project);
 

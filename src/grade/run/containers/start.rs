@@ -4,6 +4,7 @@ use labrun_attach::configurations_with_statistics;
 use labrun_compose::Kind;
 use labrun_compose::project::Project;
 use labrun_deploy::START_LIMIT;
+use labrun_deploy::compose_copy::creation;
 use labrun_diagnosis::{Diagnosis, Origin, Process};
 use labrun_lab::model::Text;
 use serde_json::Value;
@@ -14,9 +15,7 @@ use super::differences::Differences;
 use super::isolate::{self, Isolated};
 use super::program::Step;
 use super::result::has_only_containers_of_lab;
-use super::{
-    COMPOSE_FILE, Containers, Failure, Services, addresses, creation, image, out_of_reach, reach, replicas, upload,
-};
+use super::{COMPOSE_FILE, Containers, Failure, Services, addresses, image, out_of_reach, reach, replicas, upload};
 use crate::course::Course;
 use crate::host::judge_resolved;
 use crate::run::{Stage, Subject};

@@ -6,7 +6,7 @@
 use serde_json::json;
 
 use super::patroni::{self, NodePaths};
-use super::{AgentKind, PostgresNode, REST_PORT, SQL_PORT, backups, certificates, config_name, position};
+use super::{AgentKind, PostgresNode, REST_PORT, backups, certificates, config_name, position, sql_port};
 use crate::kinds::launch::{without_nulls, words};
 use crate::kinds::{AGENT_FILE, Build, ConfigFile, Container, Purpose, Site, TemplateError};
 use crate::model::PostgresVersion;
@@ -98,7 +98,7 @@ fn config(site: &Site<'_>, name: &str, node: &PostgresNode) -> Result<ConfigFile
     let place = NodePaths {
         listen: "0.0.0.0".to_owned(),
         connect: name.to_owned(),
-        sql_port: SQL_PORT,
+        sql_port: sql_port(site.topology()),
         rest_port: REST_PORT,
         dcs: site.dcs_hosts(name, str::to_owned),
         data_dir: data_dir(image, index),

@@ -62,6 +62,11 @@ pub const SQL_PORT: u16 = 5432;
 /// The port of the agents' REST API.
 pub const REST_PORT: u16 = 8008;
 
+/// The port of the lab's PostgreSQL nodes. In a compose project, it is that of the replaced service.
+pub fn sql_port(topology: &Topology) -> u16 {
+    topology.compose.as_ref().and_then(|compose| compose.port).map_or(SQL_PORT, |port| port.get())
+}
+
 /// The users of the lab's databases.
 pub fn credentials(topology: &Topology) -> Credentials {
     match topology.is_plain() {
@@ -107,13 +112,13 @@ impl NodeKind for PostgresNode {
 
     fn ports(&self, topology: &Topology) -> Vec<Port> {
         let rest = (!self.is_plain(topology)).then(|| Port::new("rest", REST_PORT, self.publish.rest));
-        std::iter::once(Port::new("sql", SQL_PORT, self.publish.sql)).chain(rest).collect()
+        std::iter::once(Port::new("sql", sql_port(topology), self.publish.sql)).chain(rest).collect()
     }
 
     fn service(&self, topology: &Topology, name: &str) -> Service {
         let (member, agent) = (self.member(name).to_owned(), crate::settings::agent(&topology.defaults, self));
         let rest_port = if self.is_plain(topology) { 0 } else { REST_PORT };
-        Service::Postgres { member, agent, sql_port: SQL_PORT, rest_port }
+        Service::Postgres { member, agent, sql_port: sql_port(topology), rest_port }
     }
 
     fn supports(&self, topology: &Topology, fault: FaultKind) -> bool {

@@ -28,7 +28,8 @@ pub struct Templates<'a> {
 impl<'a> Templates<'a> {
     /// `folders` is `None` for a container.
     pub fn new(site: &'a Site<'a>, name: &'a str, node: &ServiceNode, folders: Option<LocalFolders<'_>>) -> Self {
-        let address = |name: &str| if folders.is_some() { site.address(name) } else { name.to_owned() };
+        let has_fixed_address = |name: &str| folders.is_some() && site.topology().moving_name() != Some(name);
+        let address = |name: &str| if has_fixed_address(name) { site.address(name) } else { name.to_owned() };
         let of_node = |name: &str| {
             let ports = site.topology().ports_of(name).into_iter().map(|port| (port.name, json!(port.number)));
             json!({"name": name, "address": address(name), "ports": ports.collect::<Map<_, _>>()})

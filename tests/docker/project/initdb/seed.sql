@@ -1,0 +1,1 @@
+CREATE TABLE seeded AS SELECT 42 AS answer;
