@@ -50,6 +50,8 @@ pub struct Options {
     /// Whether this is the new copy of a graded project. Checks with `level: basic` then also run in a cluster that
     /// replicates but fails a check with `level: readiness`.
     pub partial_credit: bool,
+    /// Whether the lab was made from files that Git ignores. The run then keeps no copy of it.
+    pub is_lab_private: bool,
     /// The cluster, if the run is a drill.
     pub drill: Option<ClusterFacts>,
 }
@@ -172,7 +174,10 @@ pub(crate) async fn verify_with(
     }
     let now = Timestamp::now();
     let runs = options.runs.clone().unwrap_or_else(|| deployment.dir.join("runs"));
-    let store = RunStore::create(&runs, now)?.with_lab(&loaded.source_text)?;
+    let mut store = RunStore::create(&runs, now)?;
+    if !options.is_lab_private {
+        store = store.with_lab(&loaded.source_text)?;
+    }
     consumers.insert(0, Box::new(store.events()?));
     // The times of the run are relative to this one. The folder may have taken a while to write.
     let started = Timestamp::now();

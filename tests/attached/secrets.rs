@@ -346,6 +346,5 @@ pub fn an_ignored_file_of_patroni_stays_private() {
         let settings = &stored["lab"]["topology"]["defaults"]["postgres"]["patroni"];
         assert_eq!(settings["bootstrap"]["dcs"]["synchronous_mode"], true, "{settings:#}");
     }
-    // Only its owner can read the copy of the lab in a run.
-    assert_none_in(&sandbox.dir().join("written"), &["anna/files/", "/lab.yaml"]);
+    assert_none_in(&sandbox.dir().join("written"), &["anna/files/"]);
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::{TcpListener, UdpSocket};
+use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -9,8 +10,10 @@ use serde_json::{Value, json};
 use crate::attached::project::{CommandResult, Project, docker, with_base_images};
 use crate::attached::services::write;
 
-pub const TESTS: [super::Test; 1] =
-    [("homework::a_submission_cannot_reach_the_machines_services", a_submission_cannot_reach_the_machines_services)];
+pub const TESTS: [super::Test; 2] = [
+    ("homework::a_submission_cannot_reach_the_machines_services", a_submission_cannot_reach_the_machines_services),
+    ("homework::other_users_cannot_reach_the_copy_of_a_project", other_users_cannot_reach_the_copy_of_a_project),
+];
 
 const LAB: &str = "
 lab: labrun/v1
@@ -90,4 +93,33 @@ fn a_submission_cannot_reach_the_machines_services() {
         assert_eq!(result["points"]["reached"], json!(1), "{result:#}");
         assert_eq!(services.were_visited(), [false; 2], "{starter:?}");
     }
+}
+
+fn other_users_cannot_reach_the_copy_of_a_project() {
+    with_base_images();
+    let project = Project::new(None);
+    let root = project.output().with_file_name("");
+    let lab = LAB.replace("state == 'exited', exit_code == 0", "state == 'running'");
+    let compose = "services: {job: {image: 'postgres:15', environment: {POSTGRES_PASSWORD: made-up}}}";
+    write(&root, &[("lab/lab.yaml", &lab), ("mine/compose.yaml", compose)]);
+    let check = |option: &str| {
+        let arguments = ["check", "mine", "--lab", "./lab", "--json", option];
+        CommandResult::of(Command::new(crate::shapes::program()).args(arguments).current_dir(&root).output().unwrap())
+    };
+
+    let kept = check("--keep").ends(0).json();
+    let server = kept["containers"][0].as_str().unwrap();
+    let name = docker(&["inspect", "--format", r#"{{index .Config.Labels "com.docker.compose.project"}}"#, server]);
+    let address = docker(&["inspect", "--format", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", server]);
+    let connects = |user: u32| {
+        let mut command = Command::new("bash");
+        command.args(["-c", &format!("</dev/tcp/{}/5432", address[0])]).current_dir("/").uid(user);
+        command.output().unwrap().status.success()
+    };
+    crate::support::until("the owner can connect", || connects(0));
+    let daemon_connects = connects(1);
+
+    check("--remove").ends(0);
+    assert!(!daemon_connects);
+    assert_eq!(docker(&["ps", "--all", "--quiet", "--filter", &format!("name={}", name[0])]), [""; 0]);
 }

@@ -1,11 +1,12 @@
 //! Another user of the machine gets nothing from a running lab.
 
 use std::fs::{self, Permissions};
+use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
@@ -115,4 +116,20 @@ fn without_namespaces_a_lab_needs_a_machine_without_other_people() {
     fs::write(lab, shared).unwrap();
     run_as(NOBODY, &mut command).ends(0);
     run_as(NOBODY, &mut sandbox.command(&["destroy"])).ends(0);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn only_the_owner_can_read_the_live_page() {
+    let sandbox = with_lab(ROOT, json!({"nodes": {"store": {"kind": "etcd"}}}));
+    run_as(ROOT, &mut deploy(&sandbox)).ends(0);
+    let mut watch = sandbox.command(&["watch", "--open", "--json"]).stdout(Stdio::piped()).spawn().unwrap();
+    let mut line = String::new();
+    BufReader::new(watch.stdout.take().unwrap()).read_line(&mut line).unwrap();
+    let address = serde_json::from_str::<Value>(&line).unwrap()["address"].take();
+
+    let answered = [ROOT, STRANGER].map(|user| answers_http(user, &address));
+    watch.kill().unwrap();
+    watch.wait().unwrap();
+    assert_eq!(answered, [true, false]);
 }

@@ -1,6 +1,6 @@
 //! Decides which requests are answered.
 //!
-//! Everybody who can connect may read: the page is made for projectors and phones. Only the page whose address has the
+//! Everybody who is let in may read: the page is made for projectors and phones. Only the page whose address has the
 //! token may change something. Other web pages may do neither: they cannot read the page through a name that they control
 //! (DNS rebinding), and cannot send a request in the name of the user.
 

@@ -7,6 +7,7 @@ mod limits;
 mod tests;
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +29,7 @@ use tokio::task::JoinSet;
 use self::guard::Token;
 use self::limits::{Connections, Place};
 use crate::page::{self, Page, Parts};
+use labrun_deploy::{Gate, own_users};
 use labrun_lab::model::{FaultKind, Lang};
 
 /// The maximum size of a request's body and of its headers, in bytes.
@@ -132,6 +134,7 @@ pub struct Server {
 /// Answers requests until it is dropped.
 pub async fn serve(listener: TcpListener, server: Server) {
     let (server, connections) = (Arc::new(server), Connections::default());
+    let gate = gate_for(&listener);
     let mut open = JoinSet::new();
     loop {
         let accepted = tokio::select! {
@@ -139,6 +142,7 @@ pub async fn serve(listener: TcpListener, server: Server) {
             Some(_) = open.join_next() => continue,
         };
         match accepted {
+            Ok((stream, _)) if gate.as_ref().is_some_and(|gate| !gate.admits(&stream)) => {}
             Ok((stream, from)) => {
                 // A connection without a place is closed.
                 if let Some(place) = connections.enter(from.ip()) {
@@ -147,6 +151,14 @@ pub async fn serve(listener: TcpListener, server: Server) {
             }
             Err(_) => tokio::time::sleep(PAUSE).await,
         }
+    }
+}
+
+/// A page on the loopback address is for its owner, and not for the machine's other users.
+fn gate_for(listener: &TcpListener) -> Option<Gate> {
+    match listener.local_addr() {
+        Ok(SocketAddr::V4(address)) if address.ip().is_loopback() => Gate::open(own_users()).ok(),
+        _ => None,
     }
 }
 

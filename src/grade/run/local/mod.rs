@@ -30,7 +30,8 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
     };
     match deploy(request, &Silent, cancel.cancelled()).await {
         Ok(mut deployed) => {
-            if course.work == Work::Project && has_ignored_settings(subject) {
+            let is_lab_private = course.work == Work::Project && has_ignored_settings(subject);
+            if is_lab_private {
                 // The files of the nodes are made from those settings.
                 let plan = &mut deployed.deployment.plan;
                 let of_servers = plan.project.iter().filter(|file| file.secret || file.path.ends_with(".cfg"));
@@ -42,7 +43,7 @@ pub async fn run(subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran
             let works = is_running && deployment.observer().look().await.leader.is_some();
             let blocked = deployed.unready.as_ref().filter(|_| !works).map(Blocked::from);
             let partial_credit = course.work == Work::Project;
-            let options = labrun_verify::Options { blocked, partial_credit, ..Default::default() };
+            let options = labrun_verify::Options { blocked, partial_credit, is_lab_private, ..Default::default() };
             let ran = check(subject, &loaded, deployment, options, notes, &Silent, cancel).await;
             for node in deployment.nodes.iter().filter(|_| ran.needs_logs()) {
                 let Some(mut file) = subject.sources.log_file(subject.logs, &node.name) else { continue };
