@@ -123,8 +123,10 @@ pub fn infra(why: impl Display) -> Text {
 /// How long a step waited, and its limit.
 pub fn waited(ms: u64, derivation: &str) -> Text {
     let seconds = seconds(ms);
+    // The other terms are names of settings.
+    let in_russian = derivation.replace("start ", "запуск ").replace("assumed:", "значения предположены:");
     Text::new(
-        with_local_times(&format!("(за {seconds} s; предел: {derivation})"), Lang::Ru),
+        with_local_times(&format!("(за {seconds} s; предел: {in_russian})"), Lang::Ru),
         format!("(after {seconds} s; limit: {derivation})"),
     )
 }
@@ -233,6 +235,13 @@ mod tests {
         let text = "2 × loop_wait 0.5 s + 3 standbys = 1 s; s";
         assert_eq!(with_local_times(text, Lang::Ru), "2 × loop_wait 0,5 с + 3 standbys = 1 с; s");
         assert_eq!(with_local_times(text, Lang::En), text);
+    }
+
+    #[test]
+    fn a_limit_has_only_the_names_of_settings_in_english() {
+        let text = waited(1_500, "start 30 s + ttl 20 s = 50 s; assumed: ttl");
+        let expected = "(за 1,5 с; предел: запуск 30 с + ttl 20 с = 50 с; значения предположены: ttl)";
+        assert_eq!(text.get(Lang::Ru), expected);
     }
 
     #[test]

@@ -15,7 +15,11 @@ const MOST_IN_CONCLUSION: usize = 8;
 
 /// A message that begins with a word of labrun, as a sentence.
 pub fn sentence(message: &str) -> String {
-    let mut letters = message.trim().trim_end_matches('.').chars();
+    let message = message.trim().trim_end_matches('.');
+    if message.starts_with("labrun") {
+        return format!("{message}.");
+    }
+    let mut letters = message.chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).chain(['.']).collect()
 }
 
@@ -161,4 +165,14 @@ pub fn title(step: &StepResult, evidence: &Evidence) -> String {
     let nodes = step.facts.last().and_then(|id| evidence.fact(id)).map(Fact::nodes).unwrap_or_default();
     let place = if nodes.is_empty() { String::new() } else { format!(" ({})", nodes.join(", ")) };
     localized!("шаг {number}, {what}{place}", "step {number}, {what}{place}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::sentence;
+
+    #[test]
+    fn a_sentence_begins_with_a_capital_unless_it_begins_with_the_programs_name() {
+        assert_eq!(["the node has ended.", "labrun saw it"].map(sentence), ["The node has ended.", "labrun saw it."]);
+    }
 }

@@ -106,9 +106,8 @@ pub fn observation(fact: &Fact, evidence: &Evidence) -> String {
     let words = evidence.words();
     let has_passed = commands::step_of(fact, evidence.run()).is_none_or(|step| step.verdict == Verdict::Pass);
     let table = match &fact.source {
-        _ if !has_passed => None,
         // There is nothing to show but what was done.
-        Source::Fault { fault, .. } if ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
+        Source::Fault { fault, .. } if has_passed && ["stop", "kill", "start", "restart"].contains(&fault.as_str()) => {
             Some(String::new())
         }
         Source::Cluster => fact.cluster().and_then(|result| members(&result.cluster.members, words)),

@@ -125,7 +125,8 @@ fn only_the_owner_can_read_the_live_page() {
     run_as(ROOT, &mut deploy(&sandbox)).ends(0);
     let mut watch = sandbox.command(&["watch", "--open", "--json"]).stdout(Stdio::piped()).spawn().unwrap();
     let mut line = String::new();
-    BufReader::new(watch.stdout.take().unwrap()).read_line(&mut line).unwrap();
+    // The page ends when its output is closed.
+    BufReader::new(watch.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
     let address = serde_json::from_str::<Value>(&line).unwrap()["address"].take();
 
     let answered = [ROOT, STRANGER].map(|user| answers_http(user, &address));

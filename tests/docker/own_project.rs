@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::process::Command;
 
 use super::support::{CommandResult, Sandbox};
+use crate::attached::project::docker;
 
 const PASSWORD: &str = "pa55-of-the-project";
 
@@ -36,11 +37,16 @@ fn edit(sandbox: &Sandbox, file: &str, from: &str, to: &str) {
 pub fn cached_address() {
     let sandbox = project();
     sandbox.labrun(&["run", "failover"]).ends(0);
+    let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
+    let label = format!("label=org.labrun.deployment={}:{}", machine.trim(), sandbox.output.join("failover").display());
+    let built = || docker(&["images", "--quiet", "--filter", &label, "*/web-app"]);
+    let first_image = built();
 
     // The second run must not test the copy that the first one has left.
     edit(&sandbox, "web.env", "GREETING", "RESOLVE_ONCE");
     let output = sandbox.labrun(&["run", "failover"]).ends(1).all();
     assert!(output.contains("read-only transaction"), "{output}");
+    assert_eq!((first_image.len(), &first_image), (1, &built()), "the build has used its cache");
 
     let search = Command::new("grep").args(["-rl", PASSWORD]).arg(sandbox.output.join("failover/runs")).output();
     assert_eq!(CommandResult::of(search.unwrap()).ends(1).out, "");
@@ -60,12 +66,13 @@ pub fn closed_copy() {
     for host in ["db", "pg-2"] {
         assert_eq!(on("web-app", &format!("psql -h {host} -Atc \"{query}\"")).ends(0).out, "42|77|7MB\n");
     }
-    assert!(on("web-app", "PGPASSWORD=wrong psql -c ''").ends(2).all().contains("password authentication failed"));
+    assert!(on("web-app", "PGPASSWORD=wrong psql -c ''").ends(1).all().contains("password authentication failed"));
 
     // The gateway is this machine.
     let listener = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = listener.local_addr().unwrap().port();
-    on("web-app", &format!("own=$(hostname -i); timeout 2 bash -c \"</dev/tcp/${{own%.*}}.1/{port}\"")).ends(124);
+    let visit = format!("own=$(hostname -i); timeout 2 bash -c \"</dev/tcp/${{own%.*}}.1/{port}\"");
+    assert!(on("web-app", &visit).ends(1).err.contains("exit code 124"));
 
     assert!(!sandbox.dir().join("app/written").exists());
     assert_eq!(fs::read_dir(sandbox.dir().join("data")).unwrap().count(), 1);

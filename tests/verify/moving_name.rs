@@ -14,7 +14,7 @@ fn the_name_follows_the_leader_and_a_cached_address_fails() {
     sandbox.labrun(&["deploy", "./x"]).ends(0);
 
     let address = |name: &str| {
-        let line = sandbox.labrun(&["exec", "app", "--", "getent", "hosts", name]).ends(0).out;
+        let line = sandbox.labrun(&["exec", "app", "--", "sh", "-c", &format!("getent hosts {name}")]).ends(0).out;
         line.split_whitespace().next().unwrap().to_owned()
     };
     assert_eq!(address("lb"), address("pg-1"));

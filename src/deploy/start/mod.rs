@@ -9,7 +9,7 @@ use std::future::Future;
 use std::path::Path;
 use std::time::Instant;
 
-use crate::backends::local;
+use crate::backends::{containers, local};
 use crate::compose_copy::ProjectCopy;
 use crate::edit::{self, Edit, Existing};
 use crate::readiness::cluster::{ready_limit, until_ready};
@@ -84,10 +84,11 @@ pub async fn deploy(
         progress.stage(&localized!("{name} удаляется вместе с данными", "removing {name} with its data"));
         crate::remove::destroy_locked(&dir, lock, progress).await?;
         lock = take_lock(&dir, request.command)?;
-    } else if state::read(&dir)?.is_some_and(|there| is_used_copy(&there, &request)) {
+    } else if let Some(there) = state::read(&dir)?
+        && is_used_copy(&there, &request)
+    {
         progress.stage(&localized!("удаляется прежняя копия проекта", "removing the former copy of the project"));
-        crate::remove::destroy_locked(&dir, lock, progress).await?;
-        lock = take_lock(&dir, request.command)?;
+        containers::remove_except_images(&there, progress).await?;
     }
     let mut cancel = std::pin::pin!(cancel);
     let (mut deployment, edit) = match state::read(&dir)? {

@@ -135,7 +135,7 @@ pub async fn leftovers(
     name: &str,
     progress: &dyn Progress,
 ) -> Result<Vec<String>, DeployError> {
-    remains::remove(engine, &format!("{owner}{MARK}"), &project_of(name), progress).await
+    remains::remove(engine, &format!("{owner}{MARK}"), &project_of(name), remains::Images::Removed, progress).await
 }
 
 #[async_trait]
@@ -229,7 +229,7 @@ impl Trial for InEngine {
     }
 
     async fn remove(&self) -> Result<Vec<String>, DeployError> {
-        remains::remove(&self.engine, &self.owner, &self.project, &Unheard).await
+        remains::remove(&self.engine, &self.owner, &self.project, remains::Images::Removed, &Unheard).await
     }
 }
 

@@ -9,6 +9,7 @@ use labrun_lab::{localized, text};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::remains::Images;
 use super::{Containers, create, gate, image, names, remains};
 use crate::backends::local::programs::Search;
 use crate::backends::local::{Remains, take_down};
@@ -70,9 +71,18 @@ pub async fn destroy(containers: &Containers, progress: &dyn Progress) -> Result
     let deployment = containers.deployment();
     let (engine, placement) = (containers.engine().await?, place_of(deployment)?);
     let mut removed = trial::leftovers(engine, &placement.owner, &placement.project, progress).await?;
-    removed.extend(remains::remove(engine, &placement.owner, &placement.project, progress).await?);
+    removed.extend(remains::remove(engine, &placement.owner, &placement.project, Images::Removed, progress).await?);
     removed.extend(take_down(&Remains::of(deployment), progress).await?);
     Ok(removed)
+}
+
+/// Removes a deployment that is about to be built again. Without its images, the legacy builder would repeat every step.
+pub async fn remove_except_images(deployment: &Deployment, progress: &dyn Progress) -> Result<(), DeployError> {
+    let placement = place_of(deployment)?;
+    let engine = Engine::connect(&placement.engine).await?;
+    remains::remove(&engine, &placement.owner, &placement.project, Images::Kept, progress).await?;
+    take_down(&Remains::of(deployment), progress).await?;
+    Ok(())
 }
 
 /// The node for control questions: the first one with an image that the deployment builds.
@@ -128,7 +138,7 @@ pub async fn remove_lost(dir: &Path, name: &str, progress: &dyn Progress) -> Res
         Some(engine) => {
             let owner = names::owner(dir);
             let mut removed = trial::leftovers(&engine, &owner, name, progress).await?;
-            removed.extend(remains::remove(&engine, &owner, name, progress).await?);
+            removed.extend(remains::remove(&engine, &owner, name, Images::Removed, progress).await?);
             Ok(removed)
         }
         None => Ok(Vec::new()),
@@ -137,7 +147,7 @@ pub async fn remove_lost(dir: &Path, name: &str, progress: &dyn Progress) -> Res
 
 /// Removes temporary containers that a killed labrun left in an attached cluster.
 pub async fn remove_visitors(engine: &Engine, dir: &Path, progress: &dyn Progress) -> Result<Vec<String>, DeployError> {
-    remains::remove(engine, &names::owner(dir), "", progress).await
+    remains::remove(engine, &names::owner(dir), "", Images::Removed, progress).await
 }
 
 /// The engine that has objects of the deployment in `dir`, whose state file is lost.

@@ -50,7 +50,7 @@ use labrun_engine::{Address, Engine, EngineError};
 use labrun_lab::model::{FaultKind, Text};
 use labrun_lab::text;
 use labrun_topology::{ConfigFile, Service};
-pub use lifecycle::{base_images, lost, place_of, remove_lost, remove_visitors};
+pub use lifecycle::{base_images, lost, place_of, remove_except_images, remove_lost, remove_visitors};
 pub use recreate::{LISTEN_LIMIT, START_LIMIT};
 pub use resolver::Resolver;
 

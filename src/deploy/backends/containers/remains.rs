@@ -97,14 +97,32 @@ fn short(id: &str) -> String {
     id.trim_start_matches("sha256:").chars().take(12).collect()
 }
 
-/// Removes all objects of the owner, checks that nothing is left, and returns a list of what was removed.
+/// What a removal does with the images.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Images {
+    /// They go with everything else.
+    Removed,
+    /// They stay as the cache of the next build.
+    Kept,
+}
+
+async fn unwanted(engine: &Engine, owner: &str, project: &str, images: Images) -> Result<Found, EngineError> {
+    let mut found = find(engine, owner, project).await?;
+    if images == Images::Kept {
+        found.images.clear();
+    }
+    Ok(found)
+}
+
+/// Removes the objects of the owner, checks that nothing is left, and returns a list of what was removed.
 pub async fn remove(
     engine: &Engine,
     owner: &str,
     project: &str,
+    images: Images,
     progress: &dyn Progress,
 ) -> Result<Vec<String>, DeployError> {
-    let found = find(engine, owner, project).await?;
+    let found = unwanted(engine, owner, project, images).await?;
     let removed = found.names();
     if !removed.is_empty() {
         progress.routine_stage(&localized!(
@@ -117,11 +135,11 @@ pub async fn remove(
         GONE_LIMIT,
         |left, _| progress.waiting(left),
         || async {
-            let refused = match remove_once(engine, owner, project).await {
+            let refused = match remove_once(engine, owner, project, images).await {
                 Ok(refused) => refused,
                 Err(error) => return Answer::Never(error.into()),
             };
-            match find(engine, owner, project).await {
+            match unwanted(engine, owner, project, images).await {
                 Ok(left) if left.is_empty() => Answer::Done(()),
                 Ok(left) => {
                     let why = refused.map(|error| text!(" ({error})")).unwrap_or_default();
@@ -143,8 +161,13 @@ pub async fn remove(
 
 /// Tries to remove each object once. Objects that are in use or being removed can be removed at the next try. Returns
 /// the last such error.
-async fn remove_once(engine: &Engine, owner: &str, project: &str) -> Result<Option<EngineError>, EngineError> {
-    let (docker, found) = (engine.docker(), find(engine, owner, project).await?);
+async fn remove_once(
+    engine: &Engine,
+    owner: &str,
+    project: &str,
+    images: Images,
+) -> Result<Option<EngineError>, EngineError> {
+    let (docker, found) = (engine.docker(), unwanted(engine, owner, project, images).await?);
     let mut refused = None;
     let mut sort = |answer: Result<(), EngineError>| match answer {
         Err(error) if error.is_missing() => Ok(()),

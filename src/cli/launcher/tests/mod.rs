@@ -1,5 +1,7 @@
 //! The plans for command lines, on a computer whose current folder is a temporary one.
 
+mod compose_project;
+
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
@@ -482,23 +484,5 @@ fn a_command_without_a_deployment_learns_of_those_in_other_folders() {
         let Step::Command { arguments, .. } = &fixture.steps(line)[0] else { panic!("{line}") };
         let Work::Run { invocation, .. } = work(arguments) else { panic!("{arguments:?}") };
         assert_eq!(invocation.environment[launched::DEPLOYMENTS], DIR);
-    }
-}
-
-#[test]
-fn a_lab_with_a_compose_project_gets_the_engine_and_the_projects_folder() {
-    let fixture = Fixture::new();
-    let folder = fixture.view.path().join(CURRENT).join("failover");
-    fs::create_dir(&folder).unwrap();
-    let lab = "lab: labrun/v1\nname: a\ntitle: A\ntopology:
-  compose: {files: [../compose.yaml], replace: db}
-  nodes: {etcd: {kind: etcd}, pg-1: {kind: postgres}, db: {kind: dns}}
-parts: [{id: a, title: A, steps: [{sql: {on: db, run: SELECT 1}, expect: [first == 1]}]}]";
-    fs::write(folder.join("lab.yaml"), lab).unwrap();
-    fs::create_dir(folder.with_file_name("output")).unwrap();
-
-    let calls = fixture.calls("run failover");
-    for words in ["docker.sock", "--network host", "\"source=/lab\""] {
-        assert!(calls.contains(words), "{words}: {calls}");
     }
 }
