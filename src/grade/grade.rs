@@ -209,6 +209,8 @@ pub async fn grade(
                 let known = course
                     .filter(|_| !again.contains(&place))
                     .and_then(|course| reused(&folder, &outcome, course, is_decided));
+                // A submission may have got no mark only because it was not trusted.
+                let known = known.filter(|known| !options.is_trusted || known.points.is_some() || is_decided(known));
                 match known {
                     Some(known) => without_run.push((place, known)),
                     None => running.push((place, *outcome, chosen)),

@@ -130,7 +130,7 @@ fn only_the_owner_can_read_the_live_page() {
     let address = serde_json::from_str::<Value>(&line).unwrap()["address"].take();
 
     let answered = [ROOT, STRANGER].map(|user| answers_http(user, &address));
-    watch.kill().unwrap();
+    drop(watch.stdout.take());
     watch.wait().unwrap();
     assert_eq!(answered, [true, false]);
 }

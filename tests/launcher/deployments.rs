@@ -81,7 +81,9 @@ pub fn life() {
 pub fn behind_open_ports() {
     let student = Student::new();
     let port = student.create_lab("labrun");
-    student.run(r"printf '#!/bin/sh\necho Darwin\n' >~/bin/uname && chmod +x ~/bin/uname").ends(0);
+    let uname = student.home().join("bin/uname");
+    std::fs::write(&uname, "#!/bin/sh\necho Darwin\n").unwrap();
+    std::fs::set_permissions(&uname, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     // The mode stops nobody, as in the folders that Docker Desktop shares.
     student.run("echo made-up >private.txt && chmod 666 private.txt && labrun deploy my").ends(0);
     assert!(postgres_answers(port));

@@ -46,6 +46,8 @@ impl Compose {
     fn command(&self) -> Command {
         let mut command = Command::new(self.words[0]);
         command.args(&self.words[1..]).stdin(Stdio::null()).kill_on_drop(true);
+        // Bake needs a newer Buildx than Debian and the launcher's image have. Compose then uses BuildKit by itself.
+        command.env("COMPOSE_BAKE", "false");
         command
     }
 

@@ -198,7 +198,7 @@ fn body(
     let some = |words: &Vec<String>| (!words.is_empty()).then(|| words.clone());
     let ports = ports(placement, plan, node);
     // The engine must not know a moving name, so that it asks that node for it.
-    let own_name = Some(plan.name.clone()).filter(|_| !matches!(plan.service, Service::Dns { .. }));
+    let own_name = (!matches!(plan.service, Service::Dns { .. })).then(|| plan.name.clone());
     let endpoint = EndpointSettings {
         ipam_config: Some(EndpointIpamConfig { ipv4_address: Some(plan.address.to_string()), ..Default::default() }),
         aliases: Some(own_name.iter().chain(&wanted.aliases).cloned().collect()),
