@@ -182,6 +182,8 @@ pub async fn grade(
         (place, prepared, if has_own_servers { copies::evidence(&folder.files()) } else { Evidence::new() })
     });
     let left = AtomicUsize::new(own.len());
+    // A submission may lack its final mark only because it was not trusted. Its next run then replaces that result.
+    let awaits_trust = |known: &Outcome| options.is_trusted && with_entries(known).points.is_none();
     let finish = |folder: &Folder, mut outcome: Outcome| -> Result<(Outcome, Option<Changed>), GradeError> {
         if let Some(course) = course {
             answer_marks::add(&mut outcome, folder, course);
@@ -192,7 +194,10 @@ pub async fn grade(
                 folder.write_next(&outcome)?;
                 (known, None)
             }
-            None => settle(folder, outcome, options.replace, with_entries)?,
+            None => {
+                let replace = options.replace || folder.result().as_ref().is_some_and(awaits_trust);
+                settle(folder, outcome, replace, with_entries)?
+            }
         };
         shown.finished(&with_entries(&settled.0), left.fetch_sub(1, Ordering::Relaxed) - 1);
         Ok(settled)
@@ -208,9 +213,8 @@ pub async fn grade(
             Prepared::Ready(outcome, chosen) => {
                 let known = course
                     .filter(|_| !again.contains(&place))
-                    .and_then(|course| reused(&folder, &outcome, course, is_decided));
-                // A submission may have got no mark only because it was not trusted.
-                let known = known.filter(|known| !options.is_trusted || known.points.is_some() || is_decided(known));
+                    .and_then(|course| reused(&folder, &outcome, course, is_decided))
+                    .filter(|known| !awaits_trust(known));
                 match known {
                     Some(known) => without_run.push((place, known)),
                     None => running.push((place, *outcome, chosen)),
