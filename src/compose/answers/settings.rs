@@ -5,10 +5,10 @@ use serde::Serialize;
 use super::{images, is_stored};
 use crate::Submission;
 use crate::member::Member;
-use crate::origin;
 use crate::project::{Copy, FilePosition, Project, Service};
 use crate::runs::{configurations, patroni_arguments};
 use crate::topology::ConfigFile;
+use crate::{effects, origin};
 
 /// The beginnings of the variables that configure a node.
 const PREFIXES: [&str; 2] = ["PATRONI_", "SPILO_"];
@@ -69,7 +69,7 @@ fn sources_of_node(project: &Project, member: &Member, files: &[ConfigFile]) -> 
     else {
         return Vec::new();
     };
-    if member.has_file && is_stored(&member.file.name, files) {
+    if member.has_file && !starts_without_file(service) && is_stored(&member.file.name, files) {
         return file_source(project, service, &member.file.name).into_iter().collect();
     }
 
@@ -81,6 +81,12 @@ fn sources_of_node(project: &Project, member: &Member, files: &[ConfigFile]) -> 
     }
     sources.extend(variables_source(project, service));
     sources
+}
+
+/// Without an argument, Patroni reads only its variables, even if its image has the file of another node.
+fn starts_without_file(service: &Service) -> bool {
+    let has_start = service.startup.commands.iter().any(effects::is_patroni);
+    has_start && !service.startup.commands.iter().any(|command| effects::is_patroni(command) && command.words.len() > 1)
 }
 
 fn file_source(project: &Project, service: &Service, path: &str) -> Option<SettingsSource> {

@@ -52,3 +52,15 @@ fn a_variable_of_the_image_is_not_one_of_the_container() {
     let found = facts("services:\n  a:\n    build: .\n    environment: [PATRONI_NAME=a]\n", &dockerfile).unwrap();
     assert_eq!((found.settings[0].kind, found.settings[0].at.line), (SourceKind::Variables, 4));
 }
+
+#[test]
+fn a_node_without_an_argument_does_not_read_the_file_in_its_image() {
+    let compose = "services:
+  a: {build: ., command: patroni /etc/a.yml}
+  b: {build: ., command: patroni, environment: {PATRONI_NAME: b}}
+";
+    let files = [("Dockerfile", "FROM postgres:15\nCOPY a.yml /etc/\n"), ("a.yml", PATRONI)];
+    let sources = facts(compose, &files).unwrap().settings;
+    let readers: Vec<_> = sources.iter().map(|source| (source.path.as_deref(), source.services.join(" "))).collect();
+    assert_eq!(readers, [(Some("a.yml"), "a".to_owned()), (None, "b".to_owned())]);
+}
