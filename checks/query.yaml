@@ -19,9 +19,9 @@ params:
     default: ""
   order:
     about:
-      ru: "порядок строк: любой (`any`) или как в образце (`same`)"
-      en: "the order of the rows: `any`, or the `same` as the model's"
-    default: any
+      ru: "порядок строк: любой (`any`), по `ORDER BY` образца (`sorted`) или как в образце (`same`)"
+      en: "the order of the rows: `any`, `sorted` as by the model's `ORDER BY`, or the `same` as the model's"
+    default: ""
   sorted_by:
     about:
       ru: имена или номера столбцов образца, которые задают порядок; строки с равными значениями в них могут идти в любом порядке
@@ -31,17 +31,47 @@ params:
     about:
       ru: "порядок столбцов: любой (`any`) или как в образце (`same`)"
       en: "the order of the columns: `any`, or the `same` as the model's"
-    default: same
+    default: ""
   further_columns:
     about:
       ru: "столбцы, которых нет в образце: разрешены (`allowed`) или запрещены (`forbidden`)"
       en: "columns that the model lacks: `allowed` or `forbidden`"
-    default: forbidden
+    default: ""
+  joined_cells:
+    about:
+      ru: "значения, иначе объединённые в ячейки, например имя и фамилия: разрешены (`allowed`) или запрещены (`forbidden`)"
+      en: "values that are joined into cells in another way, such as a first and a last name: `allowed` or `forbidden`"
+    default: ""
+  rounding:
+    about:
+      ru: "другое округление чисел: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "numbers that are rounded to other digits: `allowed` or `forbidden`"
+    default: ""
+  letter_case:
+    about:
+      ru: "текст в другом регистре: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "texts in another letter case: `allowed` or `forbidden`"
+    default: ""
+  further_rows:
+    about:
+      ru: "отсортированные строки после тех, что оставляет `LIMIT` образца: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "sorted rows that go on after those of the model's `LIMIT`: `allowed` or `forbidden`"
+    default: ""
+  rows_for_count:
+    about:
+      ru: "сами строки там, где образец их считает: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "the rows themselves, where the model counts them: `allowed` or `forbidden`"
+    default: ""
+  null_rows:
+    about:
+      ru: "лишние или пропущенные строки с NULL: разрешено (`allowed`) или запрещено (`forbidden`)"
+      en: "rows with NULL that are added or left out: `allowed` or `forbidden`"
+    default: ""
   other_data:
     about:
       ru: "расхождение с образцом на других данных: показать преподавателю (`review`), считать ошибкой (`count`) или не искать (`skip`)"
       en: "a difference from the model on other data: `review` shows it to the instructor, `count` fails the check, and `skip` looks for none"
-    default: review
+    default: ""
   file:
     about:
       ru: файл студента
@@ -82,5 +112,11 @@ steps:
         sorted_by: "{{ params.sorted_by | join(',') }}"
         columns: "{{ params.columns }}"
         further_columns: "{{ params.further_columns }}"
+        joined_cells: "{{ params.joined_cells }}"
+        rounding: "{{ params.rounding }}"
+        letter_case: "{{ params.letter_case }}"
+        further_rows: "{{ params.further_rows }}"
+        rows_for_count: "{{ params.rows_for_count }}"
+        null_rows: "{{ params.null_rows }}"
         other_data: "{{ params.other_data }}"
-    within: 20s
+    within: 3m

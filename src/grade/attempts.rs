@@ -283,9 +283,7 @@ impl Running<'_> {
         let undecided = outcome.checks.iter().find(|check| check.is_undecided());
         if decision == Decision::Person || undecided.is_some() {
             let reason = match undecided {
-                Some(check) if decision != Decision::Person => {
-                    text!("{}: {}", check.id, check.reason.as_ref().unwrap_or(&reason))
-                }
+                Some(_) if decision != Decision::Person => undecided_checks(&outcome, &reason),
                 _ => reason,
             };
             outcome.is_rerun_useless =
@@ -350,6 +348,20 @@ impl Running<'_> {
         }
         outcome
     }
+}
+
+/// Names the first check that has no result, and all whose queries wait for the instructor.
+fn undecided_checks(outcome: &Outcome, reason: &Text) -> Text {
+    let mut named = Vec::new();
+    let mut has_other = false;
+    for check in outcome.checks.iter().filter(|check| check.is_undecided()) {
+        if let Some(differences) = review::open::differences_of(check) {
+            named.push(text!("{}: {differences}", check.id));
+        } else if !std::mem::replace(&mut has_other, true) {
+            named.push(text!("{}: {}", check.id, check.reason.as_ref().unwrap_or(reason)));
+        }
+    }
+    Text::join(&named, "; ")
 }
 
 /// Which services and ports the lab's names stand for in the results.

@@ -1,5 +1,6 @@
 //! Why points were lost, in a form that is the same for all students with that cause.
 
+use labrun_lab::results::Difference;
 use labrun_lab::{Text, text};
 use serde::{Deserialize, Serialize};
 
@@ -35,7 +36,7 @@ impl CauseKind {
 
     /// A cause of this kind.
     pub fn titled(self, title: Text) -> Cause {
-        Cause { kind: self, title, detail: None }
+        Cause { kind: self, title, detail: None, difference: None }
     }
 }
 
@@ -50,6 +51,9 @@ pub struct Cause {
     /// What sets it apart from other causes with this title. Results of earlier versions do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<Detail>,
+    /// The kind of difference, if a query has the model's rows and waits for the instructor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub difference: Option<Difference>,
 }
 
 /// What the students of one group have in common, so that one decision is right for all of them.

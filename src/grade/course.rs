@@ -14,6 +14,7 @@ use sha2::{Digest, Sha256};
 use crate::intake::assemble::Supplied;
 use crate::intake::unpack::files;
 use crate::mark::Points;
+use crate::query_lab::{QueryLab, looking_for_queries};
 
 /// The file in an instructor's lab that contains the lab as students got it.
 pub const GIVEN: &str = "given.yaml";
@@ -49,6 +50,7 @@ pub struct Course {
     graded: Loaded,
     /// The correct topology, if students have to correct one.
     correct: Option<Topology>,
+    query_lab: Option<QueryLab>,
 }
 
 impl Course {
@@ -63,14 +65,21 @@ impl Course {
             Some(source) => with_checks_of(visible.clone(), source)?,
             None => visible.clone(),
         };
-        Ok(Course {
+        let mut course = Course {
             work: Work::Project,
             lab: lab.to_owned(),
             visible,
             checks: checks.map(str::to_owned),
             graded,
             correct: None,
-        })
+            query_lab: None,
+        };
+        if course.is_sql_homework()
+            && let Some(supplied) = course.supplied()
+        {
+            course.query_lab = QueryLab::of(&course.graded, &supplied.folder, &supplied.wanted);
+        }
+        Ok(course)
     }
 
     /// Loads an instructor's lab of a course from `labrun init --course`, for which students hand in their lab files. Without
@@ -81,7 +90,7 @@ impl Course {
             true => Course::as_written(&given.display().to_string(), Some(&own))?,
             false => Course::as_written(&own, None)?,
         };
-        Ok(Course { work: Work::Lab, correct: Some(load(&own)?.lab.file.topology), ..course })
+        Ok(Course { work: Work::Lab, correct: Some(load(&own)?.lab.file.topology), query_lab: None, ..course })
     }
 
     /// The correct topology, if students have to correct one.
@@ -103,13 +112,25 @@ impl Course {
     pub fn supplied(&self) -> Option<Supplied> {
         let submission = self.visible.lab.file.submission.as_ref()?;
         let folder = self.visible.library.folder(&submission.project).ok()??;
-        let steps = self.graded.lab.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.check.steps);
-        let mut of_files = steps.filter_map(|step| match &step.action {
-            StepAction::Sql(sql) if sql.file.is_some() => Some(sql),
-            _ => None,
-        });
-        let allows_text = of_files.next().is_some_and(|first| first.allow_text) && of_files.all(|sql| sql.allow_text);
-        Some(Supplied { folder, wanted: submission.files.clone(), allows_text })
+        let mut of_files = Vec::new();
+        for step in self.graded.lab.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.check.steps) {
+            if let StepAction::Sql(sql) = &step.action
+                && sql.file.is_some()
+            {
+                of_files.push((step, sql));
+            }
+        }
+
+        let allows_text = !of_files.is_empty() && of_files.iter().all(|(_, sql)| sql.allow_text);
+        let reads_all_sql = allows_text
+            && matches!(&submission.files[..], [only] if only.to_lowercase().ends_with(".sql"))
+            && of_files.iter().all(|(step, _)| looking_for_queries(step).is_some());
+        Some(Supplied { folder, wanted: submission.files.clone(), allows_text, reads_all_sql })
+    }
+
+    /// Where the queries run, if the lab does nothing else, so that a class can share a server.
+    pub fn query_lab(&self) -> Option<&QueryLab> {
+        self.query_lab.as_ref()
     }
 
     /// The lab with all checks.

@@ -77,6 +77,17 @@ pub enum GradeError {
         /// Why not.
         why: String,
     },
+    /// A stored mark is damaged, or has another format.
+    #[error("{}", localized!("не удалось прочитать оценку в {}: {why}", "cannot read the mark in {}: {why}", path.display()))]
+    #[diagnostic(code(LR0909), help("{}", localized!(
+        "восстановите файл или возьмите версию labrun, которая его записала; если его удалить, labrun создаст его заново, и оценка может измениться",
+        "restore the file, or use the version of labrun that wrote it; if you delete it, labrun makes it anew, and the mark can change")))]
+    UnreadableMark {
+        /// The file.
+        path: PathBuf,
+        /// Why not.
+        why: Text,
+    },
     /// The variables of a Slurm array do not say which part to grade.
     #[error("{}", localized!(
         "непонятно, какую часть работ проверяет задача {} массива Slurm: похоже, это не весь массив",

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::StreamExt;
+use futures_util::TryStreamExt;
 use futures_util::stream::FuturesUnordered;
 use labrun_deploy::Lock;
 use labrun_lab::model::Lang;
@@ -149,6 +149,9 @@ pub async fn grade(
         return Err(GradeError::None(options.submissions.clone()));
     }
     let names = slug::all(&deliveries);
+    let earlier = Results::read(&to)?.unwrap_or_default().outcomes;
+    let dropped =
+        earlier.into_iter().filter(|known| !names.contains(&known.folder)).map(|known| known.student).collect();
     let again = chosen(&options.again, &deliveries, &names)?;
     let sheet = options.read_sheet()?;
     let students: Vec<_> =
@@ -186,7 +189,8 @@ pub async fn grade(
         if let Some(course) = course {
             answer_marks::add(&mut outcome, folder, course);
         }
-        let settled = match course.and_then(|course| kept_from_earlier_lab(folder, &outcome, course)) {
+        let stored = folder.result()?;
+        let settled = match course.and_then(|course| kept_from_earlier_lab(folder, stored, &outcome, course)) {
             Some(known) => {
                 // The next call then needs no run.
                 folder.write_next(&outcome)?;
@@ -203,12 +207,14 @@ pub async fn grade(
     for (place, prepared, found) in prepared {
         evidence.insert(names[place].clone(), found);
         let folder = Folder::of(&to, &names[place]);
+        // A mark that cannot be read stops the call before anything runs.
+        let stored = [folder.next()?, folder.result()?].into_iter().flatten().collect();
         match prepared {
             Prepared::Done(outcome) => without_run.push((place, *outcome)),
             Prepared::Ready(outcome, chosen) => {
                 let known = course
                     .filter(|_| !again.contains(&place))
-                    .and_then(|course| reused(&folder, &outcome, course, is_decided));
+                    .and_then(|course| reused(&folder, stored, &outcome, course, is_decided));
                 // A submission may have got no mark only because it was not trusted.
                 let known = known.filter(|known| !options.is_trusted || known.points.is_some() || is_decided(known));
                 match known {
@@ -237,29 +243,39 @@ pub async fn grade(
     }
     let mut not_reached = BTreeSet::new();
     if let Some((course, place)) = course.zip(place.as_ref()) {
-        let admission = &if course.is_sql_homework() {
-            Admission::for_short_attempts(options.jobs)
-        } else {
-            Admission::new(options.jobs)
+        let output = &work.join("output");
+        let admission = &match place {
+            Place::Containers(containers)
+                if containers.has_class_servers(course)
+                    && !running.is_empty()
+                    && containers.start_class(course, output, options.limit, cancel).await =>
+            {
+                Admission::for_shared_servers(options.jobs)
+            }
+            _ if course.is_sql_homework() => Admission::for_short_attempts(options.jobs),
+            _ => Admission::new(options.jobs),
         };
         let clusters = running.into_iter().map(|(number, outcome, chosen)| {
             let (folder, name) = (Folder::of(&to, &names[number]), format!("{owner}-{}", names[number]));
-            let (output, limit) = (work.join("output"), options.limit);
+            let limit = options.limit;
             let (shown, finish) = (&shown, &finish);
             async move {
-                let running = Running { place, course, output: &output, name: &name, limit, admission, cancel };
+                let running = Running { place, course, output, name: &name, limit, admission, cancel };
                 let files = outcome.basis.files.clone();
                 let is_valid = |known: &Outcome| known.basis.files == files && known.basis.place != ONLY_FILES;
                 let end = match running.grade(outcome, &chosen, &folder, |student| shown.started(student)).await {
                     Some(outcome) => End::Settled(finish(&folder, outcome)?),
-                    None => End::Interrupted { earlier: folder.result().filter(is_valid) },
+                    None => End::Interrupted { earlier: folder.result()?.filter(is_valid) },
                 };
                 Ok::<_, GradeError>((number, end))
             }
         });
-        let mut clusters = clusters.collect::<FuturesUnordered<_>>();
-        while let Some(one) = clusters.next().await {
-            match one? {
+        let ends: Result<Vec<_>, _> = clusters.collect::<FuturesUnordered<_>>().try_collect().await;
+        if let Place::Containers(containers) = place {
+            containers.remove_class_servers(output).await;
+        }
+        for end in ends? {
+            match end {
                 (number, End::Settled(result)) => settled.push((number, result)),
                 (number, End::Interrupted { earlier }) => {
                     not_reached.insert(number);
@@ -294,8 +310,6 @@ pub async fn grade(
     settled.sort_by_key(|(place, _)| *place);
     let (outcomes, changed): (Vec<Outcome>, Vec<Option<Changed>>) =
         settled.into_iter().map(|(_, settled)| settled).unzip();
-    let earlier = Results::read(&to).unwrap_or_default().outcomes.into_iter();
-    let dropped = earlier.filter(|known| !names.contains(&known.folder)).map(|known| known.student).collect();
     let results = Results {
         lab: course.map(|course| course.graded().lab.file.title.clone()),
         maximum,
@@ -350,7 +364,7 @@ fn settle(
         let is_same_mark = with_entries(known).points.is_some_and(|mark| Some(mark) == with_entries(&outcome).points);
         known.run.is_some() && outcome.run.is_none() && known.basis.files == outcome.basis.files && is_same_mark
     };
-    if let Some(known) = folder.result().filter(has_the_only_run) {
+    if let Some(known) = folder.result()?.filter(has_the_only_run) {
         return Ok((known, None));
     }
     let change = |known: Outcome| {
@@ -367,7 +381,7 @@ fn settle(
     };
     // A mark for the files alone gives way to a run or to new files, but not silently to other rules of the linter.
     let is_protected = |known: &Outcome| known.basis.place != ONLY_FILES || known.basis == outcome.basis;
-    let Some((known, changed)) = folder.result().filter(is_protected).and_then(change) else {
+    let Some((known, changed)) = folder.result()?.filter(is_protected).and_then(change) else {
         folder.write(&outcome)?;
         return Ok((outcome, None));
     };

@@ -40,6 +40,7 @@ pub mod pages;
 pub mod partition;
 pub mod predictions;
 mod publish;
+pub mod query_lab;
 mod regrade;
 pub mod review;
 pub mod run;

@@ -107,6 +107,9 @@ pub struct Outcome {
     /// The points that the instructor gave.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub corrections: Vec<Correction>,
+    /// The causes about which the instructor has decided. A check can still wait for another one.
+    #[serde(skip)]
+    pub decided_causes: Vec<String>,
     /// The name of the team, according to the grade sheet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub team: Option<String>,
@@ -256,6 +259,9 @@ pub struct CheckMark {
     /// Why it has lost points, or has them in doubt. Results of earlier versions do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
+    /// The other differences of its query. The instructor decides about each, and the fewest points count.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub further_causes: Vec<Cause>,
     /// The student's SQL on which it has failed, or which is doubtful.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub work: Option<ShownWork>,
@@ -265,6 +271,16 @@ pub struct CheckMark {
 }
 
 impl CheckMark {
+    /// All its causes.
+    pub fn causes(&self) -> impl Iterator<Item = &Cause> {
+        self.cause.iter().chain(&self.further_causes)
+    }
+
+    /// Whether its query has the model's rows, with a difference about which the instructor decides.
+    pub fn has_open_difference(&self) -> bool {
+        self.causes().any(|cause| cause.difference.is_some())
+    }
+
     /// Whether only a person can give its points.
     pub fn is_undecided(&self) -> bool {
         self.cause.as_ref().is_some_and(|cause| cause.kind == CauseKind::Undecided)
@@ -360,6 +376,7 @@ impl Outcome {
             attention: Vec::new(),
             unread: Vec::new(),
             corrections: Vec::new(),
+            decided_causes: Vec::new(),
             team: None,
             members: Vec::new(),
             project: None,
@@ -408,6 +425,7 @@ impl Outcome {
                 points: points(check.points),
                 hidden: check.hidden,
                 cause: None,
+                further_causes: Vec::new(),
                 work: None,
                 untried: None,
             })

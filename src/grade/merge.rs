@@ -20,13 +20,13 @@ pub fn merge(parts: &[PathBuf], options: &Options) -> Result<Results, GradeError
     let mut merged: Option<Results> = None;
     for part in parts {
         let no_results = || GradeError::NoResults(part.clone());
-        let mut read = Results::read(part).ok_or_else(no_results)?;
+        let mut read = Results::read(part)?.ok_or_else(no_results)?;
         // The instructor's points and the grade sheet are applied anew.
         (read.not_in_sheet, read.without, read.conflicts) = Default::default();
         read.kept_in_sheet.clear();
         read.replaced_in_sheet.clear();
         for outcome in &mut read.outcomes {
-            *outcome = Folder::of(part, &outcome.folder).result().ok_or_else(no_results)?;
+            *outcome = Folder::of(part, &outcome.folder).result()?.ok_or_else(no_results)?;
             let target = options.to.join(&outcome.folder);
             if std::path::absolute(part).ok() != std::path::absolute(&options.to).ok() {
                 copy(&part.join(&outcome.folder), &target)?;

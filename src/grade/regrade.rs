@@ -13,9 +13,10 @@ use crate::store::Folder;
 pub const METHOD: u32 = 3;
 
 /// A stored result that is still valid. If only the points or accepted answers changed, they are applied to the stored run.
-/// `is_decided` says whether the instructor has settled a result without a mark.
+/// `stored` are the folder's results, the newest first. `is_decided` says whether the instructor has settled a result without a mark.
 pub fn reused(
     folder: &Folder,
+    stored: Vec<Outcome>,
     outcome: &Outcome,
     course: &Course,
     is_decided: impl Fn(&Outcome) -> bool,
@@ -32,7 +33,7 @@ pub fn reused(
             && has_resolved_paths(known) == has_resolved_paths(outcome)
             && (&old.files, &old.checks, &old.place) == (&new.files, &new.checks, &new.place)
     };
-    let known = [folder.next(), folder.result()].into_iter().flatten().find(is_same_run)?;
+    let known = stored.into_iter().find(is_same_run)?;
     // A team can get another member, and the same files can be submitted again.
     let known = Outcome {
         student: outcome.student.clone(),
@@ -67,9 +68,13 @@ fn may_be_misjudged(known: &Outcome, course: &Course) -> bool {
 }
 
 /// The stored result, if the new one is lower only because an included lab now asks for more.
-pub fn kept_from_earlier_lab(folder: &Folder, new: &Outcome, course: &Course) -> Option<Outcome> {
-    let mut known =
-        folder.result().filter(|it| it.basis.files == new.basis.files && it.basis.checks != new.basis.checks)?;
+pub fn kept_from_earlier_lab(
+    folder: &Folder,
+    stored: Option<Outcome>,
+    new: &Outcome,
+    course: &Course,
+) -> Option<Outcome> {
+    let mut known = stored.filter(|it| it.basis.files == new.basis.files && it.basis.checks != new.basis.checks)?;
     let (from, to) = (known.points?.reached, new.points.or(new.provisional)?.reached);
     if to >= from || !course.is_included() {
         return None;

@@ -5,8 +5,11 @@ use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use labrun_lab::{Text, text};
 use labrun_operation::file_error::{FileAct, FileError};
 use labrun_report::{ReportError, put};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 use crate::GradeError;
 use crate::course::digest;
@@ -58,13 +61,13 @@ impl Folder {
     }
 
     /// The current result.
-    pub fn result(&self) -> Option<Outcome> {
-        read(&self.0.join(RESULT))
+    pub fn result(&self) -> Result<Option<Outcome>, GradeError> {
+        read(&self.0.join(RESULT), FORMAT)
     }
 
     /// The result that would change the mark.
-    pub fn next(&self) -> Option<Outcome> {
-        read(&self.0.join(NEXT))
+    pub fn next(&self) -> Result<Option<Outcome>, GradeError> {
+        read(&self.0.join(NEXT), FORMAT)
     }
 
     /// Writes a result that would change the mark.
@@ -117,12 +120,54 @@ impl Folder {
     }
 }
 
-/// A result of another version is read as if there were none, so that the submission is graded again.
-fn read(path: &Path) -> Option<Outcome> {
-    let outcome: Outcome = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
-    (outcome.format == FORMAT).then_some(outcome)
+/// A file with marks in this `format`; `None` only if it does not exist.
+pub(crate) fn read<T: DeserializeOwned>(path: &Path, format: &str) -> Result<Option<T>, GradeError> {
+    #[derive(Deserialize)]
+    struct Head {
+        format: String,
+    }
+
+    let unreadable = |why| GradeError::UnreadableMark { path: path.to_owned(), why };
+    let bytes = match fs::read(path) {
+        Ok(bytes) => bytes,
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(None),
+        Err(error) => return Err(unreadable(Text::of(error))),
+    };
+
+    let damaged = |error| unreadable(text!("файл повреждён: {error}", "the file is damaged: {error}"));
+    let Head { format: found } = serde_json::from_slice(&bytes).map_err(damaged)?;
+    if found != format {
+        return Err(unreadable(text!(
+            "у него формат `{found}`, а не `{format}`",
+            "its format is `{found}`, not `{format}`"
+        )));
+    }
+    serde_json::from_slice(&bytes).map(Some).map_err(damaged)
 }
 
 fn write(path: &Path, outcome: &Outcome) -> Result<(), ReportError> {
     put(path, format!("{:#}\n", serde_json::json!(outcome)).as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use super::*;
+
+    #[test]
+    fn only_a_missing_file_is_no_mark() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = Folder::of(dir.path(), "");
+        assert_matches!(folder.result(), Ok(None));
+
+        for (content, words) in [
+            ("", "damaged"),
+            (r#"{"format": "labrun-result/v1"}"#, "damaged"),
+            (r#"{"format": "labrun-result/v2"}"#, "labrun-result/v2"),
+        ] {
+            fs::write(dir.path().join(RESULT), content).unwrap();
+            assert_matches!(folder.result(), Err(GradeError::UnreadableMark { why, .. }) if why.en().contains(words));
+        }
+    }
 }

@@ -12,6 +12,7 @@ use crate::intake::assemble::Supplied;
 use crate::intake::project::Chosen;
 use crate::intake::{Delivery, project};
 use crate::mark::{Basis, Outcome, Points, Status};
+use crate::run::Place;
 use crate::store::Folder;
 use crate::{env_template, handed_lab};
 
@@ -95,10 +96,19 @@ fn with_files_of_lab(
         outcome.notes.push(text!("не найден ни один из нужных файлов", "none of the wanted files was found"));
         return Prepared::Done(Box::new(outcome.graded(course.nothing())));
     }
-    if let Err(error) = supplied.assemble(&found, &dir) {
-        return Prepared::Done(Box::new(outcome.open(Text::of(error))));
+
+    // The servers of a class are started from the lab's files alone, which can include a large dump.
+    let has_class_servers = course.query_lab().is_some() && outcome.basis.place == Place::name(true);
+    let copied =
+        if has_class_servers { supplied.copy_files_of_student(&found, &dir) } else { supplied.assemble(&found, &dir) };
+    if let Err(why) = copied.map_err(Text::of).and_then(|()| found.write_joined(&dir).map_err(Text::of)) {
+        return Prepared::Done(Box::new(outcome.open(why)));
     }
     let chosen = Chosen { root: dir.clone(), dir, older: Vec::new(), is_unclear: false };
+    if has_class_servers {
+        return Prepared::Ready(Box::new(outcome), chosen);
+    }
+
     let mut prepared = examined(outcome, chosen, Some(course), expected);
     let (Prepared::Done(outcome) | Prepared::Ready(outcome, _)) = &mut prepared;
     // Students cannot follow advice about the lab's files.

@@ -17,7 +17,7 @@ use crate::review::Group;
 use crate::same_answers::SameAnswer;
 use crate::score::Score;
 use crate::sheet::{OtherMark, Table, as_text};
-use crate::store::Folder;
+use crate::store::{self, Folder};
 
 /// The name of the file with all results.
 pub const MARKS: &str = "marks.json";
@@ -91,9 +91,8 @@ struct File {
 
 impl Results {
     /// Reads the results in a folder; `None` if there are none.
-    pub fn read(folder: &Path) -> Option<Results> {
-        let file: File = serde_json::from_slice(&std::fs::read(folder.join(MARKS)).ok()?).ok()?;
-        (file.format == FORMAT).then_some(file.results)
+    pub fn read(folder: &Path) -> Result<Option<Results>, GradeError> {
+        Ok(store::read::<File>(&folder.join(MARKS), FORMAT)?.map(|file| file.results))
     }
 
     /// The number of submissions, with those that are not graded yet.

@@ -16,9 +16,12 @@ pub const TOTAL: &str = "course.csv";
 
 /// Writes the table from the results that are in the folders of the labs, also those of earlier calls.
 pub fn write(to: &Path, separator: u8) -> Result<(), GradeError> {
-    let folders = std::fs::read_dir(to).into_iter().flatten().flatten();
-    let read = |path: &Path| Some((path.file_name()?.to_string_lossy().into_owned(), Results::read(path)?));
-    let labs: BTreeMap<String, Results> = folders.filter_map(|folder| read(&folder.path())).collect();
+    let mut labs = BTreeMap::new();
+    for folder in std::fs::read_dir(to).into_iter().flatten().flatten() {
+        if let Some(results) = Results::read(&folder.path())? {
+            labs.insert(folder.file_name().to_string_lossy().into_owned(), results);
+        }
+    }
     Ok(put(&to.join(TOTAL), &table(&labs, separator).content())?)
 }
 

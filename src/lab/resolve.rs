@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::declared::Declared;
 use crate::expr::{self, ExprError, Purpose};
 use crate::model::{CheckFile, CheckUse, Condition, Figure, LabFile, Step, StepAction, StepCondition, named_steps};
+use crate::steps::QueryRules;
 use crate::valid::Check;
 
 /// A use of a check, or why one of its parameters has no value.
@@ -41,6 +42,7 @@ pub fn all(
     let mut resolver = Resolver {
         described,
         is_attached,
+        queries: lab.queries,
         vars: Arc::new(lab.vars.clone()),
         changes: Map::new(),
         declared: Arc::new(Declared::of(described).for_cluster(is_attached)),
@@ -55,6 +57,7 @@ pub fn all(
 struct Resolver<'l> {
     described: &'l LabFile,
     is_attached: bool,
+    queries: Option<QueryRules>,
     vars: Arc<IndexMap<String, Value>>,
     /// What the steps so far set in the dynamic configuration.
     changes: Map<String, Value>,
@@ -85,7 +88,8 @@ impl Resolver<'_> {
         let mut check = Check { id, check: Arc::clone(written), params, vars, points, hidden: false };
         let known = json!({"params": check.known_params(), "vars": *self.vars});
         let variant = self.variants.entry((used.uses.clone(), known["params"].to_string()));
-        check.check = Arc::clone(variant.or_insert_with(|| for_values(written, &known)));
+        check.check =
+            Arc::clone(variant.or_insert_with(|| with_rules(for_values(written, &known), self.queries, &known)));
         let (declared, is_known) = (Arc::clone(&self.declared), self.is_known);
         self.follow(&check, &known);
         Ok(Use { check, declared, is_known })
@@ -140,6 +144,19 @@ impl Resolver<'_> {
             }
         }
     }
+}
+
+/// The check with the lab's `queries` as the defaults of its models.
+fn with_rules(mut check: Arc<CheckFile>, queries: Option<QueryRules>, known: &Value) -> Arc<CheckFile> {
+    let Some(rules) = queries else { return check };
+    for step in &mut Arc::make_mut(&mut check).steps {
+        if let StepAction::Sql(sql) = &mut step.action
+            && let Some(model) = &mut sql.model
+        {
+            model.add_defaults(&rules, known);
+        }
+    }
+    check
 }
 
 /// Unlike a merge, this keeps a `null`, which removes its key later.

@@ -16,6 +16,8 @@ use super::steps::SqlStep;
 use super::{Check, Loaded, expr, yaml};
 use crate::{Text, text};
 
+/// The only condition of the copy's steps.
+pub const HAS_QUERY: &str = "queries != []";
 /// The most files of a project.
 const MOST_FILES: usize = 10_000;
 
@@ -91,8 +93,7 @@ fn steps(lab: &Loaded) -> Result<Vec<Value>, Diagnostic> {
             action["allow_missing_semicolons"] = sql.allow_missing_semicolons.into();
             action["allow_text"] = sql.allow_text.into();
 
-            let has_query =
-                json!({"holds": "queries != []", "ru": "в файле есть запрос", "en": "the file has a query"});
+            let has_query = json!({"holds": HAS_QUERY, "ru": "в файле есть запрос", "en": "the file has a query"});
             let step = json!({"sql": action, "within": "60s", "expect": [has_query]});
             if !steps.contains(&step) {
                 steps.push(step);

@@ -19,7 +19,6 @@ pub mod run;
 pub mod schema;
 pub mod secrets;
 pub mod series;
-pub mod sql_file;
 pub mod start;
 pub mod survival;
 pub mod texts;

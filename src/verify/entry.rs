@@ -5,11 +5,13 @@ use labrun_lab::localized;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures_util::future::OptionFuture;
 use jiff::Timestamp;
 
 use super::control::{CurrentLab, RunAll, StepControl};
 use super::faults::Faults;
 use super::faults::journal::{self, Journal};
+use super::homework::Homework;
 use super::runner::{ActiveRun, Blocked};
 use super::store::{RunStore, StoreError};
 use super::watch::Watcher;
@@ -19,6 +21,7 @@ use super::{Cancel, Consumer, Recorder, capabilities};
 use labrun_attach as attach;
 use labrun_compose::project::facts;
 use labrun_deploy::{Backend, BackendKind, DeployError, Deployment, check_complete, disk};
+use labrun_homework::server::StudentCopy;
 use labrun_lab::model::{LabFile, Node, Text};
 use labrun_lab::patroni_keys::without_effect;
 use labrun_lab::{Loaded, answers, settings};
@@ -54,6 +57,8 @@ pub struct Options {
     pub is_lab_private: bool,
     /// The cluster, if the run is a drill.
     pub drill: Option<ClusterFacts>,
+    /// The copy of the lab's database in which the student's SQL files run.
+    pub student_copy: Option<Arc<StudentCopy>>,
 }
 
 /// A verification that finished, or that was interrupted and stored.
@@ -184,10 +189,19 @@ pub(crate) async fn verify_with(
     let recorder = Arc::new(Recorder::new(consumers));
     control.set_recorder(&recorder);
     let history = Arc::new(store.history()?);
-    let watch = if options.drill.is_some() { Watcher::start_gently } else { Watcher::start };
+    let watch = match (&options.drill, &options.student_copy) {
+        (Some(_), _) => Watcher::start_gently,
+        (None, Some(_)) => Watcher::idle,
+        (None, None) => Watcher::start,
+    };
     let watcher = watch(deployment, &recorder);
-    let disk = disk::Watch::begin(backend).await;
-    let world = Live::new(backend).watched(&disk).sharing(&watcher.roles);
+    // This would read the log that a class's server has of all students. Their statements report a full disk themselves.
+    let disk = if options.student_copy.is_none() { Some(disk::Watch::begin(backend).await) } else { None };
+    let homework = Homework::new(&loaded.lab, options.student_copy.clone());
+    let mut world = Live::new(backend).sharing(&watcher.roles).with_homework(homework);
+    if let Some(disk) = &disk {
+        world = world.watched(disk);
+    }
     let active_run = ActiveRun {
         id: store.id().to_owned(),
         started: started.to_string(),
@@ -231,7 +245,7 @@ pub(crate) async fn verify_with(
         let mut running = std::pin::pin!(active_run.run(&mut run, only, &mut save));
         tokio::select! {
             () = &mut running => {}
-            full = disk.until_full() => {
+            Some(full) = OptionFuture::from(disk.as_ref().map(disk::Watch::until_full)) => {
                 recorder.abort(full.text());
                 running.await;
             }

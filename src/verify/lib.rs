@@ -13,6 +13,7 @@ pub mod deadlines;
 pub(crate) mod entry;
 pub mod experiments;
 pub mod faults;
+pub mod homework;
 mod outages;
 mod public_project;
 mod public_topology;

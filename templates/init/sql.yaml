@@ -12,7 +12,7 @@ parts:
   - id: tasks
     title: The queries
     # A task passes if any query in the file has the model's rows. Missing semicolons are accepted.
-    # The rows can have any order, unless a task has `sorted_by` or `order: same`.
+    # You decide about other forms of these rows, such as rounded numbers, unless a task or the lab's `queries` says what they mean.
     checks:
       - {use: query, id: cities, with: {task: Each city once, model: SELECT DISTINCT city FROM orders}}
       - {use: query, id: range, with: {task: The smallest and the largest amount, columns: any, model: "SELECT min(amount), max(amount) FROM orders"}}

@@ -6,6 +6,7 @@
 //! messages.
 
 mod assignments;
+mod class;
 mod confined;
 mod found;
 mod graded;
@@ -189,6 +190,7 @@ pub fn trials() -> Vec<Trial> {
     let mut trials = crate::trials("attached", None, TOLD);
     trials.extend(crate::trials("attached", project::missing(), LIVE));
     trials.extend(crate::trials("attached", project::missing(), outcomes::TESTS));
+    trials.extend(crate::trials("attached", project::missing(), class::TESTS));
     trials.extend(crate::trials("attached", project::missing(), shield::TESTS));
     trials.extend(crate::trials("attached", project::missing(), confined::TESTS));
     trials.extend(assignments::trials());

@@ -107,7 +107,7 @@ fn hand_in_column(root: &Path, student: &str, column: usize) {
 }
 
 pub fn mistakes_that_the_data_hides_go_to_the_review() {
-    let checks = TASKS.iter().map(|[id, model, ..]| task(id, json!({"model": model})));
+    let checks = TASKS.iter().map(|[id, model, ..]| task(id, json!({"model": model, "other_data": "review"})));
     let (project, root) = lab(&["solution.sql"], checks.collect());
     hand_in_column(&root, "right", 2);
     hand_in_column(&root, "wrong", 3);
@@ -134,9 +134,9 @@ pub fn a_lab_can_count_differences_and_says_what_was_not_tried() {
     let [_, model, right, wrong] = TASKS[2];
     let checks = vec![
         task("counted", json!({"model": model, "other_data": "count"})),
-        task("reviewed", json!({"model": model})),
+        task("reviewed", json!({"model": model, "other_data": "review"})),
         task("skipped", json!({"model": model, "other_data": "skip"})),
-        task("values", json!({"model": "VALUES ('Ants'), ('Bees')"})),
+        task("values", json!({"model": "VALUES ('Ants'), ('Bees')", "other_data": "review"})),
     ];
     let (project, root) = lab(&["solution.sql"], checks);
     // On the lab's data, it does not try to become the superuser.
@@ -146,20 +146,20 @@ pub fn a_lab_can_count_differences_and_says_what_was_not_tried() {
         &root,
         &[
             ("escapes", escapes.to_owned()),
-            ("second", format!("{wrong};\nSELECT 1/0;\n{right};\nSELECT pg_sleep(999)")),
+            ("second", format!("{wrong};\nSELECT 1/0;\n{right}")),
             ("temporary", format!("CREATE TEMP VIEW own AS {right};\nTABLE own")),
             ("wrong", wrong.to_owned()),
         ],
     );
 
     let marks = Marks::grade(&project, &root);
-    marks.are(json!({"escapes": 4, "second": 5, "temporary": null, "wrong": 4}));
+    marks.are(json!({"escapes": 4, "second": 5, "temporary": 5, "wrong": 4}));
     assert_eq!(checks_with(&marks, "wrong", "/cause/kind"), json!({"counted": "wrong", "reviewed": "doubtful"}));
     assert_eq!(checks_with(&marks, "second", "/cause/kind"), json!({}));
-    assert_eq!(checks_with(&marks, "temporary", "/untried/kind")["reviewed"], "needs_its_file");
+    assert_eq!(checks_with(&marks, "temporary", "/untried/kind")["reviewed"], Value::Null);
     marks.file_has("wrong/feedback.html", &["right only for the given data", "<td>400</td>"]);
     marks.file_has("escapes/feedback.html", &["within security-definer function"]);
-    marks.file_has("overview.html", &["values: the model reads no table (escapes, second, wrong)"]);
+    marks.file_has("overview.html", &["values: the model reads no table (escapes, second, temporary, wrong)"]);
 }
 
 pub fn ordinary_right_work_gets_its_points() {

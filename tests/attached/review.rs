@@ -16,6 +16,7 @@ const SALES: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY
 /// The results of one call of `labrun grade`.
 pub(super) struct Marks {
     pub output: String,
+    pub code: i32,
     folder: PathBuf,
     pub all: Value,
 }
@@ -27,10 +28,11 @@ impl Marks {
 
     pub fn grade_with(project: &Project, root: &Path, options: &[&str]) -> Marks {
         let usual = ["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"];
-        let output = project.labrun(&[&usual, options].concat()).all();
+        let result = project.labrun(&[&usual, options].concat());
+        let output = result.all();
         let folder = root.join("marks");
         let all = serde_json::from_slice(&fs::read(folder.join("marks.json")).expect(&output)).unwrap();
-        Marks { output, folder, all }
+        Marks { output, code: result.code, folder, all }
     }
 
     #[track_caller]

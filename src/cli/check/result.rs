@@ -144,6 +144,13 @@ pub fn conclusion(outcome: &Outcome, mistakes: &[&Mistake], summary: Option<Stri
                 "баллов нет: labrun grade не запускает проект, которому нужен доступ к компьютеру\n",
                 "no points: labrun grade does not start a project that wants access to the computer\n"
             ),
+            (_, Some(Points { reached, of })) if outcome.checks.iter().any(CheckMark::has_open_difference) => {
+                localized!(
+                    "labrun grade поставил бы пока {reached} из {of}; засчитать ли запросы с названными выше отличиями, решит преподаватель\n",
+                    "labrun grade would give {reached} of {of} points so far; your instructor will decide whether the queries with the \
+                 differences above count\n"
+                )
+            }
             (_, Some(Points { reached, of })) if outcome.points.is_none() => localized!(
                 "баллы неизвестны: проверку не удалось довести до результата; последний запуск дал {reached} из {of}\n",
                 "the points are unknown: the checks did not reach a result; the last run gave {reached} of {of}\n"

@@ -42,14 +42,36 @@ impl Refund {
 /// Adds corrections for the items that have no row of their own. Returns what is wrong with the rows.
 pub(super) fn add_corrections(outcome: &mut Outcome, entries: &[Entry], maximum: u32) -> Vec<Text> {
     let mut problems = Vec::new();
+    let mut proposed = Vec::new();
     for loss in losses(outcome, maximum) {
         match decision(outcome, &loss, entries) {
-            Ok(Some((refund, comment))) => give_back(outcome, &loss, refund, comment),
+            Ok(Some((refund, comment))) => {
+                for correction in given_back(outcome, &loss, refund, comment) {
+                    let item = correction.item.clone();
+                    proposed.push(correction);
+                    outcome.corrections.extend(settled(outcome, &item, &proposed));
+                }
+                outcome.decided_causes.push(loss.cause.id());
+            }
             Ok(None) => {}
             Err(problem) => problems.push(problem),
         }
     }
     problems
+}
+
+/// The points for an item, unless it waits for another decision. A query with two differences is accepted only as far as
+/// both are, so one that is rejected needs no second decision.
+fn settled(outcome: &Outcome, item: &str, proposed: &[Correction]) -> Option<Correction> {
+    let own: Vec<&Correction> = proposed.iter().filter(|correction| correction.item == item).collect();
+    let lowest = *own.iter().min_by_key(|correction| correction.points)?;
+    if let Some(check) = outcome.checks.iter().find(|check| check.id == item)
+        && own.len() <= check.further_causes.len()
+        && lowest.points > check.points.reached
+    {
+        return None;
+    }
+    Some(lowest.clone())
 }
 
 /// A row that names the student replaces that for the group.
@@ -79,13 +101,13 @@ fn decision<'e>(outcome: &Outcome, loss: &Loss, entries: &'e [Entry]) -> Result<
     Ok(None)
 }
 
-fn give_back(outcome: &mut Outcome, loss: &Loss, refund: Refund, comment: &str) {
+/// The points that one decision gives to each item that has none yet.
+fn given_back(outcome: &Outcome, loss: &Loss, refund: Refund, comment: &str) -> Vec<Correction> {
     let correction = |item: &str, points| Correction { item: item.to_owned(), points, comment: comment.to_owned() };
     let Scope::Items(items) = &loss.scope else {
         let decided = outcome.checks.iter().filter(|check| outcome.correction(&check.id).is_some());
         let rest = loss.points - decided.map(|check| check.points.lost()).sum();
-        outcome.corrections.push(correction(&loss.cause.id(), refund.points(rest)));
-        return;
+        return vec![correction(&loss.cause.id(), refund.points(rest))];
     };
 
     let answers = outcome.answers.iter().map(|answer| (&answer.question, answer.points));
@@ -93,17 +115,16 @@ fn give_back(outcome: &mut Outcome, loss: &Loss, refund: Refund, comment: &str) 
     let open = Vec::from_iter(all.filter(|(item, _)| items.contains(item) && outcome.correction(item).is_none()));
 
     if loss.cause.kind == CauseKind::Doubtful {
-        let kept = open.into_iter().map(|(item, points)| correction(item, refund.points(points.reached)));
-        let kept: Vec<Correction> = kept.collect();
-        outcome.corrections.extend(kept);
-        return;
+        return open.into_iter().map(|(item, points)| correction(item, refund.points(points.reached))).collect();
     }
 
     // Rounding each item by itself would add up.
     let mut lost = Score::ZERO;
+    let mut all = Vec::new();
     for (item, points) in open {
         let given = refund.points(lost + points.lost()) - refund.points(lost);
         lost = lost + points.lost();
-        outcome.corrections.push(correction(item, points.reached + given));
+        all.push(correction(item, points.reached + given));
     }
+    all
 }

@@ -34,7 +34,8 @@ pub(super) fn rows(results: &Results, entries: &[Entry]) -> Vec<Row> {
             needed.extend(answer_rows(outcome, results).filter(|row| !is_entered(&row[1])));
         }
         for (check, before) in outcome.checks.iter().zip(&own.checks).filter(|(check, _)| !is_entered(&check.id)) {
-            if is_open && check.is_undecided() {
+            // The rows of the groups settle such differences, and must not come after a row for each query.
+            if is_open && check.is_undecided() && !check.has_open_difference() {
                 needed.push(check_row(outcome, check));
             } else if before.points.lost() > Score::ZERO {
                 optional.push(check_row(outcome, check));
@@ -44,7 +45,7 @@ pub(super) fn rows(results: &Results, entries: &[Entry]) -> Vec<Row> {
         let so_far = outcome.points.or(outcome.provisional);
         let maximum = so_far.map(|points| points.of).or(results.maximum).unwrap_or_default();
         let total = row(outcome, TOTAL, maximum, "", &note(so_far, &outcome.why(locale::lang())));
-        if is_open {
+        if is_open && !waits_only_for_groups(own) {
             needed.push(total);
         } else if own.lost_in_checks(maximum) > Score::ZERO {
             optional.push(total);
@@ -53,6 +54,11 @@ pub(super) fn rows(results: &Results, entries: &[Entry]) -> Vec<Row> {
 
     let groups = results.review.iter().filter_map(|group| group_row(group, results));
     needed.into_iter().chain(groups).chain(optional).collect()
+}
+
+fn waits_only_for_groups(outcome: &Outcome) -> bool {
+    let mut undecided = outcome.checks.iter().filter(|check| check.is_undecided());
+    outcome.waits_for_checks() && outcome.attention.len() == 1 && undecided.all(CheckMark::has_open_difference)
 }
 
 fn cell(text: &str) -> String {

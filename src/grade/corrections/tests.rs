@@ -143,6 +143,7 @@ fn with_cause(folder: &str, kind: CauseKind) -> Outcome {
         points: Points::new(0, 3),
         hidden: false,
         cause: Some(kind.titled(Text::Same("no semicolon".into()))),
+        further_causes: Vec::new(),
         work: None,
         untried: None,
     };
@@ -223,4 +224,31 @@ fn a_decision_of_an_earlier_version_counts_after_its_group_was_split() {
 
     let row = row_for_all(earlier.clone(), version(&outcome, &earlier));
     assert_eq!(final_mark(outcome, &[row], None).points, Some(Points::new(6, 6)));
+}
+
+#[test]
+fn a_query_with_two_differences_gets_the_fewest_points_of_both_decisions() {
+    let mut open = with_cause("anna", CauseKind::Undecided).open(Text::Same("you decide".into()));
+    open.provisional = Some(Points::new(0, 6));
+    let joined = open.checks[0].cause.clone().unwrap();
+    let rounded = CauseKind::Undecided.titled(Text::Same("rounded".into()));
+    open.checks[1].further_causes.push(rounded.clone());
+
+    for (of_joined, of_rounded, expected) in [
+        (Some("100%"), None, None),
+        (Some("100%"), Some("100%"), Some(6)),
+        (Some("100%"), Some("0"), Some(3)),
+        (Some("0"), None, Some(0)),
+        (None, Some("0"), None),
+    ] {
+        let mut rows = Vec::new();
+        for (cause, points) in [(&joined, of_joined), (&rounded, of_rounded)] {
+            rows.extend(points.map(|points| Entry { points: points.into(), ..row_for_all(cause.id(), String::new()) }));
+        }
+        let decided = final_mark(open.clone(), &rows, Some(6));
+        assert_eq!(decided.points, expected.map(|reached| Points::new(reached, 6)), "{rows:?}");
+
+        let groups = crate::review::groups(std::slice::from_ref(&open), &[decided], 6);
+        assert_eq!(groups.iter().find(|group| group.cause == joined).unwrap().is_decided(), of_joined.is_some());
+    }
 }

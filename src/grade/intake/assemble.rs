@@ -10,6 +10,7 @@ use labrun_topology::ConfigFile;
 
 use super::content::{Content, Handout, LARGEST_TEXT, Origin, text_of};
 use super::likeness::{Name, Unused, assign, assign_documents};
+use super::several;
 use super::unpack::folder::{Budget, copy_file};
 use super::unpack::{UnpackError, files};
 
@@ -26,6 +27,8 @@ pub struct Supplied {
     pub wanted: Vec<String>,
     /// Whether all steps that run an SQL file skip the text in it.
     pub allows_text: bool,
+    /// Whether all of a student's SQL files are read as the only wanted one.
+    pub reads_all_sql: bool,
 }
 
 /// The wanted files in a submission.
@@ -41,6 +44,8 @@ pub struct HandedIn {
     pub notes: Vec<Text>,
     /// Why a person must decide which files are meant.
     pub doubts: Vec<Text>,
+    /// The text of the only wanted file, if it is made of several.
+    pub joined: Option<String>,
 }
 
 /// The files of a submission.
@@ -80,6 +85,14 @@ fn doubt(wanted: &str, candidates: &[&Path]) -> Text {
 }
 
 impl HandedIn {
+    /// Gives the wanted file in the `project` the text of all that it is made of.
+    pub fn write_joined(&self, project: &Path) -> Result<(), labrun_report::ReportError> {
+        match (&self.joined, self.files.first()) {
+            (Some(text), Some((wanted, _))) => labrun_report::put(&project.join(wanted), text.as_bytes()),
+            _ => Ok(()),
+        }
+    }
+
     /// `others` are the files that can have the work instead, such as screenshots.
     fn add_blank_forms(&mut self, forms: &[&str], mut others: Vec<&Path>) {
         let blank = match forms {
@@ -119,6 +132,26 @@ impl Supplied {
     /// Looks for the wanted files. `parts` are those of the submission; the last one that can have any counts.
     pub fn find(&self, parts: &[(PathBuf, u64)]) -> HandedIn {
         let handout = Handout::read(&self.folder);
+        let found = self.find_each(parts, &handout);
+        let (true, [wanted]) = (self.reads_all_sql, &self.wanted[..]) else { return found };
+
+        let taken = found.file(wanted).filter(|file| handout.compare(file).origin != Origin::NoWork);
+        let Some(several) = several::join(parts, &handout, if found.doubts.is_empty() { taken } else { None }) else {
+            return found;
+        };
+        let names: Vec<&Path> = several.names.iter().map(Path::new).collect();
+        let names = listed(&names);
+        HandedIn {
+            dir: found.dir,
+            files: vec![(wanted.clone(), several.first)],
+            notes: vec![text!("вместо {wanted} прочитано: {names}", "read as {wanted}: {names}")],
+            joined: Some(several.text),
+            ..HandedIn::default()
+        }
+    }
+
+    /// Looks for one file for each wanted path.
+    fn find_each(&self, parts: &[(PathBuf, u64)], handout: &Handout) -> HandedIn {
         let all = parts.iter().flat_map(|(part, _)| files(part));
         let contents = Contents(all.map(|file| (file.clone(), handout.compare(&file))).collect());
         let mut found = Vec::from_iter(parts.iter().map(|(part, order)| (*order, self.in_part(part, &contents))));
@@ -240,10 +273,23 @@ impl Supplied {
 
     /// Writes the project to `to`. Where both have a file, that of the lab counts.
     pub fn assemble(&self, handed_in: &HandedIn, to: &Path) -> Result<(), UnpackError> {
-        let (mut budget, answers) = (Budget::default(), (ANSWERS.to_owned(), handed_in.dir.join(ANSWERS)));
+        self.copy_files_of_lab(to)?;
+        self.copy_files_of_student(handed_in, to)
+    }
+
+    /// Writes only the lab's part of it.
+    pub fn copy_files_of_lab(&self, to: &Path) -> Result<(), UnpackError> {
+        let mut budget = Budget::default();
         for file in files(&self.folder) {
             copy_file(&file, to, &file.strip_prefix(&self.folder).unwrap_or(&file).to_string_lossy(), &mut budget)?;
         }
+        Ok(())
+    }
+
+    /// Writes only the student's part of it.
+    pub fn copy_files_of_student(&self, handed_in: &HandedIn, to: &Path) -> Result<(), UnpackError> {
+        let mut budget = Budget::default();
+        let answers = (ANSWERS.to_owned(), handed_in.dir.join(ANSWERS));
         for (path, file) in handed_in.files.iter().chain([&answers]).filter(|(_, file)| file.is_file()) {
             let is_taken = self.folder.join(path).exists() || self.folder.join(path).ancestors().any(Path::is_file);
             if !is_taken {
@@ -293,6 +339,7 @@ mod tests {
             folder: dir.path().join("lab"),
             wanted: wanted.iter().map(ToString::to_string).collect(),
             allows_text: false,
+            reads_all_sql: false,
         };
         let found = supplied.find(&[(dir.path().join("student"), 0)]);
         supplied.assemble(&found, &dir.path().join("to")).unwrap();
@@ -322,8 +369,13 @@ mod tests {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, text).unwrap();
         }
-        let found = Supplied { folder, wanted: wanted.split(", ").map(str::to_owned).collect(), allows_text }
-            .find(&[(student.clone(), 0)]);
+        let found = Supplied {
+            folder,
+            wanted: wanted.split(", ").map(str::to_owned).collect(),
+            allows_text,
+            reads_all_sql: false,
+        }
+        .find(&[(student.clone(), 0)]);
         let shown = |path| found.file(path).map_or("-", |file| file.strip_prefix(&student).unwrap().to_str().unwrap());
         if found.doubts.is_empty() { Vec::from_iter(wanted.split(", ").map(shown)).join(", ") } else { "?".to_owned() }
     }

@@ -6,6 +6,7 @@ pub mod identity;
 mod likeness;
 mod metadata;
 pub mod project;
+mod several;
 pub mod slug;
 pub mod unpack;
 

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::student::{points, work};
 use crate::cause::CauseKind;
 use crate::mark::Outcome;
+use crate::review::open::entries_of_lab;
 use crate::review::{Group, Tally};
 use crate::tables::Results;
 
@@ -46,6 +47,7 @@ pub fn values(results: &Results, lang: Lang) -> Value {
         "graded": results.outcomes.iter().filter(|outcome| outcome.points.is_some()).count(),
         "review": Vec::from_iter(results.review.iter().map(|one| group(one, results, lang))),
         "tally": Tally::of(&results.outcomes, &results.review).lines().iter().map(text).collect::<Vec<_>>(),
+        "decided_line": decided_line(results),
         "form": json!(results.decision_form).to_string(),
         "untried": untried(&results.outcomes, lang),
         "bars": bars(&results.outcomes),
@@ -75,7 +77,7 @@ fn group(group: &Group, results: &Results, lang: Lang) -> Value {
     let mut members = Vec::new();
     for member in &group.members {
         let Some(outcome) = results.outcomes.iter().find(|it| it.folder == member.folder) else { continue };
-        let check = outcome.checks.iter().find(|check| check.cause.as_ref() == Some(&group.cause));
+        let check = outcome.checks.iter().find(|check| check.causes().any(|cause| *cause == group.cause));
         members.push(json!({
             "name": outcome.student,
             "folder": member.folder,
@@ -92,10 +94,30 @@ fn group(group: &Group, results: &Results, lang: Lang) -> Value {
         "kind": group.cause.kind.text().get(lang),
         "needs_look": group.cause.kind != CauseKind::Wrong,
         "is_doubtful": group.cause.kind == CauseKind::Doubtful,
+        "is_difference": group.cause.difference.is_some(),
+        "lines_of_lab": group.cause.difference.and_then(entries_of_lab).map(|entries| entries.map(|it| line_of_lab(&[it]))),
         "is_decided": group.is_decided(),
         "field": form.field(&group.id, None),
         "members": members,
     })
+}
+
+fn line_of_lab(entries: &[&str]) -> String {
+    format!("queries: {{{}}}", entries.join(", "))
+}
+
+/// The line that makes the instructor's decisions about forms a part of the lab. A lab cannot give half of the points.
+fn decided_line(results: &Results) -> Option<String> {
+    let mut entries = Vec::new();
+    for group in &results.review {
+        let Some([accepting, rejecting]) = group.cause.difference.and_then(entries_of_lab) else { continue };
+        match results.decision_form.field(&group.id, None).map(|field| field.points.replace(' ', "")).as_deref() {
+            Some("100%") => entries.push(accepting),
+            Some("0" | "0%") => entries.push(rejecting),
+            _ => {}
+        }
+    }
+    if entries.is_empty() { None } else { Some(line_of_lab(&entries)) }
 }
 
 /// The checks whose queries were not tried on other data, each with the reason and the students.

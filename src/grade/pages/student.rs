@@ -14,6 +14,7 @@ use super::explanation::explanation;
 use crate::cause::{Cause, ShownWork};
 use crate::corrections::{ADJUSTMENT, TOTAL};
 use crate::mark::{CheckMark, Mistake, Outcome, Points, Status};
+use crate::review::open;
 use crate::score::Score;
 use crate::tables::Results;
 
@@ -117,6 +118,9 @@ fn check(check: &CheckMark, outcome: &Outcome, lang: Lang, is_teacher: bool) -> 
     let may_see_work = is_teacher || (is_explained && is_visible);
     let reason = if check.is_doubtful() && may_see_work {
         Some(text!("на других данных запрос даёт другой результат", "the query gives another result on other data"))
+    } else if correction.is_some() && may_see_work && !is_teacher && check.has_open_difference() {
+        // Its own reason says that the instructor has yet to decide.
+        open::differences_of(check)
     } else if is_teacher {
         let untried = check.untried.as_ref().map(Obstacle::text);
         check

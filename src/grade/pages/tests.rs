@@ -32,6 +32,7 @@ fn outcome() -> Outcome {
         points: Points::new(0, 2),
         hidden: true,
         cause: None,
+        further_causes: Vec::new(),
         work: Some(crate::cause::ShownWork { text: "SELECT 4242".to_owned(), ..Default::default() }),
         untried: None,
     });

@@ -117,6 +117,20 @@ fn for_review() -> Value {
             "These queries return the right rows for the lab's data, and have their points. If the task rules out the data \
              of the example, the query is right."
         ),
+        "differences": localized!("Верные строки с отличием", "The right rows, with a difference"),
+        "differences_text": localized!(
+            "Пока вы не решите, у этих работ нет оценки. Решение о форме действует для всех студентов и задач. Если задача \
+             не допускает данных из примера, запрос верен.",
+            "These submissions have no mark until you decide. A decision about a form applies to all students and tasks. If \
+             a task rules out the data of an example, the query is right."
+        ),
+        "give": localized!("Дать баллы:", "Give:"),
+        "to_accept": localized!("Строка в lab.yaml, чтобы принимать всегда:", "The line in lab.yaml that always accepts this:"),
+        "to_reject": localized!("чтобы не принимать:", "that rejects it:"),
+        "decided_line": localized!(
+            "Чтобы эти решения больше не понадобились, добавьте в lab.yaml строку:",
+            "To need none of these decisions again, add this line to lab.yaml:"
+        ),
         "untried": localized!("Не проверено на других данных", "Not tried on other data"),
         "give_back": localized!("Вернуть баллы:", "Give back:"),
         "keep": localized!("Оставить баллы:", "Let them keep:"),

@@ -8,7 +8,7 @@ use labrun_record::texts::and;
 use labrun_record::{CheckResult, Run, StepOutcome, StepResult, Verdict};
 
 use super::sql_work::{self, SqlFailure};
-use super::titles;
+use super::{open, titles};
 use crate::cause::{Cause, CauseKind};
 use crate::mark::{CheckMark, Outcome};
 
@@ -25,7 +25,7 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
             let needed = needed_parts(run, part);
             let earlier = checks[..place].iter().zip(&outcome.checks).filter(|(_, mark)| mark.cause.is_some());
             let blocker = earlier.max_by_key(|((part, _), mark)| (needed.contains(part), !mark.is_undecided()));
-            outcome.checks[place].cause = blocker.and_then(|(_, mark)| mark.cause.clone());
+            outcome.checks[place].cause = blocker.and_then(|(_, mark)| cause_of_skipped(mark));
             continue;
         }
 
@@ -38,7 +38,10 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
         }
 
         let mark = &mut outcome.checks[place];
-        mark.cause = Some(cause);
+        let comparison = step.and_then(|step| open::comparison(run, step));
+        let mut differences = comparison.map_or_default(|it| open::causes(&it, &task_title(check, None))).into_iter();
+        mark.cause = Some(differences.next().unwrap_or(cause));
+        mark.further_causes = differences.collect();
         if let Some(sql) = sql {
             mark.reason = mark.reason.take().map(|reason| sql.completed(reason));
             if sql.is_visible() && !check.hidden {
@@ -55,6 +58,18 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
     outcome.notes.extend(sql_work::notes(run));
 }
 
+fn cause_of_skipped(blocker: &CheckMark) -> Option<Cause> {
+    // Whoever accepts a form must not give the points of checks that have never run.
+    if blocker.has_open_difference() {
+        let id = &blocker.id;
+        return Some(CauseKind::Undecided.titled(text!(
+            "не выполнялось, потому что о проверке `{id}` нет решения",
+            "not run, because the check `{id}` was undecided"
+        )));
+    }
+    blocker.cause.clone()
+}
+
 /// Notes what the queries of a passed check did on other data.
 fn add_other_data(mark: &mut CheckMark, run: &Run, check: &CheckResult) {
     for (other_data, work) in sql_work::accepted_queries(run, check) {
@@ -62,7 +77,7 @@ fn add_other_data(mark: &mut CheckMark, run: &Run, check: &CheckResult) {
             OtherData::Same { .. } => {}
             OtherData::NotTried { obstacle } => mark.untried = Some(obstacle),
             OtherData::Differs { fingerprint, .. } => {
-                let detail = text!("другой результат на других данных", "another result on other data");
+                let detail = open::other_result();
                 // The doubts about several queries of one check are decided together.
                 let earlier = mark.cause.take().map(|cause| cause.id());
                 mark.cause =
@@ -108,9 +123,11 @@ fn cause(
 
     match outcome {
         Some(StepOutcome::Absent | StepOutcome::NotRun) => CauseKind::NotRun.titled(reason()),
-        Some(StepOutcome::NoAnswer) => CauseKind::NotRun.titled(text!("{task}: нет ответа", "{task}: no answer")),
         _ => match sql.and_then(SqlFailure::wrong_rows) {
             Some((detail, key)) => CauseKind::Wrong.titled(task).narrowed(detail, key),
+            None if outcome == Some(StepOutcome::NoAnswer) => {
+                CauseKind::NotRun.titled(text!("{task}: нет ответа", "{task}: no answer"))
+            }
             None => CauseKind::Wrong.titled(task),
         },
     }

@@ -38,7 +38,9 @@ impl Loss {
         let has = |item: &str| outcome.correction(item).is_some();
         has(TOTAL)
             || match &self.scope {
-                Scope::Items(items) => items.iter().all(|item| has(item)),
+                Scope::Items(items) => {
+                    items.iter().all(|item| has(item)) || outcome.decided_causes.contains(&self.cause.id())
+                }
                 Scope::Submission => has(&self.cause.id()),
             }
     }
@@ -49,7 +51,7 @@ pub(crate) fn losses(outcome: &Outcome, maximum: u32) -> Vec<Loss> {
     let mut all = Vec::<Loss>::new();
     let has_points = outcome.points.or(outcome.provisional).is_some();
     let answers = if has_points { outcome.answers.as_slice() } else { &[] };
-    for loss in outcome.checks.iter().filter_map(check_loss).chain(answers.iter().filter_map(answer_loss)) {
+    for loss in outcome.checks.iter().flat_map(check_losses).chain(answers.iter().filter_map(answer_loss)) {
         match (all.iter_mut().find(|known| known.cause == loss.cause), &loss.scope) {
             (Some(Loss { points, scope: Scope::Items(items), .. }), Scope::Items(more)) => {
                 *points = *points + loss.points;
@@ -59,6 +61,17 @@ pub(crate) fn losses(outcome: &Outcome, maximum: u32) -> Vec<Loss> {
         }
     }
     all.extend(submission_loss(outcome, maximum));
+    all
+}
+
+fn check_losses(check: &CheckMark) -> Vec<Loss> {
+    let Some(first) = check_loss(check) else { return Vec::new() };
+    let mut all = Vec::new();
+    for cause in &check.further_causes {
+        let scope = Scope::Items(vec![check.id.clone()]);
+        all.push(Loss { cause: cause.clone(), example: first.example.clone(), points: first.points, scope });
+    }
+    all.push(first);
     all
 }
 

@@ -5,6 +5,7 @@
 
 mod checks;
 mod losses;
+pub mod open;
 mod shown;
 mod sql_work;
 mod tally;

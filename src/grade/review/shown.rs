@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
+use labrun_homework::compare::comparable_rows;
 use labrun_lab::Text;
 use labrun_lab::results::{Example, Query};
-use labrun_record::sql_file::comparable_rows;
 use serde_json::Value;
 
 use super::titles::shortened;

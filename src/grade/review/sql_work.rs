@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use labrun_homework::nearest;
 use labrun_lab::results::{self, SqlFileResult, Statement};
-use labrun_lab::results::{Difference, ErrorCause, FileError, OtherData, Query};
+use labrun_lab::results::{Difference, ErrorCause, FileError, FilePart, OtherData, Query};
 use labrun_lab::{Text, expr, text};
-use labrun_record::sql_file::{Search, Tolerance};
 use labrun_record::{CheckResult, Fact, Run, Source, StepOutcome, StepResult, Verdict, definition};
 use serde_json::{Value, json};
 
+use super::open::{form_title, other_result};
 use super::shown::{differing_rows, shown_example, shown_rows};
 use super::titles::{self, shortened};
 use crate::cause::{Cause, CauseKind, ShownWork};
@@ -26,7 +27,7 @@ struct FileRun<'r> {
     result: SqlFileResult,
 }
 
-fn fact<'r>(run: &'r Run, step: &StepResult) -> Option<&'r Fact> {
+pub(super) fn fact<'r>(run: &'r Run, step: &StepResult) -> Option<&'r Fact> {
     run.facts.iter().find(|fact| step.facts.last() == Some(&fact.id))
 }
 
@@ -57,7 +58,7 @@ impl<'r> FileRun<'r> {
     }
 
     fn placed(&self, error: &FileError) -> Text {
-        text!("{}:{}: {}", self.path(), error.line, error.message())
+        text!("{}: {}", self.result.place(error.line), error.message())
     }
 }
 
@@ -68,6 +69,8 @@ fn statement_with<'s>(statements: &'s [Statement], error: &FileError) -> Option<
 /// The query that was probably meant to have the model's rows.
 struct Comparison {
     nearest: Query,
+    /// Whether it stands under the task's number or text, so that no other query was meant.
+    is_under_task: bool,
     model: Query,
     difference: Option<Difference>,
     other_data: Option<OtherData>,
@@ -77,8 +80,16 @@ struct Comparison {
 
 /// The comparison of a step with the option `model`, if the file had a query.
 fn recorded_comparison(file: &FileRun<'_>) -> Option<Comparison> {
-    let results::Comparison { nearest, model, difference, other_data, .. } = file.result.comparison.clone()?;
-    Some(Comparison { nearest: nearest?, model: model.into(), difference, other_data, explanation: None })
+    let results::Comparison { nearest, model, difference, other_data, is_under_task, .. } =
+        file.result.comparison.clone()?;
+    Some(Comparison {
+        nearest: nearest?,
+        is_under_task,
+        model: model.into(),
+        difference,
+        other_data,
+        explanation: None,
+    })
 }
 
 /// The comparison of a lab that captures the model's rows in one step, and uses them in the conditions of a later one.
@@ -106,16 +117,18 @@ fn captured_comparison(run: &Run, file: &FileRun<'_>) -> Option<Comparison> {
         queries = vec![index.map_or(queries.last(), |index| queries.get(index))?.clone()];
     }
 
-    let mut search = Search::new(model, Tolerance::default());
-    queries.into_iter().for_each(|query| search.add(query.into()));
-    let explanation = if accepts_any { search.explanation(file.path()) } else { None };
-    Some(Comparison {
-        nearest: search.nearest()?.clone(),
-        difference: search.difference(),
-        other_data: None,
-        explanation,
-        model: search.model,
-    })
+    let found = nearest::among(queries.into_iter().map(Query::from).collect(), &model)?;
+    let (difference, why) = found.difference.unzip();
+    let explanation = match why {
+        Some(why) if accepts_any => Some(nearest::introduced(&file.result.place(found.query.line), &found.query, &why)),
+        _ => None,
+    };
+    Some(Comparison { nearest: found.query, is_under_task: false, difference, other_data: None, explanation, model })
+}
+
+/// Whether such an error in another query than the nearest one can be why a task has failed.
+fn can_hide_query(cause: ErrorCause) -> bool {
+    !matches!(cause, ErrorCause::Invisible { .. })
 }
 
 /// A failed step that has run a file, or has tested what one has left.
@@ -142,13 +155,16 @@ impl<'r> SqlFailure<'r> {
                     all.iter().find(|error| error.line >= nearest.line && Some(&error.error) == nearest.error.as_ref());
                 all.iter().find(needs_extension).or(own)
             }
-            Some(Comparison { difference, .. })
-                if !matches!(difference, Some(Difference::Values | Difference::MissingColumns)) =>
+            Some(Comparison { difference, is_under_task, .. })
+                if *is_under_task || !matches!(difference, Some(Difference::Values | Difference::MissingColumns)) =>
             {
                 None
             }
             // The right query can be among those that have not run.
-            Some(_) => all.iter().find(|error| error.cause.is_some()),
+            Some(_) => all.iter().find(|error| error.cause.is_some_and(can_hide_query)),
+            None if file.result.comparison.is_some() && step.outcome == Some(StepOutcome::WrongFile) => {
+                all.iter().find(|error| error.cause.is_some_and(can_hide_query))
+            }
             None if step.outcome == Some(StepOutcome::WrongFile) => all.iter().find(|error| error.cause.is_some()),
             None => relevant.first().or(all.first()),
         };
@@ -198,7 +214,7 @@ impl<'r> SqlFailure<'r> {
             Difference::ExtraColumns => {
                 text!("верные строки с лишними столбцами", "the right rows with further columns")
             }
-            Difference::Values | Difference::MissingColumns | Difference::OtherData => return None,
+            other => form_title(other)?,
         };
         // One task may ask for an order that another one leaves open.
         Some(CauseKind::Wrong.titled(title).narrowed(task.clone(), ()))
@@ -208,10 +224,7 @@ impl<'r> SqlFailure<'r> {
     pub fn wrong_rows(&self) -> Option<(Text, Value)> {
         let Comparison { nearest, model, difference, other_data, .. } = self.comparison.as_ref()?;
         if let Some(OtherData::Differs { fingerprint, .. }) = other_data {
-            return Some((
-                text!("другой результат на других данных", "another result on other data"),
-                json!(fingerprint),
-            ));
+            return Some((other_result(), json!(fingerprint)));
         }
 
         let detail = if *difference == Some(Difference::MissingColumns) {
@@ -247,7 +260,11 @@ impl<'r> SqlFailure<'r> {
 
         let statements = &self.file.result.statements;
         let failed = self.error.as_ref().and_then(|error| statement_with(statements, error));
-        let only = if let [only] = statements.as_slice() { Some(only) } else { None };
+        let only = match statements.as_slice() {
+            // A step with a model keeps only the statements that have failed.
+            [only] if self.file.result.comparison.is_none() => Some(only),
+            _ => None,
+        };
         let statement = failed.or(only).cloned().map(Query::from);
         let query = self.comparison.as_ref().map(|it| &it.nearest).or(statement.as_ref());
         let model = self.comparison.as_ref().map(|it| &it.model);
@@ -257,8 +274,7 @@ impl<'r> SqlFailure<'r> {
         let whole_file = &self.file.result.text;
         let answered = query.filter(|query| !query.columns.is_empty());
         ShownWork {
-            place: query
-                .map_or_else(|| self.file.path().to_owned(), |query| format!("{}:{}", self.file.path(), query.line)),
+            place: query.map_or_else(|| self.file.path().to_owned(), |query| self.file.result.place(query.line)),
             text: shortened(query.map_or(whole_file, |query| &query.text), LONGEST_STATEMENT),
             errors: errors.take(MAX_ERRORS).map(|error| self.file.placed(&error)).collect(),
             rows: answered.map(|query| shown_rows(query, model)),
@@ -273,7 +289,7 @@ impl Comparison {
     /// The query with the other data on which it differs.
     fn example(&self, file: &FileRun<'_>) -> Option<ShownWork> {
         Some(ShownWork {
-            place: format!("{}:{}", file.path(), self.nearest.line),
+            place: file.result.place(self.nearest.line),
             is_visible: !file.check.hidden,
             text: shortened(&self.nearest.text, LONGEST_STATEMENT),
             ..shown_example(self.other_data.as_ref()?.example()?)
@@ -300,21 +316,17 @@ fn plain_words(statement: &str) -> Vec<String> {
 /// For the student: each file's first error if anything has failed, the semicolons that were missing, and the lines with text.
 pub(super) fn notes(run: &Run) -> Vec<Text> {
     let mut first_errors = BTreeMap::new();
-    let mut semicolons = BTreeMap::<String, BTreeSet<usize>>::new();
-    let mut texts = BTreeMap::<String, BTreeSet<usize>>::new();
+    let mut semicolons = LinesByFile::new();
+    let mut texts = LinesByFile::new();
     for file in steps(run).filter_map(|(check, step)| FileRun::new(run, check, step)) {
-        for line in &file.result.text_lines {
-            texts.entry(file.path().to_owned()).or_default().insert(*line);
-        }
-        for line in &file.result.missing_semicolons {
-            semicolons.entry(file.path().to_owned()).or_default().insert(*line);
-        }
+        add_lines(&mut texts, &file, &file.result.text_lines);
+        add_lines(&mut semicolons, &file, &file.result.missing_semicolons);
         if run.verdict != Verdict::Pass
             && !first_errors.contains_key(file.path())
             && let Some(error) = file.relevant_errors().first()
         {
             // A message can quote the data of a hidden check.
-            let shown = if file.check.hidden { text!("{}:{}", file.path(), error.line) } else { file.placed(error) };
+            let shown = if file.check.hidden { Text::Same(file.result.place(error.line)) } else { file.placed(error) };
             first_errors.insert(
                 file.path().to_owned(),
                 text!("первая ошибка в файле: {shown}", "the first error in the file: {shown}"),
@@ -337,6 +349,19 @@ pub(super) fn notes(run: &Run) -> Vec<Text> {
         )
     });
     first_errors.into_values().chain(semicolons).chain(texts).collect()
+}
+
+type LinesByFile = BTreeMap<String, BTreeSet<usize>>;
+
+/// Adds lines of a file under the names and numbers by which the student knows them.
+fn add_lines(all: &mut LinesByFile, file: &FileRun<'_>, lines: &[usize]) {
+    for line in lines {
+        let (name, lines_above) = match FilePart::with_line(&file.result.sources, *line) {
+            Some(part) => (part.name.as_str(), part.lines_above),
+            None => (file.path(), 0),
+        };
+        all.entry(name.to_owned()).or_default().insert(line - lines_above);
+    }
 }
 
 fn listed(lines: &BTreeSet<usize>) -> String {

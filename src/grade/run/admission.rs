@@ -59,6 +59,8 @@ pub struct Admission {
     /// The queue of those that have built their images.
     built: tokio::sync::Mutex<()>,
     state: Mutex<State>,
+    /// Wakes those that wait for a free place.
+    ended: tokio::sync::Notify,
 }
 
 #[derive(Debug, Default)]
@@ -90,6 +92,11 @@ impl Admission {
         }
     }
 
+    /// For attempts on the servers of a class. Each one at a time needs a server, whose start takes as long as many attempts.
+    pub fn for_shared_servers(jobs: Jobs) -> Admission {
+        Admission::new(if jobs == Jobs::ByLoad { Jobs::Fixed(1) } else { jobs })
+    }
+
     /// For attempts of a few seconds, in which load can make a result late, but not wrong.
     pub fn for_short_attempts(jobs: Jobs) -> Admission {
         if jobs != Jobs::ByLoad {
@@ -107,6 +114,7 @@ impl Admission {
             queues: Default::default(),
             built: Default::default(),
             state: Mutex::default(),
+            ended: tokio::sync::Notify::new(),
         }
     }
 
@@ -149,7 +157,7 @@ impl Admission {
     /// Takes some time. Where the load is unknown, one cluster runs at a time.
     async fn measure_capacity(&self) -> bool {
         let Some(load) = self.load else {
-            sleep(POLL_INTERVAL).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, self.ended.notified()).await;
             return false;
         };
         if self.is_dense {
@@ -203,6 +211,7 @@ impl Permit<'_> {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         self.admission.state().running -= 1;
+        self.admission.ended.notify_waiters();
     }
 }
 

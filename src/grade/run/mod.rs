@@ -183,7 +183,8 @@ impl Ran {
     }
 }
 
-/// Runs the cluster once. Everything that was started is removed, unless the containers are to be kept.
+/// Runs the cluster once. Everything that was started is removed, unless the containers are to be kept, or
+/// the next student can use them.
 pub async fn attempt(place: &Place, subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
     let running = async {
         match place {
@@ -204,14 +205,20 @@ pub async fn attempt(place: &Place, subject: &Subject<'_>, course: &Course, canc
         }
     };
     let ran = tokio::time::timeout(subject.limit, Box::pin(running)).await;
-    let mut is_kept = false;
-    if let (Place::Containers(containers), false) = (place, cancel.is_cancelled()) {
-        if ran.as_ref().map_or(true, Ran::needs_logs) {
-            containers.save_logs(subject).await;
+    let removed = match place {
+        // The log of such a server is about other students too.
+        Place::Containers(containers) if containers.has_class_servers(course) => {
+            containers.remove_server_of(subject.name, subject.output).await
         }
-        is_kept = containers.keeps_copy && matches!(ran, Ok(Ran::Run { .. } | Ran::Broken { .. }));
-    }
-    let removed = remove(place, subject, is_kept).await;
+        Place::Containers(containers) if !cancel.is_cancelled() => {
+            if ran.as_ref().map_or(true, Ran::needs_logs) {
+                containers.save_logs(subject).await;
+            }
+            let is_kept = containers.keeps_copy && matches!(ran, Ok(Ran::Run { .. } | Ran::Broken { .. }));
+            remove(place, subject, is_kept).await
+        }
+        _ => remove(place, subject, false).await,
+    };
     match (ran, removed) {
         _ if cancel.is_cancelled() => Ran::Interrupted,
         (Ok(_), Err(why)) => Ran::Failed(why),

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use super::Ran;
 use super::assess::{Checked, Circumstances, Failure};
 use crate::course::Work;
+use crate::review::open;
 
 fn steps(run: &Run) -> impl Iterator<Item = &StepResult> {
     run.parts.iter().flat_map(|part| &part.checks).flat_map(|check| &check.steps)
@@ -48,6 +49,8 @@ fn failure(run: &Run, part: &PartResult, check: &CheckResult, follows_fault: boo
     let step = check.steps.iter().find(|step| step.verdict == check.verdict);
     let outcome = match check.verdict {
         Verdict::Pass | Verdict::Skipped => return None,
+        // Another run would not change what the instructor has to decide, and must not be prevented by it.
+        _ if step.is_some_and(|step| open::comparison(run, step).is_some()) => return None,
         Verdict::Fail => step.and_then(|step| step.outcome).unwrap_or(StepOutcome::NoAnswer),
         _ => step.and_then(|step| step.outcome).unwrap_or(StepOutcome::NotAsked),
     };

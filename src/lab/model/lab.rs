@@ -46,6 +46,9 @@ pub struct LabFile {
     /// The files that students hand in, if the lab brings the rest of the project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub submission: Option<Submission>,
+    /// How students' queries may differ from their models, in each task that does not say so itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queries: Option<crate::steps::QueryRules>,
     /// How the lab treats a cluster that labrun did not start.
     #[serde(default, skip_serializing_if = "Attach::is_default")]
     pub attach: Attach,

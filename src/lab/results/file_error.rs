@@ -39,12 +39,19 @@ pub enum ErrorCause {
     Extension,
     /// The server lacks a locale, such as one of Windows.
     Locale,
+    /// The statement needs something that the lab's role was not allowed to create or to change.
+    Rights,
+    /// It has a character that looks like a space, or like nothing.
+    Invisible {
+        /// The number of the character in Unicode.
+        code: u32,
+    },
 }
 
 impl ErrorCause {
     /// Whether it lies in the lab's server, so that a person has to decide.
     pub fn is_in_server(self) -> bool {
-        !matches!(self, ErrorCause::Semicolon { .. })
+        !matches!(self, ErrorCause::Semicolon { .. } | ErrorCause::Invisible { .. })
     }
 
     /// The cause in words.
@@ -62,6 +69,17 @@ impl ErrorCause {
                 "возможно, на сервере лабораторной не хватает расширения",
                 "the lab's server may lack an extension"
             ),
+            ErrorCause::Rights => text!(
+                "запросу нужно то, что роли лабораторной не разрешено создать или изменить",
+                "the query needs something that the lab's role was not allowed to create or to change"
+            ),
+            ErrorCause::Invisible { code } => {
+                let code = format!("U+{code:04X}");
+                text!(
+                    "в запросе есть невидимый символ {code}; наберите эту строку заново",
+                    "the statement has the invisible character {code}; type that line again"
+                )
+            }
             ErrorCause::Locale => {
                 text!("на сервере лабораторной нет такой локали", "the lab's server lacks that locale")
             }

@@ -108,6 +108,8 @@ pub enum Obstacle {
     NoQuery,
     /// The query fails with this message in a session of its own.
     NeedsItsFile(String),
+    /// A condition names this column, for which labrun cannot choose the values that matter.
+    NotVaried(String),
     /// The model had no rows, or failed, on each variant.
     NoRows,
     /// The step's time did not suffice for all variants.
@@ -138,6 +140,10 @@ impl Obstacle {
             Obstacle::NeedsItsFile(error) => text!(
                 "запрос не выполняется без остальной части файла: {error}",
                 "the query does not run without the rest of its file: {error}"
+            ),
+            Obstacle::NotVaried(column) => text!(
+                "labrun не может подобрать значения для условия на столбец {column}",
+                "labrun cannot choose values for the condition on the column {column}"
             ),
             Obstacle::NoRows => text!(
                 "ни на одном варианте данных образец не вернул строк",

@@ -31,9 +31,43 @@ pub struct SqlFileResult {
     /// The lines with text that `allow_text` has skipped.
     #[serde(default)]
     pub text_lines: Vec<usize>,
+    /// The student's files and cells, if several were read as one file. Its lines are counted through all of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<FilePart>,
     /// The comparison with the `model`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub comparison: Option<Comparison>,
+}
+
+impl SqlFileResult {
+    /// A line as the student can find it, such as `2.sql:3`.
+    pub fn place(&self, line: usize) -> String {
+        FilePart::place(&self.sources, &self.sql_file, line)
+    }
+}
+
+/// One of the files or cells that were read as one file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FilePart {
+    /// Its path in the submission, with the number of a cell.
+    pub name: String,
+    /// The number of lines above its first one.
+    pub lines_above: usize,
+}
+
+impl FilePart {
+    /// The part that has a line of the whole file.
+    pub fn with_line(parts: &[FilePart], line: usize) -> Option<&FilePart> {
+        parts.iter().rfind(|part| part.lines_above < line)
+    }
+
+    /// The name of that part, and the line in it. Without parts, it is the line of `file`.
+    pub fn place(parts: &[FilePart], file: &str, line: usize) -> String {
+        match FilePart::with_line(parts, line) {
+            Some(part) => format!("{}:{}", part.name, line - part.lines_above),
+            None => format!("{file}:{line}"),
+        }
+    }
 }
 
 /// A statement of a file, with its answer.
@@ -67,8 +101,15 @@ pub struct Comparison {
     pub matches: bool,
     /// That query, or the nearest one.
     pub nearest: Option<Query>,
+    /// Whether that query stands under the task's number or text.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_under_task: bool,
     /// How the nearest one differs.
     pub difference: Option<Difference>,
+    /// The kinds of difference about which the instructor has to decide. With `other_data`, the query differs there, or
+    /// could not be tried.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub open: Vec<Difference>,
     /// The model's result.
     pub model: ModelRows,
     /// What that query did on other data: its `result` is `same`, `differs` or `not_tried`.
@@ -82,16 +123,28 @@ pub struct Comparison {
 pub struct ModelRows {
     /// The names of its columns.
     pub columns: Vec<String>,
-    /// Its first 1,000 rows.
+    /// Its first rows: 1,000, but only five if the step has passed and has no conditions.
     pub rows: Vec<Vec<Value>>,
     /// The number of all rows.
     pub count: u64,
 }
 
 /// How a result differs from the model's.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Difference {
+    /// Only in how values are joined into cells.
+    JoinedCells,
+    /// Only in the digits to which numbers are rounded.
+    Rounding,
+    /// Only in the case of letters.
+    LetterCase,
+    /// Only in sorted rows after those of the model's `LIMIT`.
+    FurtherRows,
+    /// Only in that it lists the rows that the model counts.
+    RowsForCount,
+    /// Only in rows that contain NULL.
+    NullRows,
     /// Only in the order of the rows.
     RowOrder,
     /// Only in the order of the columns.

@@ -95,7 +95,7 @@ pub(super) async fn run_check(
         Ok(mut this) => {
             let _fast = injects_faults(check).then(|| FastSampling::watch(run));
             this.log_marks = log_marks(check, run).await;
-            if !before.is_empty() && !run.world.deployment().is_drill() {
+            if !before.is_empty() && !run.world.deployment().is_drill() && !run.has_student_copy() {
                 run.world.begin_check().await;
             }
             result.params = this.scope.params.clone();
@@ -242,8 +242,9 @@ impl CheckRun<'_> {
         if progress.back.is_none() {
             let vacuous = (Verdict::Inconclusive, texts::vacuous());
             let decided = progress.decided.take().or_else(|| (!progress.proves).then_some(vacuous));
-            if (decided.is_some() || progress.assessment.verdict() != Verdict::Pass) && !self.run.cancel.is_cancelled()
-            {
+            let has_failed = decided.is_some() || progress.assessment.verdict() != Verdict::Pass;
+            // The log of a class's server can quote other students.
+            if has_failed && !self.run.cancel.is_cancelled() && !self.run.has_student_copy() {
                 self.collect_evidence(&running_before).await;
                 result.diagnosis = self.diagnose(result).await;
             }

@@ -116,7 +116,7 @@ impl ActiveRun<'_> {
         self.recorder.set_lab_text(&self.lab.get().source_text);
         self.recorder.hide(finish::written_secrets(&self.lab.get().lab));
         self.recorder.secrets().mask_run(run);
-        self.save(run, save);
+        self.save_progress(run, save);
         // After the restart of a check, the start of its part is reported again.
         let mut restarted = false;
         loop {
@@ -201,18 +201,28 @@ impl ActiveRun<'_> {
 
     /// After a check: reports and saves the results so far.
     fn checked(&self, at: &At<'_>, only: Option<usize>, done: &[CheckResult], run: &mut Run, save: &mut Save<'_>) {
+        let is_last = next_check(&self.lab.get().lab, only, done.len()).is_none_or(|next| next.slot != at.slot);
+        // Such checks take milliseconds, so storing the whole run after each would take most of the time.
+        if self.has_student_copy() && !is_last {
+            return;
+        }
+
         self.update_parts(only, done, run);
         let known: Vec<String> = run.outages.iter().map(|outage| outage.fact.clone()).collect();
         finish::complete(self, run);
         for outage in run.outages.iter().filter(|outage| !known.contains(&outage.fact)) {
             self.recorder.publish(Event::OutageMeasured { outage: Box::new(outage.clone()) });
         }
-        self.save(run, save);
-        let is_last = next_check(&self.lab.get().lab, only, done.len()).is_none_or(|next| next.slot != at.slot);
+        self.save_progress(run, save);
         if let Some(PartResult { id, verdict, reason, .. }) = run.parts.get(at.slot).filter(|_| is_last) {
             let (part, verdict, reason) = (id.clone(), *verdict, reason.clone());
             self.recorder.publish(Event::PartFinished { part, verdict, reason });
         }
+    }
+
+    /// Whether the lab only runs a student's queries, on a server that other students may have used before.
+    fn has_student_copy(&self) -> bool {
+        self.world.homework().is_some_and(|homework| homework.copy().is_some())
     }
 
     /// Puts the results of the completed checks in their places; all others have not been reached.
@@ -311,6 +321,13 @@ impl ActiveRun<'_> {
         );
         assessment.add_gap(Gap { untested, waiver: Waiver::Given(format!("--only {id}")) });
         assessment
+    }
+
+    /// Saves an unfinished run, unless it ends within moments anyway.
+    fn save_progress(&self, run: &Run, save: &mut Save<'_>) {
+        if !self.has_student_copy() {
+            self.save(run, save);
+        }
     }
 
     /// Saves the run. An error ends the run.

@@ -355,6 +355,12 @@ impl CheckRun<'_> {
     }
 
     pub(super) async fn attempt(&self, step: &Step, name: &str, time: Duration, stop: &Cancel) -> Try {
+        if let Some(homework) = self.run.world.homework()
+            && !crate::homework::is_task(step)
+        {
+            homework.forget_runs();
+        }
+
         let loaded = self.run.lab.get();
         let env = StepEnv {
             world: self.run.world,

@@ -44,6 +44,11 @@ impl Limit {
         self.time.saturating_sub(self.elapsed())
     }
 
+    /// Whether the step has ended.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop.is_cancelled()
+    }
+
     /// Does something that leaves nothing behind if the step ends in the meantime.
     pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Result<T, Trouble> {
         tokio::select! {

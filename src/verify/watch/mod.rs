@@ -198,6 +198,13 @@ impl Watcher {
         Watcher::with_pace(deployment, recorder, Pace { is_gentle: true, ..Pace::default() })
     }
 
+    /// One that samples nothing, for checks that cannot change a role, and that take less time than a sample.
+    pub fn idle(deployment: &Deployment, recorder: &Arc<Recorder>) -> Watcher {
+        let samples = Samples::new(Arc::clone(recorder), Vec::new(), roles::Clusters::of(deployment));
+        let (stop, _) = cancellation();
+        Watcher { samples, pace: Pace::default(), roles: ServiceRoles::default(), stop, tasks: Vec::new() }
+    }
+
     fn with_pace(deployment: &Deployment, recorder: &Arc<Recorder>, pace: Pace) -> Watcher {
         let members = deployment.postgres_nodes().filter_map(roles::member_of).collect();
         let samples = Samples::new(Arc::clone(recorder), members, roles::Clusters::of(deployment));

@@ -10,6 +10,7 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::{Dial, OwnConnections, Session, World, entries};
+use crate::homework::Homework;
 use crate::roles::ServiceRoles;
 use labrun_deploy::trial::Trial;
 use labrun_deploy::{
@@ -38,6 +39,7 @@ pub struct Live<'a> {
     disk: Option<&'a disk::Watch<'a>>,
     nodes: tokio::sync::Mutex<Watch<'a>>,
     roles: ServiceRoles,
+    homework: Option<Homework>,
     /// The nodes that this run has stopped or killed at some time.
     ended: Mutex<BTreeSet<String>>,
 }
@@ -56,6 +58,7 @@ impl<'a> Live<'a> {
             roles,
             dial,
             disk: None,
+            homework: None,
             nodes: Watch::new(backend).into(),
             ended: Mutex::default(),
         }
@@ -69,6 +72,11 @@ impl<'a> Live<'a> {
     /// The same, with the roles that a watcher samples.
     pub fn sharing(self, roles: &ServiceRoles) -> Live<'a> {
         Live { roles: roles.clone(), ..self }
+    }
+
+    /// The same, for a lab that can run a student's SQL files.
+    pub fn with_homework(self, homework: Homework) -> Live<'a> {
+        Live { homework: Some(homework), ..self }
     }
 
     /// The observer of the cluster with this scope, or of the first one.
@@ -121,6 +129,10 @@ impl World for Live<'_> {
             Some(observer) => observer.look_without(&self.stopped_containers().await).await,
             None => ClusterView::default(),
         }
+    }
+
+    fn homework(&self) -> Option<&Homework> {
+        self.homework.as_ref()
     }
 
     fn service_roles(&self) -> ServiceRoles {

@@ -97,6 +97,10 @@ pub trait World: Send + Sync {
     async fn cluster(&self) -> ClusterView;
     /// The current state of the cluster with this scope.
     async fn cluster_of(&self, scope: &str) -> ClusterView;
+    /// What the steps that run a student's SQL files share.
+    fn homework(&self) -> Option<&crate::homework::Homework> {
+        None
+    }
     /// The services whose roles the lab defines.
     fn service_roles(&self) -> crate::roles::ServiceRoles {
         Default::default()

@@ -7,6 +7,7 @@ mod addresses;
 mod build;
 mod builder;
 mod changes;
+mod class;
 mod confined;
 mod differences;
 mod docker_config;
@@ -38,9 +39,9 @@ use std::time::Duration;
 
 use labrun_attach::{Attachment, check_labels, with_remedy};
 use labrun_compose::project::Project;
-use labrun_deploy::Placement;
 use labrun_deploy::disk::root_of;
 use labrun_deploy::shield::Filters;
+use labrun_deploy::{Deployment, Placement};
 use labrun_diagnosis::{Diagnosis, Layer, Origin};
 use labrun_engine::{Address, Engine};
 use labrun_lab::model::Text;
@@ -82,6 +83,7 @@ pub struct Containers {
     engine: Engine,
     program: Program,
     first_builds: FirstBuilds,
+    servers: class::Servers,
     /// The folder with the results, as a name for images.
     owner: String,
     /// The label by which replaced images are found. It costs a step of the build, so only images that stay have it.
@@ -121,6 +123,7 @@ impl Containers {
             engine,
             program,
             first_builds,
+            servers: class::Servers::default(),
             owner: String::new(),
             label: None,
             data,
@@ -189,6 +192,9 @@ impl Containers {
 
     /// Runs the cluster.
     pub async fn run(&self, subject: &Subject<'_>, course: &Course, cancel: &Cancel) -> Ran {
+        if self.has_class_servers(course) {
+            return Box::pin(self.run_on_class_server(subject, course, cancel)).await;
+        }
         let ran = Box::pin(self.start_and_check(subject, course, cancel)).await;
         self.progress.stage(Stage::Removal);
         ran
@@ -220,18 +226,14 @@ impl Containers {
             Err(failure) => return Seen { subject, course, project, services, differences }.not_started(failure),
         };
         if result::has_only_containers_of_lab(subject, course, &project, &differences)
-            && let Some(silent) = attached.counterparts.nodes.iter().find(|node| !node.is_listening)
+            && let Some(failed) = result::silent_server(&attached.counterparts, &services)
         {
-            let why = text!("{} не открыл свой порт", "{} has not opened its port", silent.service);
-            return result::failure_of_lab(&services.any_failure().map_or(why, |found| found.brief()));
+            return failed;
         }
         if let Placement::Attached(placement) = &mut attached.deployment.placement {
             placement.copy = Some(std::mem::take(&mut differences.copied));
         }
-        for path in course.sql_files() {
-            attached.deployment.plan.project.retain(|file| file.path != path);
-            attached.deployment.plan.project.extend(text_file(subject.project, &path));
-        }
+        add_sql_files(&mut attached.deployment, course, subject.project);
         let has_all_started = services.start_failure.is_none()
             && !services.any(|it| it.layer != Layer::Other && it.process_failure().is_some());
         let found = attached.counterparts.clone();
@@ -295,6 +297,11 @@ impl Containers {
             // For example a check for a node that the project does not have.
             Err(why) => return Ran::Unsuitable(why),
         };
+        // A student's own check must show what the copy on the class's server will.
+        let student_copy = match class::open_copy(class::prepare(course, &deployment).await.as_ref()).await {
+            Ok(copy) => copy,
+            Err(why) => return Ran::Failed(why),
+        };
         self.progress.stage(Stage::Checks);
         // From now on, a fault can stop all nodes, which is no failed start.
         services.has_file_checks = false;
@@ -302,8 +309,14 @@ impl Containers {
         let servers = course.visible().lab.file.topology.postgres_nodes();
         let wanted_standbys =
             servers.filter_map(|(name, node)| Some((name.to_owned(), node.standby_of.clone()?))).collect();
-        let options =
-            Options { partial_credit: true, changes_in_copy, services: list, wanted_standbys, ..Options::default() };
+        let options = Options {
+            partial_credit: true,
+            changes_in_copy,
+            services: list,
+            wanted_standbys,
+            student_copy,
+            ..Options::default()
+        };
         let mut checks = Box::pin(check(subject, &loaded, &deployment, options, notes, &*self.progress, cancel));
         tokio::select! {
             ran = &mut checks => ran,
@@ -354,6 +367,14 @@ impl Containers {
     /// Removes the images that were built for a course.
     pub async fn remove_images(&self) {
         self.engine.remove_images(&format!("{REPOSITORY}/{}-", self.owner)).await;
+    }
+}
+
+/// Gives the steps the student's SQL files in the folder `project`.
+fn add_sql_files(deployment: &mut Deployment, course: &Course, project: &Path) {
+    for path in course.sql_files() {
+        deployment.plan.project.retain(|file| file.path != path);
+        deployment.plan.project.extend(text_file(project, &path));
     }
 }
 

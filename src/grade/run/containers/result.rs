@@ -170,7 +170,14 @@ pub fn has_only_containers_of_lab(
     course.is_sql_homework() && !has_builds(project) && !submission.files.iter().any(is_mounted)
 }
 
-pub fn failure_of_lab(why: &Text) -> Ran {
+/// The failure of a lab's own project in which a node does not listen.
+pub fn silent_server(found: &Counterparts, services: &Services<'_>) -> Option<Ran> {
+    let silent = found.nodes.iter().find(|node| !node.is_listening)?;
+    let why = text!("{} не открыл свой порт", "{} has not opened its port", silent.service);
+    Some(failure_of_lab(&services.any_failure().map_or(why, |found| found.brief())))
+}
+
+fn failure_of_lab(why: &Text) -> Ran {
     Ran::Failed(text!(
         "не запустилась часть проекта, которая входит в лабораторную: {why}",
         "the lab's own part of the project has not started: {why}"

@@ -4,22 +4,23 @@ use std::sync::Arc;
 
 use super::super::limit::{Limit, TRY_LIMIT};
 use super::super::{StepEnv, Trouble};
-use super::model::Model;
-use super::other_data::Author;
+use super::Request;
+use super::connection::StepSession;
+use super::reading::Reading;
 use super::results::{Lines, Results};
-use super::script::{Item, RowUse, Script, Statement};
-use super::semicolons::{Parser, SYNTAX_ERROR};
 use super::send::{Failure, KEPT, MAX_SESSIONS, open};
-use super::words::is_query;
-use super::{Request, query_of, server_limits};
 use crate::world::Session;
 use labrun_deploy::GiveUp;
+use labrun_homework::answers::Settings;
+use labrun_homework::script::{Item, RowUse, Script, Statement};
+use labrun_homework::semicolons::{Parser, SYNTAX_ERROR};
+use labrun_homework::server::COPY;
+use labrun_homework::{error_causes, parts};
 use labrun_lab::model::SqlStep;
-use labrun_lab::results::{ErrorCause, Query};
+use labrun_lab::results::ErrorCause;
 use labrun_lab::{Text, text};
-use labrun_observe::sql::{GivenUp, Login, database};
-use labrun_observe::{Room, SqlOutput};
-use labrun_record::sql_file::Search;
+use labrun_observe::SqlOutput;
+use labrun_observe::sql::{GivenUp, Login, Remarks, database};
 
 const UNDEFINED_FILE: &str = "58P01";
 
@@ -27,27 +28,31 @@ const UNDEFINED_FILE: &str = "58P01";
 enum Stop {
     /// The results have the error.
     Error,
-    /// A query has the model's rows, which nothing after it can change.
-    Match,
-    Trouble(Trouble),
+    /// labrun does not do what the file asks for.
+    Unsupported(Text),
 }
 
 /// One run of a file.
-struct Execution<'a, 'limit> {
+struct Execution<'a, 'limit, 'model> {
+    step: &'a SqlStep,
     request: &'a Request,
     env: &'a StepEnv<'a>,
     limit: &'a Limit,
     /// All statements share the step's time.
     deadline: &'a mut GiveUp<'limit>,
     user: &'a str,
+    /// The login for the student's copy of the database, if the file runs in one.
+    in_copy: Option<&'a Login>,
     session: Arc<dyn Session>,
     /// The second session, once a statement has needed it.
-    parser: Option<Box<dyn Session>>,
+    parser: Option<StepSession<'a>>,
     /// The server's major version.
     version: Option<u32>,
-    allows_missing_semicolons: bool,
     script: Script<'a>,
-    model: Option<&'a mut Model>,
+    /// Whether the last statement has failed.
+    has_failed: bool,
+    /// For a step with a model.
+    reading: Option<&'a mut Reading<'model>>,
     results: &'a mut Results,
 }
 
@@ -56,72 +61,107 @@ pub(super) async fn run(
     step: &SqlStep,
     request: &Request,
     mut results: Results,
+    mut reading: Option<&mut Reading<'_>>,
     env: &StepEnv<'_>,
     limit: &Limit,
 ) -> Result<Result<Results, Failure>, Trouble> {
-    let mut model = None;
-    if let Some(written) = &step.model {
-        let (prepared, search) = Model::run(written, request, env, limit).await?;
-        model = Some(prepared);
-        results.search = Some(search);
-    }
-
     let credentials = request.login.applied_to(env.world.deployment().credentials());
-    let user = credentials.superuser.as_str();
+    let copy = env.world.homework().and_then(|homework| homework.copy());
+    let in_copy = copy.map(|_| Login { database: Some(COPY.to_owned()), ..request.login.clone() });
+    results.limits_each_statement = reading.is_some();
+
     let mut deadline: GiveUp<'_> = Box::pin(limit.reached());
     for _ in 0..step.sessions.unwrap_or(1).clamp(1, MAX_SESSIONS) {
-        let session = match limit.unless_stopped(open(request, env, limit)).await? {
+        let opened = match &in_copy {
+            Some(login) => {
+                let dial = env.world.dial();
+                limit.unless_stopped(dial.open_as(&request.at, login, TRY_LIMIT)).await?.map(Arc::from)
+            }
+            None => limit.unless_stopped(open(request, env, limit)).await?,
+        };
+        let session = match opened {
             Ok(session) => session,
             Err(error) => return Ok(Err(Failure::NotSent(error))),
         };
+
         results.database = database(&credentials).to_owned();
-        let mut script = Script::new(&request.statement);
-        script.allows_text = step.allow_text;
         let mut execution = Execution {
+            step,
             request,
             env,
             limit,
             deadline: &mut deadline,
-            user,
+            user: &credentials.superuser,
+            in_copy: in_copy.as_ref(),
             session,
             parser: None,
             version: None,
-            allows_missing_semicolons: step.allow_missing_semicolons,
-            script,
-            model: model.as_mut(),
+            script: Script::default(),
+            has_failed: false,
+            reading: reading.as_deref_mut(),
             results: &mut results,
         };
-        let end = execution.run().await;
-        results.text_lines = execution.into_text_lines();
+        let end = execution.run_parts().await;
+        drop(execution);
         results.end_session();
         match end {
-            _ if results.has_match() => break,
             Ok(()) => {}
-            Err(Stop::Error | Stop::Match) => break,
-            Err(Stop::Trouble(trouble)) => return Err(trouble),
+            Err(Stop::Error) => break,
+            Err(Stop::Unsupported(why)) => return Err(Trouble::Unsupported(why)),
         }
     }
     Ok(Ok(results))
 }
 
-impl Execution<'_, '_> {
-    fn into_text_lines(self) -> Vec<usize> {
-        self.script.text_lines
-    }
+impl<'a> Execution<'a, '_, '_> {
+    /// Runs the student's files and cells one after another, or else the one file.
+    async fn run_parts(&mut self) -> Result<(), Stop> {
+        let text = self.request.statement.as_str();
+        let parts = if self.step.allow_text { parts::split(text) } else { Vec::new() };
+        self.results.sources = parts.iter().map(|(part, _)| part.clone()).collect();
+        self.results.text_lines.clear();
+        if parts.is_empty() {
+            return self.run(Script::new(text)).await;
+        }
 
-    async fn run(&mut self) -> Result<(), Stop> {
-        self.script.variables.set("USER", Some(self.user));
-        self.begin_session();
-        while let Some(item) = self.script.next() {
-            match item {
-                Item::Statement(statement, rows) => self.statements(statement, &rows).await?,
-                _ if self.results.has_match() => return Err(Stop::Match),
-                Item::Connect { database, user } => self.connect(database, user).await?,
-                Item::Mistake(why) => self.mistake(&why)?,
-                Item::Unsupported(why) => return Err(self.unsupported(&why)),
+        for (part, text) in parts {
+            match self.run(Script::below(part.lines_above, text)).await {
+                // One file's `ON_ERROR_STOP` says nothing about the next one.
+                Err(Stop::Error) if self.results.interruption.is_none() => {}
+                end => end?,
+            }
+            // Neither must its failed transaction. Outside of one, this is only a warning.
+            if std::mem::take(&mut self.has_failed) {
+                let _ = self.ask("ROLLBACK").await;
             }
         }
         Ok(())
+    }
+
+    async fn run(&mut self, script: Script<'a>) -> Result<(), Stop> {
+        self.script = script;
+        self.script.allows_text = self.step.allow_text;
+        self.script.variables.set("USER", Some(self.user));
+        self.begin_session();
+
+        let mut end = Ok(());
+        while end.is_ok()
+            && let Some(item) = self.script.next()
+        {
+            end = match item {
+                Item::Statement(statement, rows) => self.statements(statement, &rows).await,
+                Item::Connect { database, user } => self.connect(database, user).await,
+                Item::Mistake(why) => self.mistake(&why),
+                Item::Unsupported(why) => Err(self.unsupported(&why)),
+            };
+            // The queries below it can still be right.
+            if let (Err(Stop::Unsupported(why)), Some(reading)) = (&end, &mut self.reading) {
+                reading.gap.get_or_insert_with(|| why.clone());
+                end = Ok(());
+            }
+        }
+        self.results.text_lines.append(&mut self.script.text_lines);
+        end
     }
 
     fn begin_session(&mut self) {
@@ -141,17 +181,19 @@ impl Execution<'_, '_> {
     async fn parser_for(&mut self, statement: &Statement) -> Option<Parser<'_>> {
         statement.possible_starts().first()?;
         if self.parser.is_none() {
-            self.parser = self.env.world.dial().open_as(&self.request.at, &self.request.login, TRY_LIMIT).await.ok();
+            let login = self.in_copy.unwrap_or(&self.request.login);
+            let session = self.env.world.dial().open_as(&self.request.at, login, TRY_LIMIT).await.ok()?;
+            self.parser = Some(StepSession { session, limit: self.limit });
         }
-        Some(Parser { session: self.parser.as_deref()?, limit: self.limit, allows_text: self.script.allows_text })
+        Some(Parser { session: self.parser.as_ref()?, allows_text: self.script.allows_text })
     }
 
     /// Runs the text up to a semicolon.
     async fn statements(&mut self, text: Statement, rows: &RowUse) -> Result<(), Stop> {
-        if server_limits::is_newer_dump_setting(text.without_comments(), self.version) {
+        if error_causes::is_newer_dump_setting(text.without_comments(), self.version) {
             return Ok(());
         }
-        let parts = if self.allows_missing_semicolons
+        let parts = if self.step.allow_missing_semicolons
             && let Some(parser) = self.parser_for(&text).await
         {
             parser.split(&text).await
@@ -167,20 +209,27 @@ impl Execution<'_, '_> {
         self.statement(last, rows).await
     }
 
-    async fn cause(&mut self, statement: &Statement, failure: &Failure) -> Option<ErrorCause> {
+    /// The cause of a failure, with its line if the server's position is another one.
+    async fn cause(&mut self, statement: &Statement, failure: &Failure) -> Option<(ErrorCause, Option<usize>)> {
         let (sqlstate, message) = failure.refusal()?;
+        if let Some((cause, line)) = error_causes::invisible_character(statement) {
+            return Some((cause, Some(line)));
+        }
         if sqlstate == SYNTAX_ERROR
             && let Some(parser) = self.parser_for(statement).await
             && let Some(cut) = parser.next_cut(statement, 0).await
             && cut.follows_valid_statement
         {
-            return Some(ErrorCause::Semicolon { next_line: statement.line_at(cut.at) });
+            return Some((ErrorCause::Semicolon { next_line: statement.line_at(cut.at) }, None));
         }
-        server_limits::cause(message, statement.without_comments(), self.version)
+
+        let of_rights = self.reading.as_ref().and_then(|reading| reading.answers.cause(message));
+        let cause = error_causes::cause(message, statement.without_comments(), self.version).or(of_rights)?;
+        Some((cause, None))
     }
 
     fn unsupported(&self, why: &Text) -> Stop {
-        Stop::Trouble(Trouble::Unsupported(text!("{}:{}: {why}", self.results.file, self.script.line())))
+        Stop::Unsupported(text!("{}: {why}", self.results.place(self.script.line())))
     }
 
     fn mistake(&mut self, why: &Text) -> Result<(), Stop> {
@@ -232,8 +281,8 @@ impl Execution<'_, '_> {
         last_line: usize,
     ) -> Result<Option<SqlOutput>, Stop> {
         let data = statement.has_copy_data().then(|| self.script.take_copy_data());
-        if self.results.has_match() {
-            return self.look_for_better_query(statement, rows).await.map(|()| None);
+        if !self.is_wanted(statement)? {
+            return Ok(None);
         }
         self.session.offer_copy_data(data);
         let mut answer = self.ask(statement.written()).await;
@@ -259,64 +308,71 @@ impl Execution<'_, '_> {
             )));
         }
         self.set_status(refusal, answer.as_ref().map_or(0, |output| output.count));
+        self.has_failed = answer.is_err();
+        if *rows == RowUse::Result {
+            self.read(statement, &answer, &remarks).await;
+        }
         if let Ok(output) = &mut answer {
-            if *rows == RowUse::Result {
-                self.compare(statement, output).await?;
-            }
             // Only the comparison needs more rows than a result keeps.
             let all = std::mem::take(output);
             output.append(all, KEPT);
         }
         self.results.add_statement(statement, &answer, &remarks, *rows == RowUse::Result);
         match answer {
-            Ok(_) if self.is_search_finished() => Err(Stop::Match),
             Ok(output) => Ok(Some(output)),
             Err(failure) => {
-                let cause = self.cause(statement, &failure).await;
+                let (cause, line) = self.cause(statement, &failure).await.unzip();
+                lines.place = line.flatten().unwrap_or(lines.place);
                 self.results.add_failure(lines, failure, cause);
                 self.after_error().map(|()| None)
             }
         }
     }
 
-    async fn compare(&mut self, statement: &Statement, output: &SqlOutput) -> Result<(), Stop> {
-        let (Some(model), Some(search)) = (&mut self.model, &mut self.results.search) else { return Ok(()) };
-        if output.columns.is_empty() {
-            return Ok(());
+    /// Whether a step with a model runs this statement. It keeps a part of its time for the comparison.
+    fn is_wanted(&mut self, statement: &Statement) -> Result<bool, Stop> {
+        let Some(reading) = &mut self.reading else { return Ok(true) };
+        if self.limit.is_stopped() || self.limit.left() < self.limit.time / 4 {
+            let place = self.results.place(statement.first_line());
+            reading.gap.get_or_insert(text!(
+                "{place}: на остаток файла не хватило времени",
+                "{place}: there was no time for the rest of the file"
+            ));
+            return Err(Stop::Error);
         }
-        let query = Query { line: statement.first_line(), ..query_of(statement.without_comments(), output) };
-        let author = Author { session: &*self.session, user: self.user, database: &self.results.database };
-        Box::pin(model.compare(search, query, &author, self.env, self.limit)).await.map_err(Stop::Trouble)
+        Ok(!reading.skips(statement))
     }
 
-    fn is_search_finished(&self) -> bool {
-        self.results.search.as_ref().is_some_and(Search::is_finished)
-    }
-
-    /// A query has the model's rows, but differs on other data. It can be that of another task, with the right one below it.
-    /// The step has passed already, so the rest of the file must change no data and no other result.
-    async fn look_for_better_query(&mut self, statement: &Statement, rows: &RowUse) -> Result<(), Stop> {
-        if *rows != RowUse::Result || !is_query(statement.written()) {
-            return Ok(());
+    /// Gives a statement's end to the tasks.
+    async fn read(&mut self, statement: &Statement, answer: &Result<SqlOutput, Failure>, remarks: &Remarks) {
+        let Some(reading) = &mut self.reading else { return };
+        let output = match answer {
+            Ok(output) => output,
+            Err(failure) => return reading.add_failure(statement, failure),
+        };
+        let has_rows = !output.columns.is_empty();
+        reading.add_success(statement, remarks.tag.as_deref().unwrap_or_default(), has_rows);
+        if !has_rows {
+            return;
         }
 
-        let give_up = Box::pin(self.limit.reached_within(self.limit.left() / 4));
-        match self.session.run_until(statement.written(), self.result_limit(), give_up).await {
-            Ok(Ok(output)) => self.compare(statement, &output).await?,
-            Ok(Err(_)) => {}
-            Err(_) => return Err(Stop::Match),
+        // Before the query, this would take the snapshot of a transaction that has yet to choose its isolation.
+        if reading.settings.is_none() {
+            let query = Settings::query();
+            let asked = self.session.run_until(&query, KEPT, Box::pin(self.limit.reached_within(TRY_LIMIT))).await;
+            reading.settings = asked.ok().and_then(Result::ok).map(Settings::of);
         }
-        let is_late = self.limit.left() < self.limit.time / 3;
-        if is_late || self.is_search_finished() { Err(Stop::Match) } else { Ok(()) }
-    }
-
-    fn result_limit(&self) -> Room {
-        self.model.as_ref().map_or(KEPT, |model| model.result_limit)
+        reading.add_rows(statement, output, &self.results.database);
     }
 
     async fn ask(&mut self, statement: &str) -> Result<SqlOutput, Failure> {
-        let outcome = self.session.run_until(statement, self.result_limit(), Box::pin(&mut *self.deadline)).await;
-        Failure::of(outcome, self.limit.elapsed().min(self.limit.time))
+        let Some(reading) = &self.reading else {
+            let outcome = self.session.run_until(statement, KEPT, Box::pin(&mut *self.deadline)).await;
+            return Failure::of(outcome, self.limit.elapsed().min(self.limit.time));
+        };
+        let time = reading.statement_time.min(self.limit.left() * 2 / 3);
+        let give_up = Box::pin(self.limit.reached_within(time));
+        Failure::of(self.session.run_until(statement, reading.answers.room(), give_up).await, time)
     }
 
     /// Sets the variables in which psql describes the last statement.
@@ -345,18 +401,26 @@ impl Execution<'_, '_> {
                 "\\connect cannot replace a session that other steps need"
             )));
         }
-        let database = database.unwrap_or_else(|| self.results.database.clone());
-        let (dial, login) =
-            (self.env.world.dial(), Login { database: Some(database.clone()), ..self.request.login.clone() });
+        // Whatever a student calls the database, there is only the copy. All others are shared with the class.
+        let database = match (self.in_copy, database) {
+            (None, Some(named)) => named,
+            _ => self.results.database.clone(),
+        };
+        let in_named = Login { database: Some(database.clone()), ..self.request.login.clone() };
+        let login = self.in_copy.unwrap_or(&in_named);
+        let dial = self.env.world.dial();
         let opened = tokio::select! {
             biased;
             () = &mut *self.deadline => Err(Failure::GivenUp(GivenUp::Cancelled, self.limit.time)),
-            opened = dial.open_as(&self.request.at, &login, TRY_LIMIT) => opened.map_err(Failure::NotSent),
+            opened = dial.open_as(&self.request.at, login, TRY_LIMIT) => opened.map_err(Failure::NotSent),
         };
         match opened {
             Ok(session) => {
                 (self.session, self.results.database) = (Arc::from(session), database);
                 self.begin_session();
+                if let Some(reading) = &mut self.reading {
+                    reading.settings = None;
+                }
                 Ok(())
             }
             // psql also stops here, so that the rest does not run in the wrong database.

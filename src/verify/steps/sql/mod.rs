@@ -1,34 +1,32 @@
 //! Runs SQL on a role or a node, or through the proxy.
 
+mod connection;
 mod file;
-mod lexemes;
-mod model;
-mod ordering;
-mod other_data;
+mod reading;
 mod request;
 mod results;
-mod script;
-mod semicolons;
 mod send;
-mod server_limits;
+mod task;
+mod task_result;
 mod waiting;
-mod words;
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+pub(crate) use self::reading::FileRun;
 pub(super) use self::request::Request;
 use self::results::Results;
 use self::send::{Failure, send};
+use self::task::TaskStep;
 pub(crate) use self::waiting::abandon;
 use super::evidence::mentions;
 use super::limit::Limit;
 use super::{ActionResult, Attempt, Reply, StepEnv, Trouble, Unmet};
 use crate::Observation;
+use labrun_homework::rows::typed_rows;
 use labrun_lab::locale::english;
 use labrun_lab::model::{SqlStep, Step, Text};
-use labrun_lab::results::Query;
 use labrun_lab::results::{Partial, SqlResult, Truncation};
 use labrun_lab::text;
 use labrun_observe::sql::Remarks;
@@ -54,8 +52,19 @@ pub(super) async fn run(
         let ending = match &request.file {
             None => send(step, &request, env, limit).await?,
             Some(path) => {
-                match Box::pin(file::run(step, &request, Results::new(path, shows_notices), env, limit)).await? {
-                    Ok(results) => return Ok(results.of_step(step, asked, &request)),
+                let seen = match &step.model {
+                    Some(model) => {
+                        let task = TaskStep { whole, step, request: &request, path, shows_notices, env, limit };
+                        Box::pin(task.run(model)).await?
+                    }
+                    None => {
+                        let results = Results::new(path, shows_notices);
+                        let ran = Box::pin(file::run(step, &request, results, None, env, limit)).await?;
+                        ran.map(|results| results.of_step(step, asked, &request))
+                    }
+                };
+                match seen {
+                    Ok(seen) => return Ok(seen),
                     Err(failure) => Ending { answer: Err(failure), remarks: Remarks::default() },
                 }
             }
@@ -69,7 +78,7 @@ pub(super) async fn run(
     }
     let mut observation = ending.observation(&request, stage, shows_notices);
     if step.file.is_some() {
-        observation.value = json!(Results::default().with_answer(ending.result(&request)));
+        observation.value = json!(Results::default().with_answer(ending.result(&request), true));
     }
     Ok(ActionResult { answer: None, caveat, observation, unmet, reply: ending.reply() })
 }
@@ -188,32 +197,19 @@ fn omitted_rows(output: &SqlOutput) -> Partial {
     partial
 }
 
-fn query_of(text: &str, output: &SqlOutput) -> Query {
-    Query {
-        text: text.to_owned(),
-        columns: output.columns.clone(),
-        rows: typed_rows(output),
-        count: output.rows.len() as u64 + output.left_out,
-        ..Query::default()
-    }
-}
-
-fn typed_rows(output: &SqlOutput) -> Vec<Vec<Value>> {
-    output.rows.iter().map(|row| row.iter().map(|cell| typed(cell.as_deref())).collect()).collect()
-}
-
-/// A cell as a value. The simple query protocol returns only text, so an integer in its shortest form becomes a number
-/// and NULL becomes null; everything else (`t`, `0042`) stays text.
-fn typed(cell: Option<&str>) -> Value {
-    let Some(text) = cell else { return Value::Null };
-    match text.parse::<i64>() {
-        Ok(number) if number.to_string() == text => json!(number),
-        _ => json!(text),
+/// Says anew whether a result lacks rows, after they were replaced.
+fn note_omitted_rows(result: &mut SqlResult) {
+    let kept = result.rows.len() as u64;
+    result.partial.retain(|field, _| field != "rows" && field != "first");
+    if kept < result.count {
+        result.partial.insert("rows".to_owned(), Truncation::items(kept, result.count));
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
     use crate::steps::truncated;
     use labrun_lab::model::Lang;
@@ -271,12 +267,6 @@ mod tests {
         let replies =
             [refused("42601"), refused("28P01"), refused("57P03"), broken()].map(|it| it.unwrap_err().reply());
         assert_eq!(replies, [Reply::Answer, Reply::Answer, Reply::Silence, Reply::Silence]);
-    }
-
-    #[test]
-    fn only_integers_become_numbers() {
-        let cells = [Some("42"), Some("-7"), Some("0042"), Some("4.2"), Some("t"), Some(""), None];
-        assert_eq!(json!(cells.map(typed)), json!([42, -7, "0042", "4.2", "t", "", null]),);
     }
 
     #[test]

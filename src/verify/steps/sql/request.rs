@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::super::target::{self, Target};
 use super::super::{StepEnv, Trouble, bounded};
-use super::script::Script;
 use crate::Observation;
+use labrun_homework::script::Script;
 use labrun_lab::model::{Action, SqlStep};
 use labrun_lab::{expr, text};
 use labrun_observe::sql::Login;

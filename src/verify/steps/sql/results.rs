@@ -6,18 +6,16 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::super::{ActionResult, Reply, Unmet, bounded};
-use super::script::Statement;
-use super::semicolons::SYNTAX_ERROR;
-use super::send::{Failure, KEPT};
-use super::{Request, result, typed_rows, unmet, with_notices};
+use super::send::{Failure, KEPT, MAX_MESSAGE};
+use super::{Request, result, unmet, with_notices};
+use labrun_homework::rows::typed_rows;
+use labrun_homework::script::Statement;
 use labrun_lab::model::SqlStep;
-use labrun_lab::results::{self, Comparison, ModelRows, Partial, SqlFileResult, SqlResult, Truncation};
-use labrun_lab::results::{Difference, ErrorCause, FileError, Query};
+use labrun_lab::results::{self, ErrorCause, FileError, FilePart, Partial, SqlFileResult, SqlResult, Truncation};
 use labrun_lab::{Text, text};
 use labrun_observe::sql::Remarks;
 use labrun_observe::{SqlOutput, table};
 use labrun_record::SqlStage;
-use labrun_record::sql_file::Search;
 use labrun_record::texts::and;
 
 /// The most items of a list.
@@ -26,13 +24,10 @@ const MAX_ITEMS: usize = 1_000;
 const MAX_BYTES: usize = 8 << 20;
 /// The size of the output in bytes after which only errors are added.
 const MAX_OUTPUT: usize = 100_000;
-/// The most characters of an error's message.
-const MAX_MESSAGE: usize = 600;
 /// The most errors in the reason of a step.
 const MAX_NAMED: usize = 10;
 /// The error of every statement that follows the first error of a transaction.
 const ABORTED_TRANSACTION: &str = "25P02";
-const STATEMENT_TIMEOUT: &str = "57014";
 
 /// Where an error is.
 #[derive(Clone, Copy)]
@@ -107,8 +102,10 @@ pub(super) struct Results {
     pub database: String,
     /// The failure after which the file could not continue.
     pub interruption: Option<Failure>,
-    /// The search for the rows of the step's model.
-    pub search: Option<Search>,
+    /// The files and cells that the file consists of, if it has several.
+    pub sources: Vec<FilePart>,
+    /// Whether each statement has a time limit of its own, after which the file continues.
+    pub limits_each_statement: bool,
     /// The lines with text that was skipped.
     pub text_lines: Vec<usize>,
     missing_semicolons: Vec<usize>,
@@ -148,21 +145,8 @@ impl Results {
         // A query that fails keeps its place in the list, so that the next one is not taken for it.
         let is_query = match answer {
             Ok(output) => !output.columns.is_empty(),
-            Err(_) => {
-                ["select", "with", "values", "table", "explain", "show"].iter().any(|it| statement.begins_with(it))
-            }
+            Err(_) => statement.begins_like_query(),
         };
-        // The first word itself can be misspelled.
-        let may_be_query = is_query || item.sqlstate.as_deref() == Some(SYNTAX_ERROR);
-        if may_be_query
-            && are_rows_shown
-            && let Err(failure) = answer
-            && let Some(search) = &mut self.search
-        {
-            let mut query = Query::from(item.clone());
-            query.error = query.error.or_else(|| Some(Text::of(failure).en().to_owned()));
-            search.add(query);
-        }
         if is_query && are_rows_shown {
             self.queries.push_statement(item.clone());
             self.last = answer.as_ref().cloned().unwrap_or_default();
@@ -186,8 +170,22 @@ impl Results {
         }
     }
 
-    pub(super) fn has_match(&self) -> bool {
-        self.search.as_ref().is_some_and(Search::has_match)
+    /// A line as the student can find it.
+    pub(super) fn place(&self, line: usize) -> String {
+        FilePart::place(&self.sources, &self.file, line)
+    }
+
+    pub(super) fn first_error(&self) -> Option<Text> {
+        self.named_errors.first().cloned()
+    }
+
+    /// The known cause of an error in these lines.
+    pub(super) fn cause_in(&self, lines: std::ops::RangeInclusive<usize>) -> Option<ErrorCause> {
+        self.errors.items.iter().filter(|error| lines.contains(&error.line)).find_map(|error| error.cause)
+    }
+
+    pub(super) fn has_lost_its_session(&self) -> bool {
+        self.interruption.as_ref().is_some_and(|failure| failure.reply() == Reply::Silence)
     }
 
     pub(super) fn add_missing_semicolons(&mut self, lines: impl Iterator<Item = usize>) {
@@ -201,7 +199,8 @@ impl Results {
     pub(super) fn add_failure(&mut self, lines: Lines, failure: Failure, cause: Option<ErrorCause>) {
         let is_unanswered = failure.reply() == Reply::Silence;
         self.lacks_an_answer |= is_unanswered;
-        let ends_file = failure.refusal().is_none_or(|(sqlstate, _)| is_unanswered && sqlstate != STATEMENT_TIMEOUT);
+        let is_late_alone = failure.is_late() && (self.limits_each_statement || failure.refusal().is_some());
+        let ends_file = !is_late_alone && (is_unanswered || failure.refusal().is_none());
         if ends_file {
             // The reason must have room for this one.
             self.named_errors.truncate(MAX_NAMED - 1);
@@ -213,7 +212,7 @@ impl Results {
     fn add_error(&mut self, lines: Lines, refusal: Option<(&str, &str)>, why: &Text, cause: Option<ErrorCause>) {
         let (sqlstate, message) = refusal.unzip();
         let message = bounded(message.unwrap_or(why.en()), MAX_MESSAGE);
-        let place = format!("{}:{}", self.file, lines.place);
+        let place = self.place(lines.place);
         if self.errors.count < MAX_ITEMS {
             let code = sqlstate.map(|code| format!("{code}: ")).unwrap_or_default();
             self.output += &format!("{place}: ERROR:  {code}{message}\n");
@@ -231,47 +230,51 @@ impl Results {
         self.joined.append(std::mem::take(&mut self.last), KEPT);
     }
 
-    fn result(&self, node: &str) -> SqlFileResult {
-        let mut answer = result(node, &Ok(self.joined.clone()), &self.notices);
+    /// Unless it `is_whole`, it has no rows and no text, and only the statements that have failed.
+    pub(super) fn result(&self, node: &str, is_whole: bool) -> SqlFileResult {
+        let mut answer = match is_whole {
+            true => result(node, &Ok(self.joined.clone()), &self.notices),
+            false => SqlResult { node: node.to_owned(), ..SqlResult::default() },
+        };
         if let Some(first) = self.errors.items.first() {
             answer.sqlstate = first.sqlstate.clone();
             answer.error = Some(first.error.clone());
         }
-        self.with_answer(answer)
+        self.with_answer(answer, is_whole)
     }
 
     /// Adds the fields that only the result of a file has.
-    pub(super) fn with_answer(&self, mut answer: SqlResult) -> SqlFileResult {
+    pub(super) fn with_answer(&self, mut answer: SqlResult, is_whole: bool) -> SqlFileResult {
         let partial = &mut answer.partial;
-        if self.text_bytes > MAX_BYTES {
-            partial.insert("text".to_owned(), Truncation::bytes(self.text.len() as u64, self.text_bytes as u64));
-        }
-        SqlFileResult {
-            statements: self.statements.kept("statements", partial),
-            queries: self.queries.kept("queries", partial),
+        let mut result = SqlFileResult {
             errors: self.errors.kept("errors", partial),
-            text: self.text.trim_end().to_owned(),
             database: self.database.clone(),
             sql_file: self.file.clone(),
             missing_semicolons: self.missing_semicolons.clone(),
             text_lines: self.text_lines.clone(),
-            comparison: self.search.as_ref().map(comparison),
-            answer,
+            sources: self.sources.clone(),
+            ..SqlFileResult::default()
+        };
+
+        if is_whole {
+            result.statements = self.statements.kept("statements", partial);
+            result.queries = self.queries.kept("queries", partial);
+            result.text = self.text.trim_end().to_owned();
+            if self.text_bytes > MAX_BYTES {
+                partial.insert("text".to_owned(), Truncation::bytes(self.text.len() as u64, self.text_bytes as u64));
+            }
+        } else {
+            result.statements = self.statements.items.iter().filter(|it| it.error.is_some()).cloned().collect();
         }
+        SqlFileResult { answer, ..result }
+    }
+
+    /// What psql would have printed.
+    pub(super) fn output(&self) -> String {
+        with_notices(self.output.trim_end().to_owned(), &self.notices, self.shows_notices)
     }
 
     fn unmet(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Option<Text> {
-        if self.interruption.is_none()
-            && let Some(search) = &self.search
-        {
-            let why = search.explanation(&self.file).or_else(|| self.named_errors.first().cloned());
-            if search.difference() == Some(Difference::OtherData) {
-                return why;
-            }
-            let missing = text!("ни один запрос не возвращает нужные строки", "no query returns the expected rows");
-            return (!search.has_match()).then(|| why.iter().fold(missing, |missing, why| and(missing, "; ", why)));
-        }
-
         let Some(mut errors) = self.named_errors.iter().cloned().reduce(|all, next| and(all, "; ", &next)) else {
             return unmet(step, asked, &Ok(SqlOutput::default())).map(|words| text!("{}: {words}", self.file));
         };
@@ -292,58 +295,30 @@ impl Results {
     }
 
     fn reply(&self, step: &SqlStep, asked: &BTreeSet<String>) -> Reply {
-        if self.lacks_an_answer && !self.has_match() {
+        if self.lacks_an_answer {
             return Reply::Silence;
         }
 
-        let is_rejected = match self.search.as_ref().and_then(Search::nearest) {
-            Some(nearest) => nearest.error.is_some(),
-            None if self.unmet(step, asked).is_some() => self.errors.count > 0,
+        let is_rejected = if self.unmet(step, asked).is_some() {
+            self.errors.count > 0
+        } else {
             // The step allows errors. Those of `DROP TABLE`, for example, leave no query without its result.
-            None => {
-                self.queries.items.iter().any(|query| query.error.is_some())
-                    || self.errors.items.iter().any(FileError::is_syntax_error)
-            }
+            self.queries.items.iter().any(|query| query.error.is_some())
+                || self.errors.items.iter().any(FileError::is_syntax_error)
         };
         if is_rejected { Reply::OwnTextRejected } else { Reply::OwnText }
     }
 
     pub(super) fn of_step(&self, step: &SqlStep, asked: &BTreeSet<String>, request: &Request) -> ActionResult {
-        let output = with_notices(self.output.trim_end().to_owned(), &self.notices, self.shows_notices);
+        let result = self.result(&request.target.node, true);
         ActionResult {
-            observation: request.observation(SqlStage::Whole, &output, json!(self.result(&request.target.node))),
+            observation: request.observation(SqlStage::Whole, &self.output(), json!(result)),
             unmet: self.unmet(step, asked).map(Unmet::from),
             caveat: self.interruption.as_ref().and_then(|failure| failure.caveat(step, &request.statement)),
             answer: None,
             reply: self.reply(step, asked),
         }
     }
-}
-
-fn comparison(search: &Search) -> Comparison {
-    let Query { columns, rows, count, .. } = with_kept_rows(&search.model);
-    Comparison {
-        matches: search.has_match(),
-        nearest: search.nearest().map(with_kept_rows),
-        difference: search.difference(),
-        model: ModelRows { columns, rows, count },
-        other_data: search.other_data().cloned(),
-    }
-}
-
-/// A query with only as many rows as a result stores.
-fn with_kept_rows(query: &Query) -> Query {
-    let mut rows = Vec::new();
-    let mut bytes = 0;
-    for row in query.rows.iter().take(KEPT.rows) {
-        bytes += row.iter().filter_map(Value::as_str).map(str::len).sum::<usize>();
-        if bytes > KEPT.bytes {
-            break;
-        }
-        rows.push(row.clone());
-    }
-    let Query { line, text, columns, count, error, .. } = query;
-    Query { line: *line, text: text.clone(), columns: columns.clone(), rows, count: *count, error: error.clone() }
 }
 
 /// An item of `statements`. It has no `rows` unless all were kept, so that no condition passes on a part of them.
@@ -393,7 +368,7 @@ mod tests {
         add(&mut results, "SELECT 1", Ok(one_row("7")));
         add(&mut results, "COMMIT", Ok(SqlOutput::default()));
         results.end_session();
-        let value = json!(results.result("db"));
+        let value = json!(results.result("db", true));
         assert_eq!(json!([value["rows"], value["count"], value["queries"][2]["rows"]]), json!([[[7]], 1, [[7]]]));
         assert!(value["queries"][1].get("rows").is_none() && value["queries"][1]["count"] == 9);
         assert_eq!(value["statements"][3]["command"], "COMMIT");
@@ -403,7 +378,7 @@ mod tests {
     fn a_long_list_is_marked_as_truncated() {
         let mut results = Results::new("a.sql", false);
         (0..=MAX_ITEMS).for_each(|_| add(&mut results, "INSERT 0 1", Ok(SqlOutput::default())));
-        assert!(truncated::judged("statements[-1].command == 'INSERT'", &json!(results.result("db"))).is_err());
+        assert!(truncated::judged("statements[-1].command == 'INSERT'", &json!(results.result("db", true))).is_err());
     }
 
     #[test]

@@ -6,20 +6,22 @@ use futures_util::future::join_all;
 
 use super::super::limit::{Limit, TRY_LIMIT, shown};
 use super::super::running::Outcome;
-use super::super::{Caveat, Reply, StepEnv, Trouble};
-use super::words::is_query;
+use super::super::{Caveat, Reply, StepEnv, Trouble, bounded};
 use super::{Ending, Request};
 use crate::world::{Session, World};
+use labrun_homework::is_query;
+pub(super) use labrun_homework::rows::KEPT;
 use labrun_lab::model::SqlStep;
 use labrun_lab::{Text, text};
 use labrun_observe::observer::QUESTION_LIMIT;
 use labrun_observe::sql::{GivenUp, Remarks};
-use labrun_observe::{Room, SqlError, SqlOutput};
+use labrun_observe::{SqlError, SqlOutput};
 
-/// The size limit for the rows in a result.
-pub(super) const KEPT: Room = Room { rows: 1_000, bytes: 4 << 20 };
 /// The most sessions of one step.
 pub(super) const MAX_SESSIONS: u32 = 1_000;
+/// The most characters of an error's message in the result of a file.
+pub(super) const MAX_MESSAGE: usize = 600;
+const STATEMENT_TIMEOUT: &str = "57014";
 const WRONG_PASSWORD: &str = "28P01";
 /// The statements that a server is running for labrun. It shows only the beginning of a long one.
 const RUNNING: &str = "SELECT query FROM pg_stat_activity WHERE state = 'active' AND usename = session_user";
@@ -74,6 +76,20 @@ impl Failure {
     pub(super) fn refusal(&self) -> Option<(&str, &str)> {
         let SqlError::Refused { sqlstate, message } = self.error()? else { return None };
         Some((sqlstate, message))
+    }
+
+    /// The message as the result of a file has it.
+    pub(super) fn message(&self) -> String {
+        match self.refusal() {
+            Some((_, message)) => bounded(message, MAX_MESSAGE),
+            None => bounded(Text::of(self).en(), MAX_MESSAGE),
+        }
+    }
+
+    /// Whether the statement has reached a time limit, and its session can go on.
+    pub(super) fn is_late(&self) -> bool {
+        matches!(self, Failure::GivenUp(GivenUp::Cancelled | GivenUp::Completed, _))
+            || self.refusal().is_some_and(|(sqlstate, _)| sqlstate == STATEMENT_TIMEOUT)
     }
 
     /// Whether this is the server's answer to the statement or the login.

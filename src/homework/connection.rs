@@ -1,0 +1,33 @@
+//! What this crate needs of a server.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use labrun_observe::{Room, SqlError, SqlOutput};
+
+/// A session.
+#[async_trait]
+pub trait Connection: Send + Sync {
+    /// Runs statements, and returns the last rows. `None` if they were given up after `time`.
+    async fn ask(&self, statements: &str, room: Room, time: Duration) -> Option<Result<SqlOutput, SqlError>>;
+
+    /// The character of the last statements at which the server has found an error, counted from 1.
+    fn error_position(&self) -> Option<u32>;
+}
+
+/// Opens the superuser's sessions.
+#[async_trait]
+pub trait Connect: Send + Sync {
+    /// A new session in this database.
+    async fn open(&self, database: &str) -> Result<Box<dyn Connection + '_>, SqlError>;
+}
+
+/// A text as a constant, whatever `standard_conforming_strings` is.
+pub(crate) fn literal(text: &str) -> String {
+    format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"))
+}
+
+/// A name in quotes.
+pub(crate) fn identifier(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}

@@ -1,0 +1,106 @@
+//! Among queries without the model's rows, finds the one that was probably meant to have them.
+
+use std::collections::HashSet;
+use std::hash::Hash;
+
+use labrun_lab::results::{Difference, Query};
+use labrun_lab::{Text, text};
+
+use crate::answers::Answer;
+use crate::compare::{Fit, Tolerance, compare, explain};
+
+/// A query that has failed has no values, so its words count in their place, and for at least this share of the model's.
+const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
+/// The most characters of a query in a message.
+const LONGEST_QUOTE: usize = 100;
+
+fn words(query: &Query) -> HashSet<String> {
+    let words = query.text.split(|c: char| !c.is_alphanumeric() && c != '_');
+    words.filter(|word| word.len() > 2).map(str::to_lowercase).collect()
+}
+
+/// From 0 for nothing in common to 1 for equal sets.
+fn overlap<T: Eq + Hash>(one: &HashSet<T>, other: &HashSet<T>) -> f64 {
+    let common = one.intersection(other).count();
+    common as f64 / (one.len() + other.len() - common).max(1) as f64
+}
+
+/// More for a query that is more like the model, in its words and in its result.
+pub(crate) fn likeness(answer: &Answer, fit: &Fit, model: &Answer) -> f64 {
+    let of_text = overlap(&words(&answer.query), &words(&model.query));
+    let of_result = match fit {
+        _ if answer.query.error.is_some() => of_text.max(LIKENESS_WITHOUT_VALUES),
+        Fit::Rows(_) => 100.0,
+        Fit::Wrong(Difference::Values) => overlap(answer.values(), model.values()),
+        Fit::Wrong(Difference::ExtraColumns | Difference::MissingColumns) => 1.0,
+        Fit::Wrong(_) => 3.0,
+    };
+    of_result + 2.0 * of_text
+}
+
+/// Names a query at its `place`, and says what is wrong with it.
+pub fn introduced(place: &str, query: &Query, why: &Text) -> Text {
+    let mut quote = query.text.split_whitespace().collect::<Vec<_>>().join(" ").replace('`', "'");
+    if let Some((end, _)) = quote.char_indices().nth(LONGEST_QUOTE) {
+        quote.replace_range(end.., "…");
+    }
+    text!("ближе всего запрос в {place}, `{quote}`: {why}", "the nearest query is at {place}, `{quote}`: {why}")
+}
+
+/// The nearest of some stored queries.
+#[derive(Debug)]
+pub struct Nearest {
+    /// The query.
+    pub query: Query,
+    /// How it differs from the model, with the same in words.
+    pub difference: Option<(Difference, Text)>,
+}
+
+/// For a lab that compares the rows with its own conditions, and so states no rules.
+pub fn among(queries: Vec<Query>, model: &Query) -> Option<Nearest> {
+    let wanted = Answer::of(model.clone());
+    let mut best: Option<(f64, Answer, Fit)> = None;
+    for answer in queries.into_iter().map(Answer::of) {
+        let fit = match compare(&answer.query, model, &Tolerance::default()) {
+            Fit::Rows(forms) => forms.first().map_or(Fit::EXACT, |form| Fit::Wrong(*form)),
+            wrong => wrong,
+        };
+        let likeness = likeness(&answer, &fit, &wanted);
+        if best.as_ref().is_none_or(|(best, ..)| likeness > *best) {
+            best = Some((likeness, answer, fit));
+        }
+    }
+
+    let (_, answer, fit) = best?;
+    let difference = match fit {
+        Fit::Wrong(difference) => Some((difference, explain(&answer.query, model, &[difference]))),
+        Fit::Rows(_) => None,
+    };
+    Some(Nearest { query: answer.query, difference })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn query(line: usize, text: &str, value: Option<i64>) -> Query {
+        let rows = Vec::from_iter(value.map(|value| vec![value.into()]));
+        let error = value.is_none().then(|| "syntax error".to_owned());
+        Query { line, text: text.into(), columns: vec!["n".into()], count: rows.len() as u64, rows, error }
+    }
+
+    #[test]
+    fn the_error_of_another_task_is_not_the_nearest() {
+        let model = query(0, "SELECT max(amount) FROM orders WHERE is_paid", Some(9));
+        let queries = [
+            query(1, "SELECT city FROM orders GROUP city", None),
+            query(2, "SELECT max(amount) FROM orders", Some(12)),
+            query(3, "SELECT max(amount) FROM orders WHERE is_paid =", None),
+            query(4, "TABLE best", Some(9)),
+        ];
+        for count in 2..=4 {
+            let nearest = among(queries[..count].to_vec(), &model).unwrap();
+            assert_eq!((nearest.query.line, nearest.difference.is_none()), (count, count == 4));
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The instructor's query with its rows. Whatever goes wrong with it is no mistake of the student.
+
+use labrun_lab::results::{Difference, Query};
+use labrun_lab::steps::{ModelOptions, OrderRule, OtherDataRule};
+use labrun_lab::{Text, text};
+use labrun_observe::SqlOutput;
+
+use crate::answers::Answer;
+use crate::compare::{Fit, RowOrder, Tolerance, compare};
+use crate::ordering::is_sorted;
+use crate::rows::query_of;
+
+/// What a student's queries are compared with.
+#[derive(Debug)]
+pub struct Model {
+    pub(super) answer: Answer,
+    pub(super) tolerance: Tolerance,
+    /// What a difference on other data means; `None` if the instructor decides.
+    pub(super) other_data: Option<OtherDataRule>,
+}
+
+impl Model {
+    /// The model with this text and output. The error says why nothing can be compared with it.
+    pub fn new(text: &str, output: &SqlOutput, options: &ModelOptions) -> Result<Model, Text> {
+        // Almost any wrong query can have no rows.
+        if output.rows.is_empty() {
+            return Err(text!("запрос преподавателя не возвращает строк", "the instructor's query returns no rows"));
+        }
+        if output.left_out > 0 {
+            return Err(text!(
+                "результат запроса преподавателя слишком велик; предел — 100 000 строк и 32 МиБ",
+                "the result of the instructor's query is too large; the limit is 100,000 rows and 32 MiB"
+            ));
+        }
+
+        let query = query_of(text, output);
+        let mut tolerance = Tolerance::of_cells(&options.rules);
+        tolerance.rows = row_order(options, &query)?;
+        if options.rules.order.is_some() || !options.sorted_by.is_empty() {
+            tolerance.forbidden.insert(Difference::RowOrder);
+        }
+        Ok(Model { answer: Answer::of(query), tolerance, other_data: options.rules.other_data })
+    }
+
+    /// Its text and its rows.
+    pub fn query(&self) -> &Query {
+        &self.answer.query
+    }
+
+    /// Whether a query has its rows, in a form that is not forbidden.
+    pub fn has_rows_of(&self, query: &Query) -> bool {
+        matches!(compare(query, self.query(), &self.tolerance), Fit::Rows(_))
+    }
+}
+
+fn row_order(options: &ModelOptions, model: &Query) -> Result<RowOrder, Text> {
+    if !options.sorted_by.is_empty() {
+        let keys = options.sorted_by.iter().map(|name| place_of(name, &model.columns));
+        return keys.collect::<Result<_, _>>().map(RowOrder::By);
+    }
+
+    let has_order = match options.rules.order {
+        Some(OrderRule::Any) => false,
+        Some(OrderRule::Same) => true,
+        Some(OrderRule::Sorted) | None => is_sorted(&model.text),
+    };
+    Ok(if has_order { RowOrder::By((0..model.columns.len()).collect()) } else { RowOrder::Any })
+}
+
+/// The place of the column with this name or number.
+fn place_of(name: &str, columns: &[String]) -> Result<usize, Text> {
+    let found = (0..columns.len()).find(|place| columns[*place] == name || name.parse() == Ok(place + 1));
+    found.ok_or_else(|| {
+        text!(
+            "в запросе преподавателя нет столбца `{name}` из `sorted_by`",
+            "the instructor's query lacks the column `{name}` of `sorted_by`"
+        )
+    })
+}
