@@ -10,12 +10,13 @@ students=${2:-100}
 work=$(mktemp -d)
 server=labrun-bench-$$
 trap 'docker rm -fv "$server" >/dev/null 2>&1; rm -rf "$work"' EXIT
+trap 'exit 130' INT TERM
 
 now() { echo $(($(date +%s%N) / 1000000)); }
 
 # usage: write_class FOLDER STUDENTS TASKS
 write_class() {
-    "$labrun" init "$1/lab" --from sql >/dev/null
+    "$labrun" init "$1/lab" --from sql >/dev/null 2>&1
     sed -i '/^    checks:/q' "$1/lab/lab.yaml"
     for task in $(seq "$3"); do
         echo "      - {use: query, id: t$task, with: {model: 'SELECT $task, city FROM orders WHERE amount >= 50'}}" >>"$1/lab/lab.yaml"
