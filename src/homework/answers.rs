@@ -70,6 +70,8 @@ pub struct Answer {
     pub is_late: bool,
     /// The place of the task under whose number or text it stands.
     pub task: Option<usize>,
+    /// The place of the task whose model has the most similar words.
+    pub(crate) resembles: Option<usize>,
     /// The database in which it ran, by the lab's name for it.
     pub(crate) database: String,
     pub(crate) settings: Settings,

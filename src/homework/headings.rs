@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::answers::Answer;
-use crate::parts;
+use crate::{nearest, parts};
 
 /// The part of a task's words that a heading must have.
 const QUOTED_SHARE: f64 = 0.8;
@@ -28,12 +28,20 @@ pub struct TaskName {
     /// The number in its title, or else at the end of its id.
     number: Option<u32>,
     words: HashSet<String>,
+    /// The text of its model, if that is known before the run.
+    model: String,
 }
 
 impl TaskName {
     /// That of a check with this id and the text of this task.
     pub fn new(id: &str, title: &str) -> TaskName {
-        TaskName { number: leading_number(title).or(last_number(id)), words: words(title) }
+        TaskName { number: leading_number(title).or(last_number(id)), words: words(title), model: String::new() }
+    }
+
+    /// The same task, which a query can also resemble.
+    #[must_use]
+    pub fn with_model(self, model: &str) -> TaskName {
+        TaskName { model: model.to_owned(), ..self }
     }
 
     /// The part of its words that a heading has.
@@ -112,6 +120,11 @@ fn task_numbers(tasks: &[TaskName], headings: &[Heading]) -> Vec<u32> {
 pub fn assign(text: &str, answers: &mut [Answer], tasks: &[TaskName]) {
     if tasks.len() < 2 {
         return;
+    }
+
+    let models = nearest::Models::new(tasks.iter().map(|task| task.model.as_str()));
+    for answer in &mut *answers {
+        answer.resembles = models.most_similar(&answer.query.text);
     }
 
     let lines: Vec<&str> = text.lines().collect();

@@ -14,8 +14,8 @@ const LIKENESS_WITHOUT_VALUES: f64 = 0.25;
 /// The most characters of a query in a message.
 const LONGEST_QUOTE: usize = 100;
 
-fn words(query: &Query) -> HashSet<String> {
-    let words = query.text.split(|c: char| !c.is_alphanumeric() && c != '_');
+fn words(text: &str) -> HashSet<String> {
+    let words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
     words.filter(|word| word.len() > 2).map(str::to_lowercase).collect()
 }
 
@@ -25,9 +25,29 @@ fn overlap<T: Eq + Hash>(one: &HashSet<T>, other: &HashSet<T>) -> f64 {
     common as f64 / (one.len() + other.len() - common).max(1) as f64
 }
 
+/// The words of the models of all tasks of a file.
+pub(crate) struct Models(Vec<HashSet<String>>);
+
+impl Models {
+    pub fn new<'a>(texts: impl Iterator<Item = &'a str>) -> Models {
+        Models(texts.map(words).collect())
+    }
+
+    /// The place of the model that is more like a query than any other, and has most words in common with it.
+    pub fn most_similar(&self, query: &str) -> Option<usize> {
+        let own = words(query);
+        let mut shares: Vec<(usize, f64)> = self.0.iter().map(|model| overlap(&own, model)).enumerate().collect();
+        shares.sort_by(|one, other| other.1.total_cmp(&one.1));
+        match shares[..] {
+            [(place, best), (_, second), ..] if best > second && best > 0.5 => Some(place),
+            _ => None,
+        }
+    }
+}
+
 /// More for a query that is more like the model, in its words and in its result.
 pub(crate) fn likeness(answer: &Answer, fit: &Fit, model: &Answer) -> f64 {
-    let of_text = overlap(&words(&answer.query), &words(&model.query));
+    let of_text = overlap(&words(&answer.query.text), &words(&model.query.text));
     let of_result = match fit {
         _ if answer.query.error.is_some() => of_text.max(LIKENESS_WITHOUT_VALUES),
         Fit::Rows(_) => 100.0,
@@ -87,6 +107,16 @@ mod tests {
         let rows = Vec::from_iter(value.map(|value| vec![value.into()]));
         let error = value.is_none().then(|| "syntax error".to_owned());
         Query { line, text: text.into(), columns: vec!["n".into()], count: rows.len() as u64, rows, error }
+    }
+
+    #[test]
+    fn a_query_resembles_a_model_only_if_that_is_clear() {
+        let texts =
+            ["SELECT DISTINCT city FROM orders", "SELECT max(amount) FROM orders", "SELECT min(amount) FROM orders"];
+        let models = Models::new(texts.into_iter());
+        assert_eq!(models.most_similar("select city from orders"), Some(0));
+        assert_eq!(models.most_similar("SELECT amount FROM orders"), None);
+        assert_eq!(models.most_similar("SELECT city FROM towns WHERE size > 9"), None);
     }
 
     #[test]

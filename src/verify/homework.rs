@@ -41,10 +41,11 @@ impl Homework {
                 let Some(step) = check.check.steps.iter().find(|step| is_task(step)) else { continue };
                 let StepAction::Sql(sql) = &step.action else { continue };
                 let title = check.params.get("task").and_then(Value::as_str).unwrap_or_default();
+                let model = check.params.get("model").and_then(Value::as_str).unwrap_or_default();
                 tasks.push(KnownTask {
                     scope: format!("{}/{}/", part.id, check.id),
                     file: sql.file_in(check).unwrap_or_default(),
-                    name: TaskName::new(&check.id, title),
+                    name: TaskName::new(&check.id, title).with_model(model),
                 });
             }
         }

@@ -70,7 +70,8 @@ pub fn each_task_finds_its_query() {
         &root,
         &[
             ("pasted", format!("\\! chcp 1251\nBEGIN;\n{SALES}, 1 DESC\n\n-- two\n{RANGE}\nSELECT 1\n{CITIES}")),
-            ("typo", format!("-- 1\nSELECT DISTINCT city FORM orders\n\n-- 2\n{RANGE}\n\n-- 3\n{SALES}, 1")),
+            ("typo", format!("SELECT DISTINCT city FORM orders\n\n{RANGE}\n\n{SALES}, 1")),
+            ("repeats", format!("SELECT city FROM orders;\n{RANGE};\n{SALES};")),
             // Its last query has the cities too, and nothing says for which tasks it was meant.
             ("unnumbered", format!("{RANGE};\n{SALES};")),
             ("unpaid", format!("{CITIES};\n{RANGE};\n{};", SALES.replace("WHERE is_paid", ""))),
@@ -84,7 +85,7 @@ pub fn each_task_finds_its_query() {
         ],
     );
     let marks = Marks::grade(&project, &root);
-    marks.are(json!({"pasted": 4, "typo": 3, "unnumbered": null, "unpaid": 2, "unsorted": 2}));
+    marks.are(json!({"pasted": 4, "repeats": 3, "typo": 3, "unnumbered": null, "unpaid": 2, "unsorted": 2}));
     marks.file_has("pasted/feedback.html", &["lacks a semicolon before these lines: 6, 7, 8"]);
     marks.file_has(
         "points.csv",

@@ -5,6 +5,7 @@ mod model;
 #[cfg(test)]
 mod tests;
 
+use labrun_lab::results::Difference;
 use labrun_lab::steps::OtherDataRule;
 use tokio::time::Instant;
 
@@ -85,6 +86,13 @@ impl<'a> Task<'a> {
             findings.push(self.tried(answer, fit).await);
         }
 
+        // Without headings, only the words show that a wrong query was the student's try.
+        if self.place.is_some()
+            && wrong.iter().any(|(answer, _)| answer.resembles == self.place && !self.is_foreign(answer))
+        {
+            findings.retain(|finding| !self.has_rows_by_chance(finding));
+        }
+
         // A query that was not tried to the end could be the best one.
         findings.sort_by_key(|finding| (!finding.is_unfinished(), finding.rank(), self.standing(finding.answer)));
         findings.into_iter().next().or_else(|| self.nearest(wrong))
@@ -98,6 +106,18 @@ impl<'a> Task<'a> {
     /// Whether it stands under another task's.
     pub fn is_foreign(&self, answer: &Answer) -> bool {
         self.standing(answer) == Standing::AnotherTask
+    }
+
+    /// Whether a query looks like another task's, has this task's rows only among further columns, and is in doubt on other
+    /// data too.
+    fn has_rows_by_chance(&self, finding: &Finding<'_>) -> bool {
+        let Verdict::Open(open) = &finding.verdict else { return false };
+        let resembles_another = finding.answer.resembles.is_some() && finding.answer.resembles != self.place;
+        resembles_another
+            && !self.is_own(finding.answer)
+            && !finding.is_unfinished()
+            && open.contains(&Difference::ExtraColumns)
+            && open.contains(&Difference::OtherData)
     }
 
     fn standing(&self, answer: &Answer) -> Standing {
