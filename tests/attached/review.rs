@@ -16,6 +16,7 @@ const SALES: &str = "SELECT city, sum(amount) FROM orders WHERE is_paid GROUP BY
 /// The results of one call of `labrun grade`.
 pub(super) struct Marks {
     pub output: String,
+    pub code: i32,
     folder: PathBuf,
     pub all: Value,
 }
@@ -27,10 +28,11 @@ impl Marks {
 
     pub fn grade_with(project: &Project, root: &Path, options: &[&str]) -> Marks {
         let usual = ["grade", "all", "--lab", "lab", "--to", "marks", "--lang", "en"];
-        let output = project.labrun(&[&usual, options].concat()).all();
+        let result = project.labrun(&[&usual, options].concat());
+        let output = result.all();
         let folder = root.join("marks");
         let all = serde_json::from_slice(&fs::read(folder.join("marks.json")).expect(&output)).unwrap();
-        Marks { output, folder, all }
+        Marks { output, code: result.code, folder, all }
     }
 
     #[track_caller]
@@ -69,6 +71,9 @@ pub fn each_task_finds_its_query() {
         &[
             ("pasted", format!("\\! chcp 1251\nBEGIN;\n{SALES}, 1 DESC\n\n-- two\n{RANGE}\nSELECT 1\n{CITIES}")),
             ("typo", format!("SELECT DISTINCT city FORM orders\n\n{RANGE}\n\n{SALES}, 1")),
+            ("repeats", format!("SELECT city FROM orders;\n{RANGE};\n{SALES};")),
+            // Its last query has the cities too, and nothing says for which tasks it was meant.
+            ("unnumbered", format!("{RANGE};\n{SALES};")),
             ("unpaid", format!("{CITIES};\n{RANGE};\n{};", SALES.replace("WHERE is_paid", ""))),
             (
                 "unsorted",
@@ -80,7 +85,7 @@ pub fn each_task_finds_its_query() {
         ],
     );
     let marks = Marks::grade(&project, &root);
-    marks.are(json!({"pasted": 4, "typo": 3, "unpaid": 2, "unsorted": 2}));
+    marks.are(json!({"pasted": 4, "repeats": 3, "typo": 3, "unnumbered": null, "unpaid": 2, "unsorted": 2}));
     marks.file_has("pasted/feedback.html", &["lacks a semicolon before these lines: 6, 7, 8"]);
     marks.file_has(
         "points.csv",
