@@ -1,6 +1,6 @@
 //! Compares the rows of a query with those of a model.
 //!
-//! [`links`] finds the columns that can stand for each other, and [`cover`] chooses those with which the rows agree. What
+//! `links` finds the columns that can stand for each other, and `cover` chooses those with which the rows agree. What
 //! these links needed, such as rounding, is the difference of form.
 
 mod column;

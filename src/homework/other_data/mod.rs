@@ -1,8 +1,8 @@
 //! Tries a query that has the model's rows on other data, because the lab's data can hide a mistake.
 //!
-//! [`catalog`] reads the tables that the two queries use, and [`hints`] what they compare. From both, [`values`] chooses the
-//! values of each column, and [`generator`] makes small, seeded [`variant`]s of the tables. The [`sandbox`] runs the queries
-//! on them, in a transaction that is never committed, and [`experiment`] compares their rows.
+//! `catalog` reads the tables that the two queries use, and `hints` what they compare. From both, `values` chooses the
+//! values of each column, and `generator` makes small, seeded `variant`s of the tables. The `sandbox` runs the queries
+//! on them, in a transaction that is never committed, and `experiment` compares their rows.
 
 mod catalog;
 mod experiment;
