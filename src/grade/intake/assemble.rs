@@ -133,7 +133,10 @@ impl Supplied {
     pub fn find(&self, parts: &[(PathBuf, u64)]) -> HandedIn {
         let handout = Handout::read(&self.folder);
         let found = self.find_each(parts, &handout);
-        let (true, [wanted]) = (self.reads_all_sql, &self.wanted[..]) else { return found };
+        if !self.reads_all_sql {
+            return found;
+        }
+        let [wanted] = &self.wanted[..] else { return found };
 
         let taken = found.file(wanted).filter(|file| handout.compare(file).origin != Origin::NoWork);
         let Some(several) = several::join(parts, &handout, if found.doubts.is_empty() { taken } else { None }) else {

@@ -82,7 +82,7 @@ fn sql_files(parts: &[(PathBuf, u64)], handout: &Handout, found: Option<&Path>) 
             }
 
             let content = handout.compare(&path);
-            // A solution can have been added to the lab's schema, but hardly if it has a file of its own.
+            // Some students write their queries into the lab's schema. That file counts only if they have no other.
             let is_work = content.origin == Origin::Own || (content.origin == Origin::EditedHandout && found.is_none());
             if is_found || (is_work && content.has_sql && digests.insert(content.digest)) {
                 all.push(SqlFile { path, name, order: *order, is_notebook });

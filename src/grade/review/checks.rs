@@ -59,7 +59,7 @@ pub(crate) fn add_causes(outcome: &mut Outcome, run: &Run, start_failure: Option
 }
 
 fn cause_of_skipped(blocker: &CheckMark) -> Option<Cause> {
-    // Whoever accepts a form must not give the points of checks that have never run.
+    // A skipped check needs its own cause, or accepting the blocker's difference would give it points too.
     if blocker.has_open_difference() {
         let id = &blocker.id;
         return Some(CauseKind::Undecided.titled(text!(

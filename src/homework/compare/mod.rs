@@ -123,7 +123,7 @@ impl Tolerance {
     /// What these differences of form mean.
     fn fit(&self, mut forms: BTreeSet<Difference>) -> Fit {
         forms.retain(|form| !self.allowed.contains(form));
-        // Whoever accepts further columns accepts their order too, so that needs no decision of its own.
+        // Accepting further columns also accepts their order, so the order needs no separate decision.
         let demands_order = self.forbidden.contains(&Difference::ColumnOrder) && !self.is_coarse;
         let has_accepted_more = self.is_coarse && self.allowed.contains(&Difference::ExtraColumns);
         if has_accepted_more || (forms.contains(&Difference::ExtraColumns) && !demands_order) {

@@ -167,7 +167,8 @@ async fn remove_once(
     project: &str,
     images: Images,
 ) -> Result<Option<EngineError>, EngineError> {
-    let (docker, found) = (engine.docker(), unwanted(engine, owner, project, images).await?);
+    let docker = engine.docker();
+    let found = unwanted(engine, owner, project, images).await?;
     let mut refused = None;
     let mut sort = |answer: Result<(), EngineError>| match answer {
         Err(error) if error.is_missing() => Ok(()),

@@ -253,7 +253,7 @@ impl Containers {
     }
 }
 
-/// Writes the lab's part of the project, as it is completed for any submission.
+/// Writes the lab's files, and prepares them in the same way as those of a submission.
 fn copy_project(course: &Course, to: &Path) -> Result<(), Text> {
     let _ = std::fs::remove_dir_all(to);
     if let Some(supplied) = course.supplied() {
