@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -163,10 +164,15 @@ fn run(mut command: Command) -> CommandResult {
 pub fn no_marker_leaves() {
     with_base_images();
     let sandbox = Sandbox::new();
-    of_a_project(&sandbox);
-    of_an_image(&sandbox);
-    of_a_cluster();
-    of_a_homework(&sandbox);
+    let parts: [(&str, fn(&Sandbox)); 4] = [
+        ("project", of_a_project),
+        ("image", of_an_image),
+        ("cluster", |_| of_a_cluster()),
+        ("homework", of_a_homework),
+    ];
+    // One leak must not hide the others.
+    let leaking = parts.into_iter().filter(|(_, part)| catch_unwind(AssertUnwindSafe(|| part(&sandbox))).is_err());
+    assert_eq!(Vec::from_iter(leaking.map(|(name, _)| name)), [""; 0]);
 }
 
 #[track_caller]

@@ -1,6 +1,6 @@
 //! What a drill and `--attach` may do to a cluster that labrun did not start. A deployment stands for that cluster.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
 use crate::support::{CommandResult, Sandbox};
@@ -84,6 +84,26 @@ impl Theirs {
         CommandResult::of(child.wait_with_output().unwrap())
     }
 
+    /// Sends the action of a button to the live page, and returns the answer.
+    fn press(&self, action: &str) -> String {
+        let mut watch = self.command("watch --open --json --name theirs").stdout(Stdio::piped()).spawn().unwrap();
+        let mut line = String::new();
+        BufReader::new(watch.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
+        let told: serde_json::Value = serde_json::from_str(&line).unwrap();
+        let address = told["address"].as_str().unwrap();
+        let (_, rest) = told["url"].as_str().unwrap().split_once(address).unwrap();
+        let (path, token) = rest.split_once("#token=").unwrap();
+
+        let mut stream = std::net::TcpStream::connect(address).unwrap();
+        let headers = format!("Host: {address}\r\nX-Labrun-Token: {token}\r\nContent-Length: {}", action.len());
+        write!(stream, "POST {path}act HTTP/1.0\r\n{headers}\r\n\r\n{action}").unwrap();
+        let answer = std::io::read_to_string(stream).unwrap();
+        // The page ends when its output is closed.
+        drop(watch.stdout.take());
+        watch.wait().unwrap();
+        answer
+    }
+
     /// The first value of the result.
     fn sql(&self, statement: &str) -> String {
         let answer =
@@ -135,7 +155,13 @@ fn nothing_is_damaged_without_agreement() {
         assert_says(&refused, &["LR0890", "sessions (postgres)", "--allow-row-loss"]);
     }
 
+    assert_says(
+        &theirs.press(r#"{"act": "fault", "fault": "stop", "node": "leader", "lang": "en"}"#),
+        &[" 409 ", "sessions"],
+    );
+
     theirs.sql("CREATE PUBLICATION everything FOR ALL TABLES");
+    assert_says(&theirs.press(r#"{"act": "start_writes", "lang": "en"}"#), &[" 409 ", "publication everything"]);
     assert_says(
         &theirs.run(&format!("{VERIFY} --only writes --yes")).ends(4).err,
         &["LR0890", "publication everything"],

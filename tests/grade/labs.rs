@@ -66,6 +66,21 @@ fn the_ci_script_runs_only_labs_that_were_changed() {
 }
 
 #[test]
+fn a_command_is_not_run_because_the_reference_lab_mentions_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let [students, _] = course(&dir.path().join("course"));
+    let (name, submissions) = (students.file_name().unwrap(), dir.path().join("submissions"));
+    let lab = submissions.join("boris/labs").join(name);
+    copy(&students, &lab, &["lab.yaml", "answers.yaml"]);
+    edit(&lab.join("lab.yaml"), "archive_command: ", "archive_command: labrun init DIR # ");
+
+    let (to, course) = (dir.path().join("marks"), dir.path().join("course/instructor"));
+    crate::grade::grade(&submissions, &to, &["--course", course.to_str().unwrap()]).ends(3);
+    let mark = crate::grade::marks(&to.join(name)).remove(0);
+    assert!(mark["run"].is_null() && mark.to_string().contains("archive_command"), "{mark:#}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn labs_get_the_expected_marks() {
     let dir = tempfile::tempdir().unwrap();
