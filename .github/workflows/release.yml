@@ -31,7 +31,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Compare the tag with the version in Cargo.toml
@@ -42,7 +42,7 @@ jobs:
         run: LABRUN_PUBLISHED_IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" make dist
       - name: Install each file in a clean container, and run the reference lab there
         run: make dist-test
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.architecture }}
           path: target/dist/
@@ -56,7 +56,7 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           path: built
       - name: Join the files and checksums of both architectures

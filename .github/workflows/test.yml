@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 90
     steps:
       # The history shows which paths have changed.
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
@@ -29,7 +29,7 @@ jobs:
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /opt/ghc
       - uses: ./.github/actions/rust
       # It saves the build of the dependencies. The project's own crates are built again, because their files are newer.
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           key: cargo-ubuntu-24.04-${{ hashFiles('.github/actions/rust/action.yml', 'Cargo.lock', 'Cargo.toml') }}
           path: |
@@ -43,6 +43,6 @@ jobs:
         run: |
           chmod o+x "$HOME"
           sudo git config --system --add safe.directory "$PWD"
-          sudo --preserve-env env PATH="$PATH" HOME="$HOME" bash .ci/run ${SHARE:+"$SHARE"}
+          sudo env PATH="$PATH" HOME="$HOME" LABRUN_BASE="$LABRUN_BASE" bash .ci/run ${SHARE:+"$SHARE"}
       - name: Let the cache read what root has built
         run: sudo chown -R "$USER" target ~/.cargo/registry

@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The job's summary gets the table, with a row for each fault.
@@ -18,7 +18,7 @@ jobs:
           LABRUN_SOURCE: ${{ vars.LABRUN_SOURCE }}
       - name: Keep the report and junit.xml
         if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: failover-report
           path: ci-report/

@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # Another folder than `report`, which may have the report that you hand in.
@@ -18,7 +18,7 @@ jobs:
           LABRUN_SOURCE: ${{ vars.LABRUN_SOURCE }}
       - name: Keep the report
         if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: report
           path: ci-report/

@@ -1,8 +1,8 @@
 # The runner must allow Docker in Docker, as those of gitlab.com do.
 failover:
-  image: docker:28-cli
+  image: docker:29-cli
   services:
-    - docker:28-dind
+    - docker:29-dind
   variables:
     DOCKER_HOST: tcp://docker:2376
     DOCKER_TLS_CERTDIR: /certs
