@@ -190,7 +190,7 @@ steps:
       candidate: to
       agent_answer: body
       # Patroni answers this after two cycles, and at least 20 s, while the switchover goes on.
-      leader_must_change: status == 200 or body == 'Switchover status unknown'
+      leader_must_change: status == 200 or 'status unknown' in body
 
   - id: restart
     when: params.fault == 'restart'

@@ -1,13 +1,12 @@
 #!/bin/sh
-# Installs Patroni from PyPI in a virtual environment, unless it is already there. Tests and benchmarks compare labrun-agent
+# Installs Patroni 5 from PyPI in a virtual environment, unless it is already there. Tests and benchmarks compare labrun-agent
 # with it. They run it as an unprivileged user, so every user must be able to read the folder.
 #   LABRUN_PATRONI_DIR   the folder (/opt/labrun-patroni)
 set -eu
 umask 022
 
 dir=${LABRUN_PATRONI_DIR:-/opt/labrun-patroni}
-# Earlier versions of this script installed Patroni without its client for etcd.
-if [ -x "$dir/bin/patroni" ] && ls -d "$dir"/lib/python*/site-packages/etcd >/dev/null 2>&1; then exit 0; fi
+if ls -d "$dir"/lib/python*/site-packages/patroni-5.* >/dev/null 2>&1; then exit 0; fi
 if [ -x "$dir/patroni" ]; then exit 0; fi
 
 say() { printf '%s\n' "$*" >&2; }
@@ -32,11 +31,7 @@ if ! create_folder || ! "$python" -m venv "$dir"; then
     say "$dir could not be created. Set LABRUN_PATRONI_DIR to another folder that every user can read."
     exit 1
 fi
-if ! "$dir/bin/pip" install --quiet --disable-pip-version-check 'patroni[zookeeper,etcd3]>=4.1,<4.2' psycopg2-binary; then
-    if [ -x "$dir/bin/patroni" ]; then
-        say "Patroni's client for etcd could not be installed, so the tests that need it are skipped"
-        exit 0
-    fi
+if ! "$dir/bin/pip" install --quiet --disable-pip-version-check 'patroni[zookeeper,etcd3]>=5,<6' psycopg2-binary; then
     say "Patroni could not be installed from PyPI; see the messages above."
     exit 1
 fi

@@ -14,7 +14,7 @@ use super::differences::{self, change, damage};
 use super::inventory::Inventory;
 use super::lab::TABLE;
 use super::prepare::{attach, kinds, servers};
-use super::restore::{self, PAUSE, Restoration, UNFINISHED};
+use super::restore::{self, PAUSE, Restoration};
 use super::{Drill, DrillError, Refusal, checks, health};
 
 /// A drill that has the cluster for itself until it is dropped.
@@ -161,6 +161,7 @@ fn leaving(facts: &[Fact]) -> Option<String> {
     let at = facts.iter().rposition(|fact| matches!(fact.source, Source::Operation { .. }))?;
     let request = facts[at].operation()?;
     let mut leaders = facts[at..].iter().filter_map(|fact| fact.cluster()?.cluster.leader);
-    let is_unfinished = request.response.body == UNFINISHED && leaders.all(|leader| request.response.node == leader);
+    let is_unfinished =
+        restore::is_unfinished(&request.response.body) && leaders.all(|leader| request.response.node == leader);
     request.member.filter(|_| is_unfinished)
 }

@@ -11,8 +11,12 @@ use super::{Cluster, DrillError, Refusal};
 
 /// The time between two looks at a cluster.
 pub(crate) const PAUSE: Duration = Duration::from_millis(500);
-/// An agent's answer if a switchover takes longer than it waits. The switchover goes on.
-pub(crate) const UNFINISHED: &str = "Switchover status unknown";
+
+/// Whether an agent's answer says that a switchover takes longer than it waits, and goes on. The rest of the sentence depends
+/// on the version.
+pub(crate) fn is_unfinished(answer: &str) -> bool {
+    answer.contains("status unknown")
+}
 
 /// How long a cluster may take for one change.
 pub(crate) fn patience(cluster: &Cluster) -> Duration {
@@ -108,7 +112,7 @@ pub(crate) async fn restore_leader(
                         match sent {
                             Ok(answer) if answer.status == 200 => continue,
                             Ok(answer) => {
-                                leaving = (answer.body == UNFINISHED).then_some(leader);
+                                leaving = is_unfinished(&answer.body).then_some(leader);
                                 tokio::time::sleep(Duration::from_secs(loop_wait.min(3))).await;
                                 answer.body.trim().replace(char::is_control, " ").chars().take(200).collect()
                             }

@@ -32,7 +32,7 @@ pub fn keys(cluster: &Value, config: Option<&Value>) -> Keys {
     for member in cluster["members"].as_array().into_iter().flatten() {
         let Some(name) = member["name"].as_str() else { continue };
         match member["role"].as_str() {
-            Some("leader" | "standby_leader") => leader = Some(name),
+            Some("leader" | "promoted" | "standby_leader") => leader = Some(name),
             Some("sync_standby" | "quorum_standby") => standbys.push(name),
             _ => {}
         }
@@ -50,11 +50,11 @@ pub fn keys(cluster: &Value, config: Option<&Value>) -> Keys {
 fn member_key(member: &Value) -> Value {
     let role = match member["role"].as_str() {
         Some("leader") => "primary",
-        Some("standby_leader") => "standby_leader",
+        Some(role @ ("promoted" | "standby_leader")) => role,
         _ => "replica",
     };
     let mut key = json!({ "role": role });
-    for name in ["api_url", "state", "timeline", "tags", "pending_restart", "scheduled_restart"] {
+    for name in ["api_url", "state", "timeline", "site", "tags", "pending_restart", "scheduled_restart"] {
         if let Some(value) = member.get(name) {
             key[name] = value.clone();
         }
@@ -109,6 +109,12 @@ mod tests {
             json!({"role": "replica", "state": "running", "replication_state": "streaming", "conn_url": conn_url})
         );
         assert_eq!(found(&keys, "members").1, ["a", "b", "c"]);
+    }
+
+    #[test]
+    fn a_member_holds_the_leader_key_while_it_is_promoted() {
+        let keys = keys(&json!({"members": [{"name": "a", "role": "promoted", "state": "running"}]}), None);
+        assert_eq!(keys["leader"], "a");
     }
 
     #[test]

@@ -234,7 +234,7 @@ fn rewind(cluster: &ClusterFacts) -> Option<Risk> {
 
 fn can_take_over(member: &MemberFacts) -> bool {
     let is_excluded = Tags::read(&member.tags).never_leads.is_some();
-    !is_excluded && !["leader", "primary", "master", "standby_leader"].contains(&member.role.as_str())
+    !is_excluded && !["leader", "primary", "master", "promoted", "standby_leader"].contains(&member.role.as_str())
 }
 
 fn candidates(cluster: &ClusterFacts) -> Option<Risk> {

@@ -7,7 +7,7 @@ RUN apt-get update && \
     rm -rf /var/lib/apt/lists/* /etc/ssh/ssh_host_*
 
 RUN python3 -m venv --system-site-packages /opt/patroni && \
-    /opt/patroni/bin/pip install --no-cache-dir 'patroni[etcd3]>=4.1,<4.2' && \
+    /opt/patroni/bin/pip install --no-cache-dir 'patroni[etcd3]>=5,<6' && \
     ln -s /opt/patroni/bin/patroni /opt/patroni/bin/patronictl /usr/local/bin/
 
 # The version of Debian 12, which does not report whether a standby streams.
