@@ -15,7 +15,7 @@ const APPLICATION: &str = "application";
 pub struct Args {
     /// The folder for the new lab; it must be empty or not exist yet.
     dir: PathBuf,
-    /// The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
+    /// The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts`, `two-sites` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists.
     #[arg(long, value_name = "LAB", default_value = labrun_lab::REFERENCE, conflicts_with_all = ["course", "ci"])]
     from: String,
     /// With `--from application`: your project's compose file. The lab then runs a copy of that project; can be repeated.

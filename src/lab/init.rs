@@ -24,7 +24,8 @@ use crate::{Text, text};
 /// The lab from which new labs are created by default.
 pub const REFERENCE: &str = "ha-postgres";
 /// The small labs to start from. One with the name of an included lab gets the files of that lab's services.
-const SMALL: [&str; 8] = ["cluster", "three-hosts", "fast-hosts", "application", "minimal", "grading", "app-db", "sql"];
+const SMALL: [&str; 9] =
+    ["cluster", "three-hosts", "fast-hosts", "two-sites", "application", "minimal", "grading", "app-db", "sql"];
 /// Those that only grade projects.
 pub const FOR_GRADING: [&str; 3] = ["grading", "app-db", "sql"];
 /// The one whose file has the solutions.
@@ -224,7 +225,7 @@ mod tests {
             assert_eq!(target.join("broken").is_dir(), !SMALL.contains(&from));
             let most = match from {
                 "cluster" | "grading" => 20,
-                "three-hosts" | "fast-hosts" => 30,
+                "three-hosts" | "fast-hosts" | "two-sites" => 30,
                 _ => 50,
             };
             assert!(!SMALL.contains(&from) || loaded.source_text.lines().count() <= most, "{from}");

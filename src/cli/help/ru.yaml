@@ -309,8 +309,8 @@
 # init
 "Create a new lab, or a whole course":
   "Создать лабораторную или целый курс"
-"The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists":
-  "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts` или `minimal`; `application` для своей программы; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
+"The lab to start from: the short `cluster`, `three-hosts`, `fast-hosts`, `two-sites` or `minimal`; `application` for your own program; for students' work `grading`, `app-db` or `sql`; or one that `labrun labs` lists":
+  "С чего начать: короткие `cluster`, `three-hosts`, `fast-hosts`, `two-sites` или `minimal`; `application` для своей программы; для работ студентов `grading`, `app-db` или `sql`; либо лабораторная из `labrun labs`"
 "With `--from application`: your project's compose file. The lab then runs a copy of that project; can be repeated":
   "С `--from application`: файл compose вашего проекта. Тогда лабораторная запускает копию этого проекта; можно повторять"
 "Create a course instead: a folder for students, with included labs as tasks, and one for instructors, with solutions":

@@ -34,6 +34,10 @@ pub(super) fn elsewhere(lost: &Group) -> Text {
     }
 }
 
+fn prefer_remote() -> Text {
+    text!("задайте `synchronous_cross_site: prefer_remote`", "set `synchronous_cross_site: prefer_remote`")
+}
+
 fn names(members: &[&Member]) -> String {
     Vec::from_iter(members.iter().map(|member| member.node.as_str())).join(", ")
 }
@@ -142,8 +146,13 @@ impl Design {
             return None;
         }
         let count = self.members.iter().filter(|it| it.tags.may_confirm() && lost.has(&it.node)).count();
+        let reason =
+            text!("вместе с лидером потеряна синхронная реплика", "a synchronous standby is lost with the leader");
+        if lost.kind == GroupKind::Zone && self.member(&before.leader).is_some_and(|leader| leader.site.is_some()) {
+            return flaw(reason, prefer_remote());
+        }
         flaw(
-            text!("вместе с лидером потеряна синхронная реплика", "a synchronous standby is lost with the leader"),
+            reason,
             text!(
                 "разместите эту реплику {elsewhere} или задайте synchronous_node_count: {count}",
                 "put that standby {elsewhere}, or set synchronous_node_count to {count}"
@@ -159,8 +168,15 @@ impl Design {
         }
         standbys.retain(|member| member.node != leader);
 
-        let confirming = standbys.iter().filter(|standby| standby.tags.may_confirm()).count();
+        let confirming = standbys.iter().filter(|standby| self.may_confirm(standby, leader)).count();
         if commits::stops_writes(self.settings.sync_mode, confirming) {
+            if standbys.iter().any(|standby| standby.tags.may_confirm()) {
+                let reason = text!(
+                    "в строгом режиме записи ждут реплику на площадке, где её не осталось",
+                    "strict mode waits for a standby at a site that has none left"
+                );
+                return flaw(reason, prefer_remote());
+            }
             let add_node = text!("добавьте узел PostgreSQL {}", "add a PostgreSQL node {}", elsewhere(lost));
             return flaw(
                 text!(

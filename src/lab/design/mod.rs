@@ -8,12 +8,14 @@ mod more_servers;
 pub mod routes;
 pub mod rules;
 mod sessions;
+pub(crate) mod sites;
 mod tags;
 mod targets;
 #[cfg(test)]
 mod tests;
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use labrun_formats::config::StandbyNames;
 pub use labrun_formats::config::{ClusterSettings, SyncMode};
@@ -25,7 +27,7 @@ use self::routes::Routes;
 use self::rules::standbys;
 pub use self::tags::{Tags, never_leads};
 pub use self::targets::UnreachableTarget;
-use crate::model::{AgentKind, Topology};
+use crate::model::{AgentKind, Node, Topology};
 use crate::places::Group;
 use crate::{Text, clusters, settings, stores, text};
 
@@ -36,6 +38,8 @@ pub struct Design {
     /// The PostgreSQL nodes, in the lab's order.
     pub members: Vec<Member>,
     pub routes: Routes,
+    /// The longest time for which a PgBouncer rejects clients after it could not connect.
+    pub pooler_retry: Duration,
     store_name: &'static str,
     store: Vec<String>,
     groups: Vec<Group>,
@@ -48,6 +52,7 @@ pub struct Member {
     /// Its name in the cluster.
     pub name: String,
     pub tags: Tags,
+    site: Option<String>,
     /// Whether its `pg_hba` is known to have no rule for standbys.
     pub refuses_standbys: bool,
     /// Whether its agent is labrun-agent, which can take over early.
@@ -78,6 +83,7 @@ impl Design {
                 node: name.to_owned(),
                 name: node.member(name).to_owned(),
                 tags: Tags::read(&file["tags"]),
+                site: file["site"].as_str().map(str::to_owned),
                 refuses_standbys: refuses_standbys(&file, dynamic),
                 has_labrun_agent: settings::agent(&topology.defaults, node) == AgentKind::Labrun,
                 named_standbys: if cluster.sync_mode.is_on() { None } else { StandbyNames::written_in(&file, dynamic) },
@@ -90,6 +96,7 @@ impl Design {
             settings: cluster,
             members,
             routes: Routes::new(topology),
+            pooler_retry: pooler_retry(topology),
             store_name: topology.dcs().map_or("DCS", |kind| kind.name()),
             store: store.into_iter().map(str::to_owned).collect(),
             groups: topology.groups(),
@@ -106,14 +113,16 @@ impl Design {
         if self.settings.sync_mode.is_on() { self.settings.sync_node_count } else { 0 }
     }
 
-    /// The roles under this leader, if the group has as many of the synchronous standbys as the tags allow.
+    /// The roles under this leader, if the group has as many of the synchronous standbys as the tags and sites allow.
     pub fn roles_with_standbys_in(&self, group: &Group, leader: &str) -> Roles {
-        let mut standbys = Vec::from_iter(self.members.iter().filter(|it| it.tags.may_confirm() && it.node != leader));
+        let mut standbys =
+            Vec::from_iter(self.members.iter().filter(|it| self.may_confirm(it, leader) && it.node != leader));
         standbys.retain(|standby| !self.cascades(standby, leader));
         standbys.sort_by_key(|standby| {
             let priority = if self.settings.sync_mode.is_quorum() { 1 } else { standby.tags.sync_priority };
             (standby.tags.never_leads.is_some(), Reverse(priority), !group.has(&standby.node))
         });
+        self.order_by_site(&mut standbys, leader);
 
         let sync_standbys = standbys.iter().take(self.confirmations()).map(|it| it.node.clone()).collect();
         Roles { leader: leader.to_owned(), sync_standbys }
@@ -123,6 +132,17 @@ impl Design {
     pub fn cascades(&self, standby: &Member, leader: &str) -> bool {
         self.members.iter().any(|other| standby.tags.upstream.as_ref() == Some(&other.name) && other.node != leader)
     }
+}
+
+fn pooler_retry(topology: &Topology) -> Duration {
+    const USUAL_S: u64 = 15;
+    let seconds = topology.nodes.values().filter_map(|node| match node {
+        Node::Pgbouncer(node) => Some(
+            node.effective(&topology.defaults).get("server_login_retry").and_then(Value::as_u64).unwrap_or(USUAL_S),
+        ),
+        _ => None,
+    });
+    Duration::from_secs(seconds.max().unwrap_or(0))
 }
 
 /// The node's own rules replace those of the cluster. Those of `bootstrap` are only added to what initdb has written.

@@ -1,6 +1,6 @@
 //! The settings of PostgreSQL that a node gets from its description, and what they mean for replication.
 
-use labrun_formats::config::flag;
+use labrun_formats::config::{CrossSite, flag};
 use serde_json::{Map, Value};
 
 use crate::design::rules::commits;
@@ -70,6 +70,24 @@ impl Meaning<'_> {
             let place = self.setting_of(name, &path);
             self.warning(Code::CommitsDoNotWait, message, place).with_help(commits::make_commits_wait());
             return;
+        }
+    }
+
+    /// A leader without a site ignores `synchronous_cross_site`, and a standby without one is passed over.
+    pub(super) fn sites_are_known(&mut self, topology: &Topology) {
+        for (name, node) in topology.postgres_nodes() {
+            let fragment = settings::patroni(&topology.defaults, node);
+            let dynamic = at(&fragment, &["bootstrap", "dcs"]).and_then(Value::as_object);
+            if dynamic.is_some_and(|it| CrossSite::written_in(it) != CrossSite::Any) && !fragment.contains_key("site") {
+                let message = text!(
+                    "задан `synchronous_cross_site`, а у узла `{name}` нет площадки",
+                    "`synchronous_cross_site` is set, but `{name}` has no site"
+                );
+                let place = self.setting_of(name, &["bootstrap", "dcs", "synchronous_cross_site"]);
+                self.error(Code::MissingKey, message, place)
+                    .with_help(text!("укажите `zone` у каждого узла PostgreSQL", "give each PostgreSQL node a `zone`"));
+                return;
+            }
         }
     }
 }

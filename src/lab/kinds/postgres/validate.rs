@@ -33,6 +33,7 @@ impl Meaning<'_> {
         }
         self.required(topology);
         self.commits_wait(topology);
+        self.sites_are_known(topology);
         self.crash_safety(topology);
     }
 
@@ -97,7 +98,7 @@ impl Meaning<'_> {
                 text!("Patroni не учитывает `{key}` {shown}", "Patroni does not read `{key}` {shown}"),
                 span,
             )
-            .with_help(advice(path, key));
+            .with_help(advice(path, key, crate::model::AgentKind::Labrun));
         }
     }
 

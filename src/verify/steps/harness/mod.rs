@@ -36,8 +36,6 @@ use labrun_topology::Timing;
 
 /// How often a fault is tried if it misses its aim.
 pub(super) const ATTEMPTS: u32 = 3;
-/// PgBouncer's default `server_login_retry`.
-const POOLER_RETRY: Duration = Duration::from_secs(15);
 
 /// Whether a fault has met the situation that it is meant for.
 #[derive(Debug, Clone, PartialEq)]
@@ -111,7 +109,7 @@ impl<'a> Harness<'a> {
     pub fn routing_limit(&self) -> Duration {
         let routes = &self.design.routes;
         let checks = self.limit(Budget::Proxy).max(routes.check_times(&routes.for_writes()).decision);
-        checks + self.env.world.deployment().pooler().map_or(Duration::ZERO, |_| POOLER_RETRY)
+        checks + self.design.pooler_retry
     }
 
     /// The longest time until every HAProxy has decided about its servers, also at its slowest entry point.

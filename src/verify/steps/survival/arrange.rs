@@ -27,6 +27,15 @@ impl Trial<'_> {
     }
 
     pub(super) async fn make_leader(&self, node: &String, view: &ClusterView) -> Result<(), Trouble> {
+        let way = view.leader.as_ref().and_then(|from| self.design.switchovers(from, node));
+        if let Some([between, _]) = way.as_deref() {
+            self.switch_over(between, view).await?;
+            return self.switch_over(node, &self.until_ready_for_fault().await?).await;
+        }
+        self.switch_over(node, view).await
+    }
+
+    async fn switch_over(&self, node: &String, view: &ClusterView) -> Result<(), Trouble> {
         // In synchronous mode, only a standby in the sync key can take over.
         let is_candidate = !view.synchronous || view.sync_standbys.contains(node);
         let stopped = if is_candidate { Vec::new() } else { rivals(view, std::slice::from_ref(node)) };

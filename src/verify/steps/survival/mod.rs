@@ -37,7 +37,7 @@ pub(super) async fn run(step: &SurvivalStep, env: &StepEnv<'_>) -> Attempt {
     let (groups, left_out): (Vec<_>, Vec<_>) = groups.into_iter().partition(|group| options.selects(group));
 
     let view = env.world.cluster().await;
-    let leaders = plan::leaders(&view);
+    let leaders = plan::leaders(&view, &harness.design);
     if leaders.is_empty() {
         return Err(Trouble::NotThere(text!("ни один узел не может стать лидером", "no node may lead")));
     }

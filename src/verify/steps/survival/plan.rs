@@ -47,9 +47,16 @@ impl Planned {
     }
 }
 
-/// The leader, and the nodes whose agents report no tag against taking over.
-pub(super) fn leaders(view: &ClusterView) -> Vec<String> {
-    view.members.iter().filter(|member| !member.never_leads).map(|member| member.node.clone()).collect()
+/// The leader, and the nodes whose agents report no tag against taking over, as far as the sites let the leader move to them.
+pub(super) fn leaders(view: &ClusterView, design: &Design) -> Vec<String> {
+    let can_be_reached =
+        |node: &String| view.leader.as_ref().is_none_or(|from| design.switchovers(from, node).is_some());
+    view.members
+        .iter()
+        .filter(|member| !member.never_leads)
+        .map(|member| member.node.clone())
+        .filter(can_be_reached)
+        .collect()
 }
 
 /// The cases that are left.
