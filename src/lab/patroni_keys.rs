@@ -1,12 +1,13 @@
-//! Help texts for keys that Patroni 4.1 does not read in their place. The table of keys is in `labrun-formats`.
+//! Help texts for keys that Patroni 5.0 does not read in their place. The table of keys is in `labrun-formats`.
 
 use std::collections::HashSet;
 
-pub use labrun_formats::config::keys::{OTHER_STORES, SECTIONS, Section};
+pub use labrun_formats::config::keys::{OTHER_STORES, OWN_KEYS, SECTIONS, Section};
 use serde_json::{Map, Value};
 
 use super::diagnostic::{did_you_mean, listed, nearest};
 use super::settings::at;
+use crate::model::AgentKind;
 use crate::{Text, text};
 
 /// Settings that labrun sets itself, because they depend on the backend.
@@ -81,8 +82,8 @@ pub fn is_of_another_cluster(path: &str, key: &str) -> bool {
     path.is_empty() && (OTHER_STORES.contains(&key) || key == "citus")
 }
 
-/// The help text for a misplaced key: a similar name, or the place where Patroni reads it.
-pub fn advice(path: &str, key: &str) -> Text {
+/// The help text for a misplaced key: a similar name, or the place where the node's agent reads it.
+pub fn advice(path: &str, key: &str, agent: AgentKind) -> Text {
     if path == "bootstrap" && key == "users" {
         return text!(
             "Patroni 4.0 и новее не создаёт пользователей; создайте их в скрипте `post_bootstrap`",
@@ -90,6 +91,7 @@ pub fn advice(path: &str, key: &str) -> Text {
         );
     }
     let known = SECTIONS.iter().find(|known| known.path == path).map(|known| known.keys).unwrap_or_default();
+    let is_read = |key: &&str| agent == AgentKind::Labrun || !OWN_KEYS.contains(key);
     let sections = SECTIONS.iter().filter(|known| known.keys.contains(&key)).map(|known| known.path);
     // `tags` is not among the sections, because it accepts any key.
     let tags = [
@@ -103,12 +105,12 @@ pub fn advice(path: &str, key: &str) -> Text {
         "sync_priority",
     ];
     let elsewhere: Vec<&str> = sections.chain(tags.contains(&key).then_some("tags")).collect();
-    match (elsewhere.as_slice(), nearest(key, known.iter().copied())) {
+    match (elsewhere.as_slice(), nearest(key, known.iter().copied().filter(is_read))) {
         ([], Some(near)) => did_you_mean(near),
         ([], None) => text!(
-            "в Patroni 4.1 такой настройки нет; здесь есть такие: {}",
-            "Patroni 4.1 has no such setting; available here: {}",
-            listed(known.iter().copied())
+            "в Patroni 5.0 такой настройки нет; здесь есть такие: {}",
+            "Patroni 5.0 has no such setting; available here: {}",
+            listed(known.iter().copied().filter(|key| !OWN_KEYS.contains(key)))
         ),
         (places, _) => {
             let top = text!("верхний уровень", "the top level");

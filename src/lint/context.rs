@@ -47,8 +47,9 @@ impl<'a> Context<'a> {
         let has_only_files = submission.compose.is_none()
             && submission.other_compose_files.is_empty()
             && !submission.has_broken_compose_file();
-        let is_understood =
-            has_only_files || (submission.compose.is_some() && syntax::compose::rejections(submission).is_empty());
+        let is_understood = has_only_files
+            || (submission.compose.is_some()
+                && !syntax::compose::rejections(submission).iter().any(Problem::is_certain));
         let guessed = submission.guessed_files();
         let is_used = |file: &File| !guessed.contains(file.name.as_str());
         let is_unchanged =

@@ -59,24 +59,24 @@ const RELEASES: Fact<&[(Product, &[&str], &str)]> = Fact {
     value: &[
         (Product::Postgres, &["10", "11"], "stretch"),
         (Product::Postgres, &["12"], "bookworm"),
-        (Product::Postgres, &["13", "14", "15", "16", "17", "18", "latest"], "trixie"),
+        (Product::Postgres, &["13", "14", "15", "16", "17", "18", "19", "latest"], "trixie"),
         (Product::Debian, &["12"], "bookworm"),
         (Product::Debian, &["13", "latest"], "trixie"),
         (Product::Ubuntu, &["26.04", "latest"], "resolute"),
     ],
     source: Source {
         subject: "the distributions behind official tags, with the history",
-        date: "2026-08-21",
-        url: "https://github.com/docker-library/official-images/tree/37079fb336/library",
+        date: "2027-01-02",
+        url: "https://github.com/docker-library/official-images/tree/1405595d2f/library",
     },
 };
 
 pub(crate) const LATEST_HAPROXY: Fact<(u32, u32)> = Fact {
-    value: (3, 4),
+    value: (3, 5),
     source: Source {
-        subject: "`haproxy:latest` is 3.4",
-        date: "2026-08-21",
-        url: "https://github.com/docker-library/official-images/blob/37079fb336/library/haproxy",
+        subject: "`haproxy:latest` is 3.5",
+        date: "2027-01-02",
+        url: "https://github.com/docker-library/official-images/blob/1405595d2f/library/haproxy",
     },
 };
 

@@ -82,6 +82,10 @@ impl Problem {
         self.on(submission.file(at), at.span.clone())
     }
 
+    pub fn is_certain(&self) -> bool {
+        matches!(self.certainty, Certainty::Certain)
+    }
+
     /// Whether both point to the same text of one file.
     pub fn has_place_of(&self, other: &Problem) -> bool {
         self.labels.first().map(|(span, _)| span) == other.labels.first().map(|(span, _)| span)

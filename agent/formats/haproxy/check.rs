@@ -69,7 +69,10 @@ impl CheckLines {
     pub fn take(&mut self, words: &[Word]) -> bool {
         let text = |index: usize| words.get(index).map(|word| word.text.as_str());
         match (words[0].text.as_str(), text(1)) {
-            ("option", Some(option)) if option == "httpchk" || option == "tcp-check" || option.ends_with("-check") => {
+            // A `healthcheck` section has `type` in its place.
+            ("option" | "type", Some(option))
+                if option == "httpchk" || option == "tcp-check" || option.ends_with("-check") =>
+            {
                 let rest = words[2..].iter().take(2).map(|word| kept(&word.text)).collect();
                 let span = words.get(3).or(words.get(2)).unwrap_or(&words[1]).span.clone();
                 self.option = Some(CheckOption { name: option.to_owned(), rest, span });

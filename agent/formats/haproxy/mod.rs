@@ -126,6 +126,18 @@ listen postgres
     }
 
     #[test]
+    fn a_server_can_name_its_check_and_the_source_of_its_options() {
+        let text = "listen a\ndefault-server check port 8008\ndefault-server name spare backup\n\
+                    server one one:5432 healthcheck leader\nserver two two:5432 from srv:spare\n\
+                    server three three:5432 from none\nserver four four:5432 from srv:a/one\n\
+                    healthcheck leader\ntype httpchk GET /primary\n";
+        let pool = &parsed(text).pools[0];
+        assert!(matches!(&pool.check, Check::Http { path, .. } if path == "/primary"), "{:?}", pool.check);
+        let options = Vec::from_iter(pool.servers.iter().map(|server| (server.checked, server.backup)));
+        assert_eq!(options, [(true, false), (false, true), (false, false), (true, false)]);
+    }
+
+    #[test]
     fn health_checks_are_found_in_all_sections() {
         let check = |text: &str| parsed(&format!("{text}    server a a:5432 check\n")).pools[0].check.clone();
         let path = |text: &str| match check(text) {

@@ -9,7 +9,7 @@ use super::{Bind, Configuration, Pool, Server};
 
 /// The words that start a section in HAProxy 2.4 and later. Some sections can contain `server` and `bind` lines that do
 /// not lead to PostgreSQL (`peers`, `ring`, `log-forward`), so none may be taken for a part of the section before it.
-pub const SECTIONS: [&str; 21] = [
+pub const SECTIONS: [&str; 23] = [
     "acme",
     "backend",
     "cache",
@@ -20,9 +20,11 @@ pub const SECTIONS: [&str; 21] = [
     "global",
     "healthcheck",
     "http-errors",
+    "http-hardening",
     "listen",
     "log-forward",
     "log-profile",
+    "loggers",
     "mailers",
     "namespace_list",
     "peers",
@@ -39,6 +41,8 @@ struct State {
     check: CheckLines,
     server: ServerOptions,
     check_timeout: Option<String>,
+    /// The `healthcheck` section of its first server that names one.
+    named_check: Option<String>,
     /// The location of `mode http`; `None` for `mode tcp`, which is the default.
     http: Option<Range<usize>>,
 }
@@ -82,6 +86,8 @@ struct ServerOptions {
     cuts_sessions: bool,
     is_backup: bool,
     timings: BTreeMap<&'static str, String>,
+    /// The `healthcheck` section that replaces the check of the pool.
+    named_check: Option<String>,
 }
 
 impl ServerOptions {
@@ -96,11 +102,47 @@ impl ServerOptions {
                 "port" => self.check_port = value().and_then(|port| port.parse().ok()),
                 "on-marked-down" => self.cuts_sessions = value() == Some("shutdown-sessions"),
                 "backup" => self.is_backup = true,
+                "healthcheck" => self.named_check = value().map(str::to_owned),
                 other => {
                     let name = ["inter", "fastinter", "downinter", "fall", "rise"].into_iter().find(|it| *it == other);
                     self.timings.extend(name.zip(value().map(str::to_owned)));
                 }
             }
+        }
+    }
+}
+
+/// The options that `from` can name, by `be:SECTION` or `srv:SECTION/SERVER`.
+#[derive(Debug, Default)]
+struct Presets(HashMap<String, ServerOptions>);
+
+impl Presets {
+    /// The options of a line in `section`. Without `from`, they begin as `usual`.
+    fn options(&self, words: &[Word], section: &str, usual: &ServerOptions) -> ServerOptions {
+        let origin = words.first().filter(|word| word.text == "from").and(words.get(1)).map(|word| &*word.text);
+        let mut options = match origin {
+            None | Some("be:") => Some(usual),
+            Some(origin) => {
+                self.0.get(origin).or_else(|| self.0.get(&origin.replace("srv:", &format!("srv:{section}/"))))
+            }
+        }
+        .cloned()
+        .unwrap_or_default();
+        options.take(words);
+        options
+    }
+
+    /// Applies the words after `default-server`. One with a name leaves the `usual` options alone.
+    fn take_default(&mut self, words: &[Word], section: &str, usual: &mut ServerOptions) {
+        if let [keyword, name, rest @ ..] = words
+            && keyword.text == "name"
+        {
+            let key = format!("srv:{section}/{}", name.text);
+            let options = self.options(rest, section, &self.0.get(&key).cloned().unwrap_or_default());
+            self.0.insert(key, options);
+        } else {
+            *usual = self.options(words, section, usual);
+            self.0.insert(format!("be:{section}"), usual.clone());
         }
     }
 }
@@ -120,10 +162,13 @@ pub fn read(text: &str, expand: &impl Fn(&str) -> String) -> Configuration {
     let mut frontends: Vec<Frontend> = Vec::new();
     let mut section = (String::new(), State::default());
     let mut name = String::new();
-    for words in lines(text, expand) {
+    let mut presets = Presets::default();
+    let lines = Vec::from_iter(lines(text, expand));
+    let checks = named_checks(&lines);
+    for words in lines {
         let first = words[0].text.as_str();
         if SECTIONS.contains(&first) {
-            finish(&section, &mut read.pools);
+            finish(&section, &checks, &mut read.pools);
             section = (first.to_owned(), defaults.of(&words));
             name = words.get(1).filter(|word| word.text != "from").map_or("", |word| &word.text).to_owned();
             if first == "defaults" {
@@ -142,6 +187,9 @@ pub fn read(text: &str, expand: &impl Fn(&str) -> String) -> Configuration {
             continue;
         }
         let changed = section.1.take(&words);
+        if first == "default-server" {
+            presets.take_default(&words[1..], &name, &mut section.1.server);
+        }
         if section.0 == "defaults" && changed {
             defaults.set(&name, &section.1);
         }
@@ -157,13 +205,19 @@ pub fn read(text: &str, expand: &impl Fn(&str) -> String) -> Configuration {
                 read.has_all_ports &= !binds.is_empty();
                 read.binds.extend(binds);
             }
-            ("server" | "server-template", Some(pool), _) => pool.servers.extend(server(&words, &section.1.server)),
+            ("server" | "server-template", Some(pool), _) => {
+                let after_address = words.get(if first == "server" { 3 } else { 4 }..).unwrap_or_default();
+                let options = presets.options(after_address, &name, &section.1.server);
+                section.1.named_check = section.1.named_check.take().or_else(|| options.named_check.clone());
+                presets.0.insert(format!("srv:{name}/{}", value.unwrap_or_default()), options.clone());
+                pool.servers.extend(server(&words, options));
+            }
             ("default_backend" | "use_backend", _, Some(frontend)) => frontend.pools.extend(value),
             ("mode", _, Some(frontend)) => frontend.http.clone_from(&section.1.http),
             _ => {}
         }
     }
-    finish(&section, &mut read.pools);
+    finish(&section, &checks, &mut read.pools);
     for pool in &mut read.pools {
         for frontend in frontends.iter().filter(|frontend| frontend.pools.contains(&pool.name)) {
             pool.binds.extend(&frontend.binds);
@@ -174,12 +228,24 @@ pub fn read(text: &str, expand: &impl Fn(&str) -> String) -> Configuration {
     read
 }
 
+/// The `healthcheck` sections by their names.
+fn named_checks(lines: &[Vec<Word>]) -> HashMap<String, CheckLines> {
+    let sections = lines.chunk_by(|_, next| !SECTIONS.contains(&next[0].text.as_str()));
+    let named = sections.filter(|section| section[0][0].text == "healthcheck").filter_map(|section| {
+        let mut check = CheckLines::default();
+        section[1..].iter().for_each(|words| _ = check.take(words));
+        Some((section[0].get(1)?.text.clone(), check))
+    });
+    named.collect()
+}
+
 /// Applies the settings that a section has at its end to its pool, because their order does not matter.
-fn finish((section, state): &(String, State), pools: &mut [Pool]) {
+fn finish((section, state): &(String, State), checks: &HashMap<String, CheckLines>, pools: &mut [Pool]) {
     let Some(pool) = pools.last_mut().filter(|_| matches!(section.as_str(), "listen" | "backend")) else { return };
-    (pool.check, pool.http) = (state.check.check(), state.http.clone());
+    let check = state.named_check.as_ref().and_then(|name| checks.get(name)).unwrap_or(&state.check);
+    (pool.check, pool.http) = (check.check(), state.http.clone());
     for server in &mut pool.servers {
-        state.check.connect(server);
+        check.connect(server);
         server.timings.extend(state.check_timeout.clone().map(|time| ("timeout check", time)));
     }
 }
@@ -192,7 +258,8 @@ impl State {
             ("timeout", Some(kind)) if kind.text == "check" => {
                 self.check_timeout = words.get(2).map(|it| it.text.clone())
             }
-            ("default-server", _) => self.server.take(&words[1..]),
+            // Its options can depend on other sections.
+            ("default-server", _) => {}
             _ => return self.check.take(words),
         }
         true
@@ -201,15 +268,13 @@ impl State {
 
 /// `server NAME ADDRESS[:PORT] …`, or `server-template NAME COUNT ADDRESS[:PORT] …`, where the address means all
 /// containers of a service.
-fn server(words: &[Word], defaults: &ServerOptions) -> Option<Server> {
+fn server(words: &[Word], options: ServerOptions) -> Option<Server> {
     let place = if words[0].text == "server" { 2 } else { 3 };
     let (name, address) = (words.get(1)?, words.get(place)?);
     let (host, port) = match address.text.rsplit_once(':') {
         Some((host, port)) => (host, port.parse().ok()),
         None => (address.text.as_str(), None),
     };
-    let mut options = defaults.clone();
-    options.take(&words[place + 1..]);
     Some(Server {
         name: name.text.clone(),
         host: host.trim_matches(['[', ']']).to_owned(),

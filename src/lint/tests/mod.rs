@@ -12,6 +12,7 @@ mod forms;
 mod labs;
 mod mistakes;
 mod model;
+mod newer_versions;
 mod proxies;
 mod routing;
 mod scripts;

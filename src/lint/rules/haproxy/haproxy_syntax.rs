@@ -6,6 +6,7 @@ use crate::context::Context;
 use crate::finding::Problem;
 use crate::routes::haproxy_version;
 use crate::rule::{Effect, Example, Explanation, Rule};
+use crate::syntax::haproxy::{keywords, rejections};
 
 pub(crate) const RULE: Rule = Rule {
     name: "haproxy-syntax",
@@ -27,5 +28,8 @@ fn check(context: &Context, haproxy: &Haproxy, service: Option<&Service>) -> Vec
     if is_part || haproxy_version(context, service).is_some_and(|version| version < (2, 2)) {
         return Vec::new();
     }
-    crate::syntax::haproxy::rejections(haproxy)
+    // `latest` and `3` can be any later version by now.
+    let written = service.and_then(|service| context.base(service)?.version());
+    let is_covered = written.is_some_and(|(major, minor)| (major, minor.unwrap_or(u32::MAX)) <= keywords::VERSION);
+    rejections(haproxy, !is_covered || haproxy_version(context, service).is_none())
 }

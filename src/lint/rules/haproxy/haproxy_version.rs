@@ -67,6 +67,11 @@ fn check(context: &Context, haproxy: &Haproxy, service: Option<&Service>) -> Opt
     {
         let reason = text!("эта строка появилась в версии 2.2", "this line needs version 2.2");
         (word, reason, text!("используйте более новый образ", "use a newer image"))
+    } else if let Some(word) =
+        of_kind("healthcheck").find_map(|section| section.header.first()).filter(|_| !is_since((3, 4)))
+    {
+        let reason = text!("этот раздел появился в версии 3.4", "this section needs version 3.4");
+        (word, reason, text!("используйте более новый образ", "use a newer image"))
     } else {
         let reason = text!(
             "с версии 3.3 у frontend и backend не может быть одного имени",

@@ -3,7 +3,8 @@ use std::collections::HashSet;
 
 use labrun_compose::member::Member;
 use labrun_lab::diagnostic::Code;
-use labrun_lab::patroni_keys::{SECTIONS, Section, advice, is_of_another_cluster};
+use labrun_lab::model::AgentKind;
+use labrun_lab::patroni_keys::{OWN_KEYS, SECTIONS, Section, advice, is_of_another_cluster};
 use labrun_lab::yaml::{Data, Entry, Node};
 
 use crate::context::Context;
@@ -33,12 +34,19 @@ pub(crate) const RULE: Rule = Rule {
 
 fn check(context: &Context, member: &Member) -> Vec<Problem> {
     let (custom, mut problems) = (custom_methods(member), Vec::new());
+    // A project can install labrun-agent under Patroni's name.
+    let agent = if context.mentions(labrun_formats::AGENT) { AgentKind::Labrun } else { AgentKind::Patroni };
     for place in SECTIONS {
         let path = keys_of(place.path);
         let Some(node) = member.tree.find(&path) else { continue };
         for entry in node.entries() {
             let key = entry.key.as_str();
             let problem = match (place.path, key) {
+                _ if agent == AgentKind::Patroni && OWN_KEYS.contains(&key) => Problem::new(text!(
+                    "`{key}` читает только labrun-agent, а не Patroni",
+                    "only labrun-agent reads `{key}`, and Patroni ignores it"
+                ))
+                .advice(text!("удалите эту строку", "remove this line")),
                 _ if is_read(member, place, key) || custom.contains(&(place.path, key)) => continue,
                 // Patroni does not ignore this, but exits.
                 ("postgresql.authentication", _) if entry.value.scalar().is_some() => continue,
@@ -48,7 +56,7 @@ fn check(context: &Context, member: &Member) -> Vec<Problem> {
                     let shown = shown(&path);
                     let help = destination(member, &path, node, entry)
                         .or_else(|| after_empty_parameters(node, entry))
-                        .unwrap_or_else(|| advice(place.path, key));
+                        .unwrap_or_else(|| advice(place.path, key, agent));
                     Problem::new(text!(
                         "Patroni не читает `{key}` {shown}, поэтому он ни на что не влияет",
                         "Patroni does not read `{key}` {shown}, so it has no effect"

@@ -33,8 +33,11 @@ fn check(_: &Context, member: &Member) -> Vec<Problem> {
         let path = keys_of(name);
         let node = member.tree.find(&path).filter(|node| !is_section(node))?;
         let name = if name.is_empty() { &member.file.name } else { name };
-        let message =
-            text!("`{name}` должен содержать ключи, а это {}", "`{name}` must be a mapping, not {}", node.kind());
+        let message = text!(
+            "`{name}` должен содержать ключи, а это {}",
+            "`{name}` must be a mapping, not {}",
+            labrun_lab::yaml::kind(node)
+        );
         let help = text!("пишите под ним `имя: значение` с отступом", "write `name: value` below it, indented");
         Some(Problem::new(message).on(&member.file, member.place(&path)).advice(help))
     };

@@ -10,13 +10,16 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use labrun_compose::Submission;
-use labrun_lab::diagnostic::{File, listed, nearest};
-use labrun_lab::yaml::{Data, Entry, Node};
+use labrun_lab::diagnostic::{File, listed, nearest, typo};
+use labrun_lab::yaml::{self, Data, Entry, Node};
 
 use crate::finding::Problem;
-use crate::syntax::rejected_by_compose;
+use crate::syntax::{rejected_by_compose, rejected_unless_newer};
 use labrun_lab::diagnostic::did_you_mean;
 use labrun_lab::{Text, text};
+
+/// The newest version whose keys are here. A project does not say which version runs it.
+const NEWEST: &str = "Compose 5.8";
 
 /// The type of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +41,7 @@ type Keys = &'static [(Type, &'static str)];
 const TOP: Keys = &[
     (Type::Text, "version name"),
     (Type::List, "include"),
-    (Type::Map, "services networks volumes configs secrets models"),
+    (Type::Map, "services networks volumes configs secrets models jobs"),
 ];
 const SERVICE: Keys = &[
     (
@@ -61,7 +64,7 @@ const SERVICE: Keys = &[
          mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit privileged read_only scale \
          shm_size stdin_open tty use_api_socket",
     ),
-    (Type::Any, "command entrypoint deploy develop pid pre_start pull_refresh_after"),
+    (Type::Any, "command entrypoint deploy develop pid pre_start pull_refresh_after umask"),
 ];
 const BUILD: Keys = &[
     (Type::Text, "context dockerfile dockerfile_inline target network"),
@@ -84,7 +87,10 @@ const DEPLOY: Keys = &[
 const DEPENDENCY: Keys = &[(Type::Text, "condition"), (Type::Any, "restart required")];
 const ATTACHMENT: Keys = &[
     (Type::List, "aliases link_local_ips"),
-    (Type::Any, "ipv4_address ipv6_address mac_address driver_opts priority gw_priority interface_name"),
+    (
+        Type::Any,
+        "ipv4_address ipv6_address mac_address driver_opts priority gw_priority interface_name use_service_name_alias",
+    ),
 ];
 const VOLUME: Keys = &[(Type::Any, "name driver driver_opts external labels")];
 const NETWORK: Keys = &[
@@ -139,6 +145,19 @@ fn names(keys: Keys) -> impl Iterator<Item = &'static str> {
     keys.iter().flat_map(|(_, names)| names.split(' '))
 }
 
+/// Whether a later Compose may have this key: it is no known one, no typing error, and no service or volume in the wrong place.
+fn may_be_newer(entry: &Entry) -> bool {
+    let tables =
+        [TOP, SERVICE, BUILD, HEALTHCHECK, DEPLOY, DEPENDENCY, ATTACHMENT, NETWORK, SECRET, MOUNT, PORT, SUBNET, IPAM];
+    let known = || tables.into_iter().chain(NESTED.map(|(_, keys)| keys)).flat_map(names);
+    let has_known_keys = entry.value.entries().iter().any(|inner| known().any(|name| name == inner.key));
+    entry.key.chars().all(|c| c.is_ascii_lowercase() || c == '_')
+        && known().all(|name| name != entry.key)
+        && typo(&entry.key, known()).is_none()
+        && entry.value.data != Data::Null
+        && !has_known_keys
+}
+
 struct Rules<'a> {
     file: &'a Arc<File>,
     submission: &'a Submission,
@@ -150,8 +169,12 @@ struct Rules<'a> {
 
 impl Rules<'_> {
     fn report(&mut self, span: &Range<usize>, reason: Text, help: Text) {
+        self.add(span, rejected_by_compose(&reason).advice(help));
+    }
+
+    fn add(&mut self, span: &Range<usize>, problem: Problem) {
         if !merged::is_ignored(self.submission, self.file, self.tree, span) {
-            self.problems.push(rejected_by_compose(&reason).on(self.file, span.clone()).advice(help));
+            self.problems.push(problem.on(self.file, span.clone()));
         }
     }
 
@@ -245,7 +268,7 @@ impl Rules<'_> {
             let reason = text!(
                 "элемент списка должен быть строкой, а это {}",
                 "an item of this list must be a string, but it is {}",
-                item.kind()
+                yaml::kind(item)
             );
             let help = text!(
                 "двоеточие с пробелом начинает набор ключей. Пишите переменную как `- ИМЯ=значение`, а значение по умолчанию как `${{ИМЯ:-значение}}`",
@@ -367,11 +390,10 @@ impl Rules<'_> {
                 || text!("проверьте отступ этой строки", "check the indentation of this line"),
                 did_you_mean,
             );
-            self.report(
-                &entry.key_span,
-                text!("ключ `{key}` здесь недопустим", "the key `{key}` is not allowed here"),
-                help,
-            );
+            let reason = text!("ключ `{key}` здесь недопустим", "the key `{key}` is not allowed here");
+            let problem =
+                if may_be_newer(entry) { rejected_unless_newer(NEWEST, &reason) } else { rejected_by_compose(&reason) };
+            self.add(&entry.key_span, problem.advice(help));
         }
     }
 
@@ -411,7 +433,7 @@ impl Rules<'_> {
             };
             self.report(
                 &entry.key_span,
-                text!("у `{}` неверный тип: {}", "`{}` has the wrong type: {}", entry.key, entry.value.kind()),
+                text!("у `{}` неверный тип: {}", "`{}` has the wrong type: {}", entry.key, yaml::kind(&entry.value)),
                 help,
             );
         }

@@ -88,7 +88,7 @@ fn not_a_word(service: &Node) -> Option<Fault<'_>> {
     let reason = text!(
         "элемент списка должен быть строкой, а это {}",
         "an item of this list must be a string, but it is {}",
-        item.kind()
+        labrun_lab::yaml::kind(item)
     );
     Some((item, reason, text!("возьмите его в кавычки", "put it in quotes")))
 }

@@ -1,4 +1,7 @@
-//! The keywords of HAProxy 2.4 to 3.2, separated by spaces (Configuration Manual, sections 3, 4.1 and 5).
+//! The keywords of HAProxy 2.4 to 3.5, separated by spaces (Configuration Manual, sections 3, 4.1 and 5).
+
+/// The newest version whose keywords are here.
+pub const VERSION: (u32, u32) = (3, 5);
 
 /// The keywords of the sections `defaults`, `frontend`, `backend` and `listen`.
 pub const PROXY: &str = "\
@@ -10,7 +13,8 @@ pub const PROXY: &str = "\
     max-keep-alive-queue max-session-srv-conns maxconn mode monitor monitor-uri no option persist quic-initial rate-limit redirect \
     retries retry-on server server-state-file-name server-template source srvtcpka-cnt srvtcpka-idle srvtcpka-intvl ssl-f-use \
     stats stick stick-table tcp-check tcp-request tcp-response timeout transparent unique-id-format unique-id-header \
-    use-fcgi-app use-server use_backend bind-process";
+    use-fcgi-app use-server use_backend bind-process be-unpublished decompression filter-config filter-disable filter-enable \
+    filter-sequence force-be-switch";
 
 /// The common keywords of the section `global`. It has hundreds of others.
 pub const GLOBAL: &str = "\
@@ -27,7 +31,7 @@ pub const OPTIONS: &str = "\
     httpclose httplog httpslog idle-close-on-response independent-streams ldap-check log-health-checks log-separate-errors \
     logasap mysql-check nolinger originalto persist pgsql-check prefer-last-server redis-check redispatch smtpchk socket-stats \
     splice-auto splice-request splice-response spop-check srvtcpka ssl-hello-chk tcp-check tcp-smart-accept tcp-smart-connect \
-    tcpka tcplog transparent";
+    tcpka tcplog transparent use-small-buffers";
 
 /// The keywords of the section `resolvers`.
 pub const RESOLVERS: &str =
@@ -37,6 +41,9 @@ pub const RESOLVERS: &str =
 pub const TIMEOUTS: &str =
     "check client client-fin client-hs connect http-keep-alive http-request queue server server-fin tarpit tunnel";
 
+/// The words after `mode`.
+pub const MODES: &str = "tcp http log spop haterm";
+
 /// The words after `balance`.
 pub const ALGORITHMS: &str =
     "roundrobin static-rr leastconn first hash source uri url_param hdr random rdp-cookie log-hash sticky";
@@ -45,7 +52,9 @@ pub const ALGORITHMS: &str =
 pub const STATS: &str = "admin auth enable hide-version http-request realm refresh scope show-desc show-legends show-modules show-node show-version uri";
 
 /// The words after `http-check` and `tcp-check`.
-pub const CHECK_RULES: &str = "comment connect disable-on-404 expect send send-binary send-binary-lf send-lf send-state set-var set-var-fmt unset-var";
+pub const CHECK_RULES: &str = "\
+    comment connect disable-on-404 expect send send-binary send-binary-lf send-lf send-state set-var set-var-fmt set-vars-from-map \
+    unset-var";
 
 /// The first word after `http-check expect` and `tcp-check expect`.
 pub const MATCHES: &str = "\
@@ -56,7 +65,7 @@ pub const MATCHES: &str = "\
 pub const SERVER_FLAGS: &str = "\
     agent-check allow-0rtt backup check check-reuse-pool check-send-proxy check-sni-auto check-ssl check-via-socks4 disabled \
     enabled non-stick renegotiate send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn sni-auto ssl ssl-reuse stick \
-    strict-maxconn tfo tls-tickets";
+    strict-maxconn tfo tls-tickets pha";
 
 /// The options of a server that have a value.
 pub const SERVER_VALUES: &str = "\
@@ -65,7 +74,8 @@ pub const SERVER_VALUES: &str = "\
     init-addr init-state inter interface log-bufsize log-proto max-reuse maxconn maxqueue minconn namespace npn observe on-error \
     on-marked-down on-marked-up pool-conn-name pool-low-conn pool-max-conn pool-purge-delay port proto proxy-v2-options redir \
     resolve-net resolve-opts resolve-prefer resolvers rise set-proxy-v2-tlv-fmt shard sigalgs slowstart sni socks4 source \
-    ssl-max-ver ssl-min-ver tcp-ut track usesrc verify verifyhost weight ws";
+    ssl-max-ver ssl-min-ver tcp-ut track usesrc verify verifyhost weight ws cc from healthcheck http-hardening ktls \
+    name quic-cc-algo tcp-md5sig";
 
 /// The options of `bind` that have no value, besides those that start with `no-` and `force-`.
 pub const BIND_FLAGS: &str = "\
@@ -78,7 +88,7 @@ pub const BIND_VALUES: &str = "\
     client-sigalgs crl-file crt crt-ignore-err crt-list curves default-crt ecdhe ech expose-fd gid group guid-prefix id \
     idle-ping interface ktls label level maxconn mode mss name namespace nbconn nice npn process proto quic-cc-algo \
     quic-socket severity-output shards sigalgs ssl-max-ver ssl-min-ver tcp-md5sig tcp-ss tcp-ut thread tls-ticket-keys uid \
-    user verify";
+    user verify http-hardening";
 
 /// The actions for HTTP. `track-sc` is followed by a number.
 pub const ACTIONS: &str = "\
@@ -88,14 +98,16 @@ pub const ACTIONS: &str = "\
     sc-set-gpt0 send-spoe-group set-bandwidth-limit set-bc-mark set-bc-tos set-dst set-dst-port set-fc-mark set-fc-tos \
     set-header set-headers-bin set-log-level set-map set-mark set-method set-nice set-path set-pathq set-priority-class \
     set-priority-offset set-query set-retries set-src set-src-port set-status set-timeout set-tos set-uri set-var set-var-fmt \
-    silent-drop strict-mode tarpit track-sc unset-var use-service wait-for-body wait-for-handshake";
+    silent-drop strict-mode tarpit track-sc unset-var use-service wait-for-body wait-for-handshake close do-ocsp-request \
+    set-vars-from-map";
 
 /// The actions for TCP.
 pub const TCP_ACTIONS: &str = "\
     accept attach-srv capture do-log do-resolve expect-netscaler-cip expect-proxy ot-group otel-group reject sc-add-gpc \
     sc-inc-gpc sc-inc-gpc0 sc-inc-gpc1 sc-set-gpt sc-set-gpt0 send-spoe-group set-bandwidth-limit set-bc-mark set-bc-tos \
     set-dst set-dst-port set-fc-mark set-fc-tos set-log-level set-mark set-nice set-priority-class set-priority-offset \
-    set-retries set-src set-src-port set-tos set-var set-var-fmt silent-drop switch-mode track-sc unset-var use-service";
+    set-retries set-src set-src-port set-tos set-var set-var-fmt silent-drop switch-mode track-sc unset-var use-service \
+    close do-ocsp-request set-vars-from-map";
 
 /// The names of what a condition can test, up to their first `_` or `.`.
 pub const FETCHES: &str = "\
@@ -103,7 +115,7 @@ pub const FETCHES: &str = "\
     da-csv-fetch date distcc dst dump env fc fcgi fe fs hdr hostname http int internal ipv4 ipv6 last lat lua meth method nbproc \
     nbsrv path pathq payload pid prio proc query queue quic rand rdp rep req request res resp sc sc0 sc1 sc2 scook server shdr \
     so spoe src srv ssl status stopping str table term tgroup thread txn unique-id uptime url url32 url32+src urlp uuid var wait waiting \
-    wurfl-get wurfl-get-all";
+    wurfl-get wurfl-get-all h2 master set-cookie worker";
 
 /// The conditions that need no `acl` line.
 pub const CONDITIONS: &str = "\

@@ -5,6 +5,7 @@ mod expressions;
 mod forms;
 pub(crate) mod keywords;
 mod lines;
+mod newer;
 
 use std::collections::HashSet;
 
@@ -13,7 +14,7 @@ use labrun_lab::diagnostic::{listed, nearest, typo};
 
 use self::keywords::has;
 use crate::finding::Problem;
-use crate::syntax::rejected_by_haproxy;
+use crate::syntax::{rejected_by_haproxy, rejected_unless_newer};
 use labrun_lab::diagnostic::did_you_mean;
 use labrun_lab::{Text, text};
 
@@ -32,8 +33,8 @@ pub(crate) fn is_mark(word: &str) -> bool {
     })
 }
 
-/// The lines that HAProxy 2.2 and later reject.
-pub(crate) fn rejections(haproxy: &Haproxy) -> Vec<Problem> {
+/// The lines that HAProxy 2.2 and later reject. If it `may_be_newer` than the tables, an unknown keyword is only doubtful.
+pub(crate) fn rejections(haproxy: &Haproxy, may_be_newer: bool) -> Vec<Problem> {
     // Which lines count then depends on conditions.
     if haproxy.has_word(&[".if"]) {
         return Vec::new();
@@ -49,6 +50,7 @@ pub(crate) fn rejections(haproxy: &Haproxy) -> Vec<Problem> {
     };
     let (mut rejections, mut seen) = (Vec::new(), HashSet::new());
     let mut continuation = None;
+    let mut unknown = HashSet::new();
     for section in &haproxy.sections {
         rejections.extend(header(section, &mut seen).err());
         // The lines after a misspelled header are in the wrong section only because of it.
@@ -70,6 +72,9 @@ pub(crate) fn rejections(haproxy: &Haproxy) -> Vec<Problem> {
             if backslash.is_some() {
                 continuation = continuation.or(backslash);
                 continue;
+            }
+            if may_be_newer && newer::may_be_newer(words, rejection.0) {
+                unknown.insert(rejection.0.span.clone());
             }
             let may_be_header = rejection.0.span == words[0].span;
             // Lines with the same keyword tend to repeat a mistake.
@@ -96,7 +101,12 @@ pub(crate) fn rejections(haproxy: &Haproxy) -> Vec<Problem> {
         rejections.extend(first.map(|word| (word, reason, help)));
     }
     let problem = |(word, reason, help): Rejection<'_>| {
-        rejected_by_haproxy(&reason).doubtful_if(is_mark(&word.text)).on(&haproxy.file, word.span.clone()).advice(help)
+        let (major, minor) = keywords::VERSION;
+        let problem = match unknown.contains(&word.span) {
+            true => rejected_unless_newer(&format!("HAProxy {major}.{minor}"), &reason),
+            false => rejected_by_haproxy(&reason).doubtful_if(is_mark(&word.text)),
+        };
+        problem.on(&haproxy.file, word.span.clone()).advice(help)
     };
     rejections.into_iter().map(problem).collect()
 }
@@ -282,7 +292,7 @@ impl Rules<'_> {
 
     fn arguments<'a>(&self, words: &'a [Word]) -> Checked<'a> {
         match words[0].text.as_str() {
-            "mode" => one_of(words, 0, "tcp http log spop"),
+            "mode" => one_of(words, 0, keywords::MODES),
             "option" if words.len() == 2 && words[1].text == "pgsql-check" => {
                 Err(invalid(&words[1], "option httpchk GET /primary"))
             }
