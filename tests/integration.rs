@@ -15,6 +15,7 @@ mod misspelled;
 mod own_lab;
 mod own_project;
 mod packages;
+mod pyyaml;
 #[path = "common/quotes.rs"]
 mod quotes;
 mod report;

@@ -6,6 +6,7 @@ pub mod config;
 pub mod haproxy;
 pub mod health_path;
 pub mod table;
+pub mod yaml;
 
 /// The name of the agent's program.
 pub const AGENT: &str = "labrun-agent";

@@ -93,7 +93,7 @@ fn combined(program: Program, files: &[&str]) -> Option<String> {
     }
     let mut all = serde_json::Map::new();
     for text in files {
-        settings::merge(&mut all, yaml::parse(&Arc::new(File::new("", *text))).ok()?.to_value().as_object()?);
+        settings::merge(&mut all, yaml::of_patroni(text).ok()?.as_object()?);
     }
     serde_json::to_string(&all).ok()
 }

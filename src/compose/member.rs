@@ -95,6 +95,7 @@ impl Member {
     pub fn running(mut service: Service, file: Arc<File>) -> Option<Member> {
         let file = if file.text.trim().is_empty() { Arc::new(File::new(&file.name, "{}")) } else { file };
         let mut tree = yaml::parse(&file).ok()?;
+        yaml::PlainScalars::of(&file.text).set_types(&mut tree);
         tree.remove_replaced();
         service.environment.retain(|_, value| !value.is_empty());
         // Nothing replaces a `$` in this file any more, but `setting` takes only the values of variables literally.

@@ -271,14 +271,15 @@ impl Texts {
         let is_used = |text: &&String| !text.is_empty() && (is_own || !(has_file || is_path(text)));
         let Some(text) = service.environment.get(variable).filter(is_used) else {
             let file = sources.get(&service.at.file).cloned().unwrap_or_default();
-            let (tree, anchor) = (Arc::new(Node { data: Data::Null, span: 0..0 }), service.at.span.clone());
+            let (tree, anchor) = (Arc::new(Node::new(Data::Null, 0..0)), service.at.span.clone());
             return Ok(Member { file, tree, service: Some(service), has_file: false, is_whole: false, anchor });
         };
         if !self.parsed.contains_key(text) {
             let name = format!("{variable} of {}", service.name);
             let file = Arc::new(File::new(name, text.as_str()));
-            let tree = Arc::new(yaml::parse(&file)?);
-            self.parsed.insert(text.clone(), (file, tree));
+            let mut tree = yaml::parse(&file)?;
+            yaml::PlainScalars::of(&file.text).set_types(&mut tree);
+            self.parsed.insert(text.clone(), (file, Arc::new(tree)));
         }
         let (file, tree) = self.parsed[text].clone();
         let is_whole = !is_spilo && tree.text().is_none() && service.startup.unknown.is_none();

@@ -128,6 +128,7 @@ impl Submission {
         for file in others.filter(|file| member::is_one(&file.text)) {
             match parse(file) {
                 Ok(mut tree) => {
+                    yaml::PlainScalars::of(&file.text).set_types(&mut tree);
                     replaced.extend(tree.remove_replaced().into_iter().map(|entry| (Arc::clone(file), entry)));
                     configs.push((Arc::clone(file), Arc::new(tree)));
                 }
@@ -245,6 +246,11 @@ impl Submission {
     /// A file of the project by its path.
     pub fn source(&self, path: &str) -> Option<&Arc<File>> {
         self.sources.get(path).or(self.folder.texts.get(path))
+    }
+
+    /// Whether one of the project's files has this text.
+    pub fn mentions(&self, text: &str) -> bool {
+        self.sources.values().chain(self.folder.texts.values()).any(|file| file.text.contains(text))
     }
 
     /// The DCS of the cluster: the first one that a node selects. If scripts select it, the one that the project has.

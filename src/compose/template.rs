@@ -14,7 +14,9 @@ const BRACKETS: [(&str, &str); 3] = [("{{", "}}"), ("$(", ")"), ("`", "`")];
 /// Parses a template.
 pub fn parse(file: &File) -> Option<Node> {
     let text: String = file.text.split_inclusive('\n').map(with_variables).collect();
-    let mut tree = yaml::parse(&Arc::new(File::new(file.name.clone(), text))).ok()?;
+    let file = Arc::new(File::new(file.name.clone(), text));
+    let mut tree = yaml::parse(&file).ok()?;
+    yaml::PlainScalars::of(&file.text).set_types(&mut tree);
     tree.remove_replaced();
     Some(tree)
 }

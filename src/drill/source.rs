@@ -94,14 +94,14 @@ fn patroni_file(path: &Path) -> Result<PatroniFile, DrillError> {
     };
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let merged = config::print(path, variables).map_err(|error| match error {
+    let merged = config::values(path, variables).map_err(|error| match error {
         Error::Unreadable { path, source } => {
             DrillError::Source { given: path.display().to_string(), why: source.to_string() }
         }
         Error::Yaml { file, .. } => DrillError::Source { given: file, why: no_yaml() },
         _ => bad(no_yaml()),
     })?;
-    Ok(PatroniFile::of(&labrun_lab::yaml::value(&merged).map_err(|_| bad(no_yaml()))?))
+    Ok(PatroniFile::of(&merged))
 }
 
 #[cfg(test)]

@@ -114,12 +114,10 @@ fn extended(own: &Node, base: &Node) -> Node {
         };
         match entries.iter_mut().find(|entry| entry.key == key) {
             Some(entry) => entry.value.data = data,
-            None => {
-                entries.push(Entry { value: Node { data, span: inherited.value.span.clone() }, ..inherited.clone() })
-            }
+            None => entries.push(Entry { value: Node::new(data, inherited.value.span.clone()), ..inherited.clone() }),
         }
     }
-    Node { data: Data::map(entries), span: own.span.clone() }
+    Node::new(Data::map(entries), own.span.clone())
 }
 
 /// Own items replace all inherited ones with the same `id`. The others come last.

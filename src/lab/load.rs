@@ -162,11 +162,13 @@ fn build(
     findings: &mut Vec<Diagnostic>,
 ) -> Option<Loaded> {
     let file = version(file, changed);
-    let tree = yaml::parse(file).map_err(|finding| findings.push(finding)).ok()?;
+    let mut tree = yaml::parse(file).map_err(|finding| findings.push(finding)).ok()?;
+    yaml::type_patroni_settings(&mut tree, &file.text);
     let mut lab = read::<LabFile>(file, &tree, schema::lab(), findings)?;
     if lab.topology.nodes.len() <= meaning::MAX_NODES {
         short::complete_topology(&mut lab, &tree);
         standby_clusters::wait_for_sources(&mut lab.topology);
+        crate::design::sites::from_zones(&mut lab.topology);
     }
     let described = match subject {
         Subject::ChangeOf(original) => original.clone(),

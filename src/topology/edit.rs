@@ -10,7 +10,7 @@ use labrun_lab::Text;
 /// The text with the settings in `set`; `null` removes a key. `None` if it already has these settings.
 pub fn apply(text: &str, set: &Map<String, Value>) -> Result<Option<String>, Text> {
     // The parser's message would quote lines of the file, which contains passwords.
-    let old = match labrun_lab::yaml::value(text) {
+    let old = match labrun_lab::yaml::of_patroni(text) {
         Ok(Value::Object(settings)) => settings,
         Ok(Value::Null) => Map::new(),
         _ => return Err(text!("файл не является словарём YAML", "the file is not a YAML mapping")),

@@ -214,7 +214,7 @@ pub(super) fn apply(value: &mut Value, environment: &[(String, String)]) -> Vec<
 fn read(text: &str, kind: Kind) -> Option<Value> {
     let trimmed = text.trim();
     let open = |from: char, to: char, is_whole: bool| {
-        yaml::value(&if is_whole { text.to_owned() } else { format!("{from}{text}{to}") })
+        yaml::value(&if is_whole { text.to_owned() } else { format!("{from}{text}{to}") }).ok()
     };
     match kind {
         Text => Some(text.into()),

@@ -1,8 +1,9 @@
 //! The known keys, so that misspelt and misplaced ones are reported. `labrun` also uses this table for lab files and in
 //! its linter.
 
-use super::yaml::{Node, Tree};
+use super::yaml::Tree;
 use super::{Warning, no_effect};
+use crate::yaml::{Data, Node};
 
 /// A section of Patroni's YAML.
 pub struct Section {
@@ -264,23 +265,24 @@ pub const OTHER_STORES: &[&str] = &["etcd", "etcd3", "consul", "kubernetes", "ra
 /// Returns a warning for each key that has no effect. `older` are the paths of the older keys that are in use.
 pub(super) fn check(file: &str, tree: &Tree, older: &[String]) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    walk(file, "", &tree.root, older, &mut warnings);
+    walk(file, tree, "", &tree.root, older, &mut warnings);
     warnings
 }
 
-fn walk(file: &str, path: &str, node: &Node, older: &[String], warnings: &mut Vec<Warning>) {
+fn walk(file: &str, tree: &Tree, path: &str, node: &Node, older: &[String], warnings: &mut Vec<Warning>) {
     let Some(known) = keys_of(path) else { return };
-    for (key, child) in node.entries() {
-        let below = if path.is_empty() { key.name.clone() } else { format!("{path}.{}", key.name) };
-        if known.contains(&key.name.as_str()) || older.contains(&below) || is_method(path, &key.name, child) {
-            if let Some(reason) = no_effect::reason(path, &key.name) {
+    for entry in node.entries() {
+        let (key, child) = (entry.key.as_str(), &entry.value);
+        let below = if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
+        if known.contains(&key) || older.contains(&below) || is_method(path, key, child) {
+            if let Some(reason) = no_effect::reason(path, key) {
                 let text = format!("`{below}` has no effect: {reason}");
-                warnings.push(Warning { file: file.into(), line: key.line, text });
+                warnings.push(Warning { file: file.into(), line: tree.line(entry), text });
             }
-            walk(file, &below, child, older, warnings);
+            walk(file, tree, &below, child, older, warnings);
             continue;
         }
-        warnings.push(Warning { file: file.into(), line: key.line, text: complaint(path, &key.name) });
+        warnings.push(Warning { file: file.into(), line: tree.line(entry), text: complaint(path, key) });
     }
 }
 
@@ -288,8 +290,8 @@ fn walk(file: &str, path: &str, node: &Node, older: &[String], warnings: &mut Ve
 /// a known one that is misspelt or misplaced.
 fn is_method(path: &str, key: &str, node: &Node) -> bool {
     let may_be =
-        matches!(path, "bootstrap" | "postgresql" | "bootstrap.dcs.postgresql") && matches!(node, Node::Map(_));
-    let has_command = node.entries().iter().any(|(key, _)| key.name == "command");
+        matches!(path, "bootstrap" | "postgresql" | "bootstrap.dcs.postgresql") && matches!(node.data, Data::Map(_));
+    let has_command = node.get("command").is_some();
     let is_elsewhere = key == "users" || SECTIONS.iter().any(|section| section.keys.contains(&key));
     may_be && (has_command || !is_elsewhere && nearest(path, key).is_none())
 }

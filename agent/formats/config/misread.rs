@@ -4,8 +4,9 @@
 use serde_json::Value;
 
 use super::reader::{Reader, scalar};
-use super::yaml::{Key, Node, Tree};
+use super::yaml::Tree;
 use super::{Error, Warning};
+use crate::yaml::{Data, Entry, Node};
 
 const TAG: &str = "begins with `!`, so YAML takes its first word for a tag and leaves it out";
 const STANDARD_TAGS: [&str; 8] = ["!!str", "!!int", "!!float", "!!bool", "!!null", "!!map", "!!seq", "!!binary"];
@@ -13,14 +14,14 @@ pub(super) const REMEDY: &str = "put the value in single quotes";
 
 struct Finding<'a> {
     path: Vec<&'a str>,
-    line: u64,
+    entry: &'a Entry,
     reason: &'static str,
 }
 
 pub(super) fn warnings(file: &str, tree: &Tree) -> Vec<Warning> {
-    let warning = |Finding { path, line, reason }| Warning {
+    let warning = |Finding { path, entry, reason }| Warning {
         file: file.into(),
-        line,
+        line: tree.line(entry),
         text: format!("`{}` {reason}; {REMEDY}", path.join(".")),
     };
     findings(&tree.root, &tree.text, &[]).into_iter().map(warning).collect()
@@ -35,30 +36,30 @@ pub(super) fn lost_passwords(r: &Reader) -> Vec<Error> {
 }
 
 fn findings<'a>(node: &'a Node, text: &str, parent: &[&'a str]) -> Vec<Finding<'a>> {
-    if let Node::List(items) = node {
-        return items.iter().flat_map(|item| findings(item, text, parent)).collect();
-    }
-    let mut found = Vec::new();
-    for (key, value) in node.entries() {
-        let path = [parent, &[key.name.as_str()]].concat();
-        found.extend(findings(value, text, &path));
-        found.extend(reason(key, value, text).map(|reason| Finding { path, line: key.line, reason }));
+    let mut found = Vec::from_iter(node.items().iter().flat_map(|item| findings(item, text, parent)));
+    for entry in node.entries() {
+        let path = [parent, &[entry.key.as_str()]].concat();
+        found.extend(findings(&entry.value, text, &path));
+        found.extend(reason(entry, text).map(|reason| Finding { path, entry, reason }));
     }
     found
 }
 
-fn reason(key: &Key, node: &Node, text: &str) -> Option<&'static str> {
-    let Node::Scalar(value, span) = node else { return None };
-    let after_key = text.get(key.offset?..)?.trim_start_matches(['"', '\'']).strip_prefix(&key.name)?;
+fn reason(entry: &Entry, text: &str) -> Option<&'static str> {
+    if matches!(entry.value.data, Data::List(_) | Data::Map(_)) {
+        return None;
+    }
+    let value = &entry.value.to_value();
+    let after_key = text.get(entry.key_span.start..)?.trim_start_matches(['"', '\'']).strip_prefix(&entry.key)?;
     let line = after_key.lines().next()?.split_once(':')?.1;
     let word = line.split_whitespace().next().unwrap_or_default();
     if word.starts_with('!') && !STANDARD_TAGS.contains(&word) {
         return Some(TAG);
     }
-    let written = text.get(span.clone()).unwrap_or_default().trim();
+    let written = text.get(entry.value.defined.clone()).unwrap_or_default().trim();
     let is_unused_anchor = |name: &str| !text.contains(&format!("*{name}"));
     Some(match value {
-        _ if !is_secret(&key.name) => return None,
+        _ if !is_secret(&entry.key) => return None,
         _ if word.strip_prefix('&').is_some_and(is_unused_anchor) => {
             "begins with `&`, so YAML takes its first word for an anchor and leaves it out"
         }

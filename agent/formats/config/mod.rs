@@ -22,7 +22,6 @@ mod older;
 mod options;
 mod parameters;
 mod placeholder;
-mod plain;
 mod pooler_pause_timeout;
 mod reader;
 mod restapi;
@@ -52,7 +51,6 @@ pub use local::{Authentication, Bootstrap, Config, Credentials, NOBODY, standby_
 pub use log::{Json, Level, Log};
 pub use options::ListOption;
 pub use parameters::{CMDLINE_OPTIONS, Parameters};
-pub use plain::plain;
 pub use reader::Secret;
 pub use restapi::{Identity, PeerAccess, RestApi, ServerTls, VerifyClient};
 pub use sample::sample;
@@ -144,9 +142,14 @@ pub fn validate(
     Ok((errors, warnings))
 }
 
-/// The values of the files and the environment as YAML, including passwords.
+/// The values of the files and the environment, including passwords.
+pub fn values(path: &Path, environment: impl IntoIterator<Item = (String, String)>) -> Result<Value, Error> {
+    Ok(texts(path, environment)?.value)
+}
+
+/// The [`values`] as YAML.
 pub fn print(path: &Path, environment: impl IntoIterator<Item = (String, String)>) -> Result<String, Error> {
-    let value = texts(path, environment)?.value;
+    let value = values(path, environment)?;
     let unwritable = |error: serde_saphyr::ser::Error| Error::Yaml { file: "output".into(), reason: error.to_string() };
     serde_saphyr::to_string(&value).map_err(unwritable)
 }
@@ -243,10 +246,10 @@ fn merged(texts: &[(String, String)], environment: &[(String, String)]) -> Resul
     for Source { file, tree } in &sources {
         warnings.extend(misread::warnings(file, tree));
         warnings.extend(keys::check(file, tree, &older_keys));
-        warnings.extend(tree.root.repeated().into_iter().map(|key| Warning {
+        warnings.extend(tree.replaced.iter().map(|entry| Warning {
             file: file.clone(),
-            line: key.line,
-            text: format!("`{}` is repeated; the last value counts", key.name),
+            line: tree.line(entry),
+            text: format!("`{}` is repeated; the last value counts", entry.key),
         }));
     }
     for name in unreadable {

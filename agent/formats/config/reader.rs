@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 use super::Error;
 use super::address::{Address, address};
 use super::error::Invalid;
-use super::yaml::{Key, Tree};
+use super::yaml::Tree;
+use crate::yaml::Entry;
 
 /// A configuration file.
 pub(super) struct Source {
@@ -90,7 +91,7 @@ impl Reader<'_> {
 
     /// The key at `path` or its nearest existing ancestor, in the last file that contains it, because that file takes
     /// precedence.
-    pub(super) fn nearest(&self, path: &[&str]) -> Option<(&Source, &Key)> {
+    pub(super) fn nearest(&self, path: &[&str]) -> Option<(&Source, &Entry)> {
         let found = self.sources.iter().filter_map(|source| Some((source, source.tree.nearest(path)?)));
         found.max_by_key(|(_, (_, depth))| *depth).map(|(source, (key, _))| (source, key))
     }
@@ -98,17 +99,17 @@ impl Reader<'_> {
     pub(super) fn wrong(&self, path: &[&str], reason: &str) -> Error {
         let place = self.nearest(path);
         let last = path.last().copied().unwrap_or_default();
-        let at_top = |source: &Source| source.tree.root.entries().iter().any(|(key, _)| key.name == last);
+        let at_top = |source: &Source| source.tree.root.get(last).is_some();
         let misplaced = path.len() > 1 && self.sources.iter().any(at_top);
         let source = place.map(|(source, _)| source).or(self.sources.first());
         let file = source.map_or("the environment", |source| source.file.as_str());
         let text = source.map(|source| super::misread::without_secrets(&source.tree.text)).unwrap_or_default();
         Error::Invalid(Box::new(Invalid {
             file: file.into(),
-            line: place.map_or(1, |(_, key)| key.line),
+            line: place.map_or(1, |(source, entry)| source.tree.line(entry)),
             reason: format!("`{}` {reason}", path.join(".")),
             text: NamedSource::new(file, text).with_language("YAML"),
-            span: place.and_then(|(_, key)| Some(SourceSpan::from((key.offset?, key.name.len())))),
+            span: place.map(|(_, entry)| SourceSpan::from((entry.key_span.start, entry.key.len()))),
             help: misplaced.then(|| format!("`{last}` is at the top level: is its indentation missing?")),
         }))
     }

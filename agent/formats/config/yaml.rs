@@ -1,41 +1,24 @@
-//! Parses YAML with the position of each key. Limits protect against YAML bombs.
+//! Reads a file as Patroni does, with the position of each key. Limits protect against YAML bombs.
 
-use std::collections::HashSet;
-use std::fmt;
-use std::ops::Range;
-
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
-use serde_saphyr::Spanned;
+use serde_saphyr::granit_parser::{ErrorKind, Parser};
+use serde_saphyr::options::{DuplicateKeyPolicy, MergeKeyPolicy, NonFiniteFloatPolicy};
 
-use super::{Error, misread, plain};
+use super::{Error, misread};
+use crate::yaml::{Data, Entry, Node, PlainScalars};
 
 /// Larger files are rejected.
 const MAX_SIZE: usize = 1 << 20;
-
-/// A YAML document: values, with the line of each key.
-#[derive(Debug, Clone)]
-pub(super) enum Node {
-    /// The value, and the bytes of the text that it comes from.
-    Scalar(Value, Range<usize>),
-    List(Vec<Node>),
-    Map(Vec<(Key, Node)>),
-}
-
-/// A key and its position.
-#[derive(Debug, Clone)]
-pub(super) struct Key {
-    pub(super) name: String,
-    pub(super) line: u64,
-    /// Byte offset in the text, if known.
-    pub(super) offset: Option<usize>,
-}
+/// The most comments without a space before them, each of which costs a pass over the file.
+const MAX_JOINED_COMMENTS: usize = 50;
 
 /// A parsed file.
 #[derive(Debug, Clone)]
 pub(super) struct Tree {
     pub(super) text: String,
     pub(super) root: Node,
+    /// The entries whose key appears again later in their mapping.
+    pub(super) replaced: Vec<Entry>,
 }
 
 pub(super) fn parse(file: &str, text: &str) -> Result<Tree, Error> {
@@ -43,20 +26,46 @@ pub(super) fn parse(file: &str, text: &str) -> Result<Tree, Error> {
     if text.len() > MAX_SIZE {
         return Err(fail(format!("the file is too large for a configuration ({} bytes)", text.len())));
     }
-    let mut budget = serde_saphyr::Budget::default();
-    (budget.max_nodes, budget.max_events, budget.max_depth) = (20_000, 50_000, 40);
-    let mut options = serde_saphyr::Options::default();
-    options.budget = Some(budget);
-    options.alias_limits.max_total_replayed_events = 20_000;
-    // As in PyYAML, the last one counts.
-    options.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::PassThrough;
-    let mut root: Node =
-        serde_saphyr::from_str_with_options(text, options).map_err(|error| fail(describe(&error, text)))?;
-    root.set_types(text);
-    match root {
-        Node::Map(_) => Ok(Tree { text: text.to_owned(), root }),
+    let tree = read(text).map_err(|error| fail(describe(&error, text)))?;
+    match tree.root.data {
+        Data::Map(_) => Ok(tree),
         _ => Err(fail("the top level must be a mapping (`key: value`)".into())),
     }
+}
+
+/// Reads any YAML as Patroni does: a file, or a value from the environment or a command line.
+pub fn value(text: &str) -> Result<Value, serde_saphyr::Error> {
+    read(text).map(|tree| tree.value())
+}
+
+fn read(text: &str) -> Result<Tree, serde_saphyr::Error> {
+    let options = serde_saphyr::options! {
+        budget: serde_saphyr::budget! { max_nodes: 20_000, max_events: 50_000, max_depth: 40 },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: 20_000 },
+        duplicate_keys: DuplicateKeyPolicy::PassThrough,
+        merge_keys: MergeKeyPolicy::AsOrdinary,
+        non_finite_float_policy: NonFiniteFloatPolicy::AsString,
+    };
+    let text = text.trim_start_matches('\u{feff}');
+    let readable = without_joined_comments(text);
+    let mut root: Node = serde_saphyr::from_str_with_options(&readable, options)?;
+    PlainScalars::of(&readable).set_types(&mut root);
+    root.merge_as_python();
+    let replaced = root.remove_replaced();
+    Ok(Tree { text: text.to_owned(), root, replaced })
+}
+
+/// PyYAML accepts `"abc"# comment`. Such comments become spaces, so that all else keeps its position.
+fn without_joined_comments(text: &str) -> String {
+    let mut text = text.to_owned();
+    for _ in 0..MAX_JOINED_COMMENTS {
+        let error = Parser::new_from_str(&text).find_map(Result::err);
+        let joined = error.filter(|error| *error.kind() == ErrorKind::CommentNotSeparated);
+        let Some(start) = joined.and_then(|error| error.marker().byte_offset()) else { break };
+        let Some(length) = text.get(start..).and_then(|rest| rest.lines().next()).map(str::len) else { break };
+        text.replace_range(start..start + length, &" ".repeat(length));
+    }
+    text
 }
 
 /// The parser's own excerpt would show the passwords in the lines around the error.
@@ -69,176 +78,19 @@ fn describe(error: &serde_saphyr::Error, text: &str) -> String {
     }
 }
 
-/// Parses a single value: a list or mapping from the environment or a command line.
-pub fn value(text: &str) -> Option<Value> {
-    let mut node = serde_saphyr::from_str::<Node>(text).ok()?;
-    node.set_types(text);
-    Some(node.value())
-}
-
-impl Node {
-    pub(super) fn value(&self) -> Value {
-        match self {
-            Node::Scalar(value, _) => value.clone(),
-            Node::List(items) => items.iter().map(Node::value).collect(),
-            Node::Map(entries) => entries.iter().map(|(key, node)| (key.name.clone(), node.value())).collect(),
-        }
-    }
-
-    /// Gives values without quotes the types that they have in Patroni.
-    fn set_types(&mut self, text: &str) {
-        match self {
-            Node::List(items) => items.iter_mut().for_each(|item| item.set_types(text)),
-            Node::Map(entries) => entries.iter_mut().for_each(|(_, node)| node.set_types(text)),
-            Node::Scalar(value, span) => {
-                let written = text.get(span.clone()).unwrap_or_default().trim_end();
-                let is_word = |c: char| !c.is_whitespace() && !"'\"|>&*!".contains(c);
-                if !written.is_empty() && written.chars().all(is_word) {
-                    *value = plain::plain(written);
-                }
-            }
-        }
-    }
-
-    /// Keys that are repeated in their mapping, with their lines.
-    pub(super) fn repeated(&self) -> Vec<&Key> {
-        match self {
-            Node::Scalar(..) => Vec::new(),
-            Node::List(items) => items.iter().flat_map(Node::repeated).collect(),
-            Node::Map(entries) => {
-                let mut seen = HashSet::new();
-                let own = entries.iter().filter(|(key, _)| !seen.insert(&key.name)).map(|(key, _)| key);
-                let mut repeated: Vec<_> = own.collect();
-                repeated.extend(entries.iter().flat_map(|(_, node)| node.repeated()));
-                repeated
-            }
-        }
-    }
-
-    pub(super) fn entries(&self) -> &[(Key, Node)] {
-        match self {
-            Node::Map(entries) => entries,
-            _ => &[],
-        }
-    }
-}
-
 impl Tree {
     pub(super) fn value(&self) -> Value {
-        self.root.value()
+        self.root.to_value()
+    }
+
+    /// The number of the line with this key.
+    pub(super) fn line(&self, entry: &Entry) -> u64 {
+        self.text.bytes().take(entry.key_span.start).filter(|byte| *byte == b'\n').count() as u64 + 1
     }
 
     /// The key at `path` or its nearest existing ancestor, and its depth.
-    pub(super) fn nearest(&self, path: &[&str]) -> Option<(&Key, usize)> {
-        let mut node = &self.root;
-        let mut found = None;
-        for (depth, name) in path.iter().enumerate() {
-            let Some((key, child)) = node.entries().iter().rfind(|(key, _)| key.name == *name) else {
-                break;
-            };
-            found = Some((key, depth));
-            node = child;
-        }
-        found
-    }
-}
-
-impl<'de> Deserialize<'de> for Node {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Node, D::Error> {
-        let Spanned { value, defined, .. } = Spanned::<Data>::deserialize(deserializer)?;
-        Ok(match value.0 {
-            Node::Scalar(value, _) => {
-                let start = defined.span().byte_offset().unwrap_or(0) as usize;
-                Node::Scalar(value, start..start + defined.span().byte_len().unwrap_or(0) as usize)
-            }
-            node => node,
-        })
-    }
-}
-
-/// A node before its location is known.
-struct Data(Node);
-
-impl<'de> Deserialize<'de> for Data {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Data, D::Error> {
-        deserializer.deserialize_any(NodeVisitor).map(Data)
-    }
-}
-
-struct NodeVisitor;
-
-impl<'de> Visitor<'de> for NodeVisitor {
-    type Value = Node;
-
-    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        f.write_str("a YAML value")
-    }
-
-    fn visit_unit<E>(self) -> Result<Node, E> {
-        Ok(Node::Scalar(Value::Null, 0..0))
-    }
-
-    fn visit_none<E>(self) -> Result<Node, E> {
-        Ok(Node::Scalar(Value::Null, 0..0))
-    }
-
-    fn visit_some<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
-        Node::deserialize(deserializer)
-    }
-
-    fn visit_bool<E>(self, value: bool) -> Result<Node, E> {
-        Ok(Node::Scalar(value.into(), 0..0))
-    }
-
-    fn visit_i64<E>(self, value: i64) -> Result<Node, E> {
-        Ok(Node::Scalar(value.into(), 0..0))
-    }
-
-    fn visit_u64<E>(self, value: u64) -> Result<Node, E> {
-        Ok(Node::Scalar(value.into(), 0..0))
-    }
-
-    fn visit_i128<E>(self, value: i128) -> Result<Node, E> {
-        Ok(Node::Scalar(value.to_string().into(), 0..0))
-    }
-
-    fn visit_u128<E>(self, value: u128) -> Result<Node, E> {
-        Ok(Node::Scalar(value.to_string().into(), 0..0))
-    }
-
-    fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
-        Ok(Node::Scalar(value.into(), 0..0))
-    }
-
-    fn visit_str<E>(self, value: &str) -> Result<Node, E> {
-        Ok(Node::Scalar(value.into(), 0..0))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Node, A::Error> {
-        let mut list = Vec::new();
-        while let Some(item) = items.next_element()? {
-            list.push(item);
-        }
-        Ok(Node::List(list))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
-        let mut map = Vec::new();
-        while let Some(key) = entries.next_key::<Spanned<Scalar>>()? {
-            let location = key.referenced;
-            let offset = location.span().byte_offset().map(|offset| offset as usize);
-            map.push((Key { name: key.value.0, line: location.line(), offset }, entries.next_value()?));
-        }
-        Ok(Node::Map(map))
-    }
-}
-
-/// A key: any scalar, as a string.
-struct Scalar(String);
-
-impl<'de> Deserialize<'de> for Scalar {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Scalar, D::Error> {
-        Ok(Scalar(String::deserialize(deserializer)?))
+    pub(super) fn nearest(&self, path: &[&str]) -> Option<(&Entry, usize)> {
+        (0..path.len()).rev().find_map(|depth| Some((self.root.find(&path[..depth])?.entry(path[depth])?, depth)))
     }
 }
 
@@ -251,11 +103,11 @@ mod tests {
         let tree = parse("f", "a: 1\nb:\n  on_: on\n  q: \"on\"\n  s: 1800s\nc: [x, 2.5, ~]\n").unwrap();
         let expected = serde_json::json!({"a": 1, "b": {"on_": true, "q": "on", "s": "1800s"}, "c": ["x", 2.5, null]});
         assert_eq!(tree.value(), expected);
-        assert_eq!(tree.nearest(&["b", "q"]).unwrap().0.line, 4);
-        assert_eq!(tree.nearest(&["b", "missing"]).unwrap().0.line, 2);
+        assert_eq!(tree.line(tree.nearest(&["b", "q"]).unwrap().0), 4);
+        assert_eq!(tree.line(tree.nearest(&["b", "missing"]).unwrap().0), 2);
         assert!(tree.nearest(&["z"]).is_none());
         let (key, _) = tree.nearest(&["b", "s"]).unwrap();
-        assert!(tree.text[key.offset.unwrap()..].starts_with("s: 1800s"));
+        assert!(tree.text[key.key_span.start..].starts_with("s: 1800s"));
     }
 
     #[test]
@@ -285,17 +137,17 @@ mod tests {
             {"a": "0189", "b": "017", "c": [1000, 750], "d": 15, "e": 15, "f": 1000, "g": "a b"}
         );
         assert_eq!(parse("f", text).unwrap().value(), expected);
-        assert_eq!(value("{a: 0189, b: 1_0}"), Some(serde_json::json!({"a": "0189", "b": 10})));
+        assert_eq!(value("{a: 0189, b: 1_0}").unwrap(), serde_json::json!({"a": "0189", "b": 10}));
     }
 
     #[test]
     fn of_a_repeated_key_the_last_one_counts() {
         let tree = parse("f", "a: 1\nb: {c: 1, c: 2}\na: 3\n").unwrap();
         assert_eq!(tree.value(), serde_json::json!({"a": 3, "b": {"c": 2}}));
-        assert_eq!(tree.nearest(&["a"]).unwrap().0.line, 3);
+        assert_eq!(tree.line(tree.nearest(&["a"]).unwrap().0), 3);
         assert_eq!(
-            tree.root.repeated().iter().map(|key| (key.name.as_str(), key.line)).collect::<Vec<_>>(),
-            [("a", 3), ("c", 2)]
+            tree.replaced.iter().map(|entry| (entry.key.as_str(), tree.line(entry))).collect::<Vec<_>>(),
+            [("a", 1), ("c", 2)]
         );
     }
 

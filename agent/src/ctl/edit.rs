@@ -61,7 +61,7 @@ fn changed(before: &Settings, options: &EditConfig) -> Result<Settings, Error> {
         let invalid = || Error::Refused(format!("Invalid parameter setting {text}"));
         let (key, value) = text.split_once('=').ok_or_else(invalid)?;
         let path = assignment::path(key.trim()).ok_or_else(invalid)?;
-        assignment::set(&mut settings, &path, config::value(value).ok_or_else(invalid)?);
+        assignment::set(&mut settings, &path, config::value(value).map_err(|_| invalid())?);
     }
     Ok(settings)
 }

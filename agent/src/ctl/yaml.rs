@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::config::plain;
+use labrun_agent_core::yaml::plain;
 
 /// A text continues in the next line at its first space after this column.
 const WIDTH: usize = 200;

@@ -27,25 +27,24 @@ pub struct Patroni {
 /// Reads the file or the folder, if there is one, and the variables.
 pub fn read(path: Option<&Path>, variables: Variables) -> Result<Patroni, Text> {
     let Some(path) = path else { return Ok(of(&Value::Null, Path::new("."), variables)) };
-    let shown = path.display();
-    let text = match path.is_dir() {
-        true => merged(path)?,
-        false => super::text(path).map_err(|error| text!("{shown}: {error}"))?,
-    };
-    // Patroni accepts repeated keys.
-    let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
-    let settings = labrun_lab::yaml::value_with(&text, options).map_err(|error| {
-        // The parser's message quotes the file, which contains passwords.
-        let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
-        text!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")
-    })?;
+    let settings = if path.is_dir() { merged(path)? } else { of_file(path)? };
     Ok(of(&settings, path.parent().unwrap_or(Path::new(".")), variables))
 }
 
-/// The files of a folder as one text.
-fn merged(folder: &Path) -> Result<String, Text> {
+fn of_file(path: &Path) -> Result<Value, Text> {
+    let shown = path.display();
+    let text = super::text(path).map_err(|error| text!("{shown}: {error}"))?;
+    config::value(&text).map_err(|error| {
+        // The parser's message quotes the file, which contains passwords.
+        let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
+        text!("{shown}{line}: ошибка в YAML", "{shown}{line}: this is not valid YAML")
+    })
+}
+
+/// The settings of all files of a folder.
+fn merged(folder: &Path) -> Result<Value, Text> {
     let invalid = |file: String| text!("{file}: ошибка в YAML", "{file}: this is not valid YAML");
-    config::print(folder, []).map_err(|error| match error {
+    config::values(folder, []).map_err(|error| match error {
         config::Error::Unreadable { path, source } => text!("{}: {source}", path.display()),
         config::Error::Yaml { file, .. } => invalid(file),
         _ => invalid(folder.display().to_string()),

@@ -33,7 +33,7 @@ impl Assignments {
                         "the form is KEY=VALUE, such as ttl=20; KEY=null removes a setting"
                     ))
                 })?;
-            let value = labrun_lab::yaml::value(value).map_err(|error| wrong(error.to_string()))?;
+            let value = labrun_lab::yaml::of_patroni(value).map_err(|error| wrong(error.to_string()))?;
             let path = assignment::path(key).unwrap_or_default();
             let clash = paths.iter().any(|other: &Vec<String>| other.starts_with(&path) || path.starts_with(other));
             if clash || !put(&mut patch, &path, value) {
@@ -94,7 +94,7 @@ pub fn check(config: &Map<String, Value>, new: &Assignments) -> Result<(), CliEr
                 return Err(CliError::BadSetting {
                     setting: path.join("."),
                     why: localized!("Patroni не читает `{key}`", "Patroni does not read `{key}`"),
-                    advice: Some(advice(section.path, key).to_string()),
+                    advice: Some(advice(section.path, key, labrun_lab::model::AgentKind::Labrun).to_string()),
                 });
             }
             known = known.and_then(|known| known.get(key)?.as_object());

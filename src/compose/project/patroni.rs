@@ -19,7 +19,7 @@ pub fn read(content: &str) -> Option<Patroni> {
     if !content.contains("scope") || !content.contains("postgresql") {
         return None;
     }
-    let file = labrun_lab::yaml::value(content).ok()?;
+    let file = labrun_lab::yaml::of_patroni(content).ok()?;
     let scope = file.get("scope")?.as_str()?;
     file.get("postgresql")?.as_object()?;
     let namespace = file.get("namespace").and_then(Value::as_str).unwrap_or("service");

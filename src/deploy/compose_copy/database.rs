@@ -206,7 +206,7 @@ async fn query(container: &Container<'_>, port: u16, statements: &str) -> Result
 
 /// The agent's planned configuration, with the server's paths, access rules and settings. The lab's own settings come first.
 pub(super) fn configuration(planned: &str, server: &Server, users: &Credentials) -> Result<String, Text> {
-    let mut config: Value = serde_saphyr::from_str(planned).map_err(Text::of)?;
+    let mut config = labrun_lab::yaml::of_patroni(planned).map_err(Text::of)?;
 
     let mut rules = vec![
         format!("host all \"{}\" all scram-sha-256", users.superuser),

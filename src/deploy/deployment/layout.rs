@@ -23,7 +23,7 @@ impl Deployment {
 
     fn layout_of(&self, node: &NodePlan) -> Value {
         let config: Value =
-            node.config().and_then(|file| labrun_lab::yaml::value(&file.content).ok()).unwrap_or_default();
+            node.config().and_then(|file| labrun_lab::yaml::of_patroni(&file.content).ok()).unwrap_or_default();
         let dir = match self.node(&node.name).map(|node| &node.location) {
             Some(NodeLocation::Dir(dir)) => Some(dir.as_path()),
             _ => node.container.as_ref().and_then(|container| container.working_dir.as_ref()).map(Path::new),

@@ -35,7 +35,7 @@ impl Deployment {
         for scope in self.clusters() {
             let key = self.dcs_reader_of(scope, QUESTION_LIMIT).get("config").await.ok().flatten();
             let files = self.members_of(scope).filter_map(|node| self.planned(&node.name)?.config());
-            let own: Vec<Value> = files.filter_map(|file| labrun_lab::yaml::value(&file.content).ok()).collect();
+            let own: Vec<Value> = files.filter_map(|file| labrun_lab::yaml::of_patroni(&file.content).ok()).collect();
             modes.push((scope, key.map_or(Replication::Unknown, |key| mode(&key.data, &own))));
         }
         modes

@@ -35,7 +35,7 @@ impl<'a> Shape<'a> {
                 let wanted = words(&forms);
                 let finding = Diagnostic::error(
                     Code::WrongType,
-                    text!("требуется {wanted}, а здесь — {}", "expected {wanted}, found {}", node.kind()),
+                    text!("требуется {wanted}, а здесь — {}", "expected {wanted}, found {}", crate::yaml::kind(node)),
                 );
                 let quotes = matches!(node.data, Data::Bool(_) | Data::Number(_)).then(|| {
                     text!(

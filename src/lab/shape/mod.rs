@@ -189,7 +189,7 @@ impl<'a> Shape<'a> {
         };
         let finding = Diagnostic::error(
             Code::WrongType,
-            text!("требуется {article}, а здесь — {}", "expected {article}, found {}", node.kind()),
+            text!("требуется {article}, а здесь — {}", "expected {article}, found {}", crate::yaml::kind(node)),
         );
         let span = if node.span.is_empty() || node.data == Data::Null { owner.clone() } else { node.span.clone() };
         self.add(finding.maybe_advice(help), span, text!("требуется {article}", "expected {article}"));

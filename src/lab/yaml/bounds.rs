@@ -6,7 +6,7 @@ use serde_saphyr::granit_parser::ErrorKind;
 use serde_saphyr::localizer::ExternalMessageSource;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
-use super::{Node, cause, indent, lookalikes};
+use super::{Data, Node, cause, indent, lookalikes};
 use crate::diagnostic::{Code, Diagnostic, File};
 use crate::indentation;
 use crate::text;
@@ -24,7 +24,17 @@ const MAX_ALIASES: usize = 1_000;
 
 /// Parses a file into a tree.
 pub fn parse(file: &Arc<File>) -> Result<Node, Diagnostic> {
-    serde_saphyr::from_str_with_options(&file.text, options()).map_err(|error| explain(file, error.without_snippet()))
+    let parsed = serde_saphyr::from_str_with_options(&file.text, options());
+    let mut root: Node = parsed.map_err(|error| explain(file, error.without_snippet()))?;
+    // The parser takes a name such as `4071e5829366` for a number that is too large.
+    root.change_all(&mut |node| {
+        if node.text() == Some(".inf")
+            && let Some(written) = file.text.get(node.span.clone()).filter(|it| it.parse::<f64>().is_ok())
+        {
+            node.data = Data::Text(written.to_owned());
+        }
+    });
+    Ok(root)
 }
 
 fn options() -> serde_saphyr::Options {
@@ -46,6 +56,8 @@ fn options() -> serde_saphyr::Options {
         duplicate_keys: DuplicateKeyPolicy::PassThrough,
         non_finite_float_policy: NonFiniteFloatPolicy::AsString,
         strict_booleans: true,
+        // Programs do not agree on whether `0640` is octal.
+        leading_zero_numbers_as_strings: true,
         emit_comments: false,
     }
 }
@@ -133,4 +145,11 @@ fn message(error: &serde_saphyr::Error) -> String {
     let line = text.lines().next().unwrap_or_default();
     let line = line.strip_prefix("error: ").unwrap_or(line);
     line.split(" at line ").next().unwrap_or(line).to_owned()
+}
+
+#[cfg(test)]
+#[test]
+fn what_only_looks_like_a_number_keeps_its_text() {
+    let read = parse(&Arc::new(File::new("f", "[0600, 4071e5829366, 0, 0.5, '.inf']"))).unwrap().to_value();
+    assert_eq!(read, serde_json::json!(["0600", "4071e5829366", 0, 0.5, ".inf"]));
 }

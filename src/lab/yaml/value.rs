@@ -2,21 +2,14 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_saphyr::{Error, Options};
+use serde_saphyr::Error;
 
 use super::Node;
 
 /// Reads any YAML as a JSON value. An integer above 64 bits, such as a password of digits, becomes text.
 pub fn value(text: &str) -> Result<Value, Error> {
-    value_with(text, Options::default())
-}
-
-/// Like [`value`], with other options of the parser. If they allow a repeated key, its last value counts.
-pub fn value_with(text: &str, options: Options) -> Result<Value, Error> {
     // `Value` itself would reject the whole file because of such an integer.
-    let mut root: Node = serde_saphyr::from_str_with_options(text, options)?;
-    root.remove_replaced();
-    Ok(root.to_value())
+    serde_saphyr::from_str(text).map(|root: Node| root.to_value())
 }
 
 /// Reads a user's file into a struct. Numbers and booleans may have quotes, as in `port: "22"`.
@@ -34,14 +27,6 @@ mod tests {
     fn an_integer_above_64_bits_keeps_its_digits() {
         let read = value("long: 12345678901234567890123\nshort: 5\nquoted: '5'\n").unwrap();
         assert_eq!(read, json!({"long": "12345678901234567890123", "short": 5, "quoted": "5"}));
-    }
-
-    #[test]
-    fn the_last_value_of_a_repeated_key_counts() {
-        let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
-        let text = "a: &a {port: 1, port: 2}\nb: {port: 3, <<: *a}\nc: {<<: *a, port: 4}\nd: {<<: *a}\n";
-        let expected = json!({"a": {"port": 2}, "b": {"port": 3}, "c": {"port": 4}, "d": {"port": 2}});
-        assert_eq!(value_with(text, options).unwrap(), expected);
     }
 
     #[test]

@@ -220,5 +220,5 @@ fn config<'r>(run: &Run, project: &Project, service: &'r ComposeService) -> Opti
     let in_container = project.files.iter().filter(|file| file.services.contains(&service.name));
     let name = in_container.filter(|_| program == "patroni").find(|file| file.target.as_ref() == Some(path))?;
     let file = run.project.iter().find(|file| file.path == name.path)?;
-    Some((path, labrun_lab::yaml::value(&file.content).ok()?))
+    Some((path, labrun_lab::yaml::of_patroni(&file.content).ok()?))
 }

@@ -28,6 +28,7 @@ pub fn is_met(need: &str) -> Option<bool> {
         }
         MOUNT => may_mount(),
         "Compose" => succeeds(&["docker", "compose", "version"]) || is_installed("docker-compose"),
+        "PyYAML" => succeeds(&["/usr/bin/python3", "-c", "import yaml"]),
         "IPv6" => TcpListener::bind("[::1]:0").is_ok(),
         "creation times of files" => env::temp_dir().metadata().is_ok_and(|folder| folder.created().is_ok()),
         _ => is_installed(need.strip_prefix("the program ")?),

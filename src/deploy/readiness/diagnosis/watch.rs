@@ -312,7 +312,7 @@ fn signs(view: &ClusterView) -> Vec<String> {
 fn yaml_files(deployment: &Deployment) -> impl Iterator<Item = Value> {
     let files =
         deployment.plan.project.iter().filter(|file| file.path.ends_with(".yml") || file.path.ends_with(".yaml"));
-    files.filter_map(|file| labrun_lab::yaml::value(&file.content).ok())
+    files.filter_map(|file| labrun_lab::yaml::of_patroni(&file.content).ok())
 }
 
 /// Whether the project has services that are not observed. One of them may yet supply what a node lacks.

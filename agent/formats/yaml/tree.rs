@@ -1,12 +1,8 @@
 //! The tree of a YAML file: all keys and values with their locations in the text.
 
-use std::fmt;
 use std::ops::Range;
 
-use crate::{Text, text};
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
-use serde_saphyr::{Location, Spanned};
 
 /// A value with its location. For an alias, this is the location where it is used.
 #[derive(Debug, Clone, PartialEq)]
@@ -15,6 +11,8 @@ pub struct Node {
     pub data: Data,
     /// Its range of bytes in the text. For mappings and sequences, only the first byte is known.
     pub span: Range<usize>,
+    /// Where it is written. For an alias, this is the location of its anchor's value.
+    pub(crate) defined: Range<usize>,
 }
 
 /// The data of a node.
@@ -36,7 +34,7 @@ pub enum Data {
 
 impl Data {
     /// A mapping with these entries.
-    pub(crate) fn map(entries: Vec<Entry>) -> Data {
+    pub fn map(entries: Vec<Entry>) -> Data {
         Data::Map(Mapping::new(entries))
     }
 }
@@ -77,6 +75,11 @@ pub struct Entry {
 }
 
 impl Node {
+    /// A value that is written at `span`.
+    pub fn new(data: Data, span: Range<usize>) -> Node {
+        Node { data, defined: span.clone(), span }
+    }
+
     /// The entries of a mapping; empty for other values.
     pub fn entries(&self) -> &[Entry] {
         match &self.data {
@@ -137,42 +140,42 @@ impl Node {
         })
     }
 
-    /// Describes the type of the value.
-    pub fn kind(&self) -> Text {
-        match &self.data {
-            Data::Null => text!("пустое значение", "no value"),
-            Data::Bool(_) => text!("логическое значение", "a boolean"),
-            Data::Number(number) if number.is_f64() => text!("дробное число", "a decimal number"),
-            Data::Number(_) => text!("число", "a number"),
-            Data::Text(_) => text!("строка", "a string"),
-            Data::List(_) => text!("список", "a list"),
-            Data::Map(_) => text!("набор ключей", "a mapping"),
+    /// Calls `change` for this node and for all values in it.
+    pub fn change_all(&mut self, change: &mut impl FnMut(&mut Node)) {
+        change(self);
+        match &mut self.data {
+            Data::List(items) => items.iter_mut().for_each(|item| item.change_all(change)),
+            Data::Map(mapping) => mapping.entries.iter_mut().for_each(|entry| entry.value.change_all(change)),
+            Data::Null | Data::Bool(_) | Data::Number(_) | Data::Text(_) => {}
         }
     }
 
     /// Changes every string value, but not the keys.
     pub fn change_texts(&mut self, change: &impl Fn(&str) -> String) {
-        match &mut self.data {
-            Data::Text(text) => *text = change(text),
-            Data::List(items) => items.iter_mut().for_each(|item| item.change_texts(change)),
-            Data::Map(mapping) => mapping.entries.iter_mut().for_each(|entry| entry.value.change_texts(change)),
-            Data::Null | Data::Bool(_) | Data::Number(_) => {}
-        }
+        self.change_all(&mut |node| {
+            if let Data::Text(text) = &mut node.data {
+                *text = change(text);
+            }
+        });
     }
 
     /// Moves all locations forward by this many bytes.
-    pub(crate) fn shift(&mut self, by: usize) {
-        self.span = self.span.start + by..self.span.end + by;
-        match &mut self.data {
-            Data::List(items) => items.iter_mut().for_each(|item| item.shift(by)),
-            Data::Map(mapping) => {
-                for entry in &mut mapping.entries {
-                    entry.key_span = entry.key_span.start + by..entry.key_span.end + by;
-                    entry.value.shift(by);
-                }
+    pub fn shift(&mut self, by: usize) {
+        let shift = |span: &mut Range<usize>| *span = span.start + by..span.end + by;
+        self.change_all(&mut |node| {
+            shift(&mut node.span);
+            shift(&mut node.defined);
+            if let Data::Map(mapping) = &mut node.data {
+                mapping.entries.iter_mut().for_each(|entry| shift(&mut entry.key_span));
             }
-            Data::Null | Data::Bool(_) | Data::Number(_) | Data::Text(_) => {}
-        }
+        });
+    }
+
+    /// The value of a key, to change it.
+    pub fn get_mut(&mut self, key: &str) -> Option<&mut Node> {
+        let Data::Map(mapping) = &mut self.data else { return None };
+        let place = mapping.place(key)?;
+        Some(&mut mapping.entries[place].value)
     }
 
     /// Removes the entries whose key appears again later in the same mapping, as Python's parser does, and returns them.
@@ -208,98 +211,5 @@ impl Node {
                 Value::Object(map)
             }
         }
-    }
-}
-
-fn bytes(location: Location) -> Range<usize> {
-    let span = location.span();
-    let start = span.byte_offset().unwrap_or(0) as usize;
-    start..start + span.byte_len().unwrap_or(0) as usize
-}
-
-impl<'de> Deserialize<'de> for Node {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let spanned = Spanned::<Data>::deserialize(deserializer)?;
-        Ok(Node { data: spanned.value, span: bytes(spanned.referenced) })
-    }
-}
-
-impl<'de> Deserialize<'de> for Data {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(DataVisitor)
-    }
-}
-
-struct DataVisitor;
-
-impl<'de> Visitor<'de> for DataVisitor {
-    type Value = Data;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a value")
-    }
-
-    fn visit_unit<E>(self) -> Result<Data, E> {
-        Ok(Data::Null)
-    }
-
-    fn visit_none<E>(self) -> Result<Data, E> {
-        Ok(Data::Null)
-    }
-
-    fn visit_some<D: Deserializer<'de>>(self, deserializer: D) -> Result<Data, D::Error> {
-        deserializer.deserialize_any(self)
-    }
-
-    fn visit_bool<E>(self, value: bool) -> Result<Data, E> {
-        Ok(Data::Bool(value))
-    }
-
-    fn visit_i64<E>(self, value: i64) -> Result<Data, E> {
-        Ok(Data::Number(value.into()))
-    }
-
-    fn visit_u64<E>(self, value: u64) -> Result<Data, E> {
-        Ok(Data::Number(value.into()))
-    }
-
-    fn visit_i128<E>(self, value: i128) -> Result<Data, E> {
-        Ok(Data::Text(value.to_string()))
-    }
-
-    fn visit_u128<E>(self, value: u128) -> Result<Data, E> {
-        Ok(Data::Text(value.to_string()))
-    }
-
-    fn visit_f64<E>(self, value: f64) -> Result<Data, E> {
-        Ok(Number::from_f64(value).map_or_else(|| Data::Text(value.to_string()), Data::Number))
-    }
-
-    fn visit_str<E>(self, value: &str) -> Result<Data, E> {
-        Ok(Data::Text(value.to_owned()))
-    }
-
-    fn visit_string<E>(self, value: String) -> Result<Data, E> {
-        Ok(Data::Text(value))
-    }
-
-    fn visit_bytes<E: serde::de::Error>(self, value: &[u8]) -> Result<Data, E> {
-        std::str::from_utf8(value).map(|text| Data::Text(text.to_owned())).map_err(E::custom)
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Data, A::Error> {
-        let mut items = Vec::new();
-        while let Some(item) = access.next_element::<Node>()? {
-            items.push(item);
-        }
-        Ok(Data::List(items))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Data, A::Error> {
-        let mut entries = Vec::new();
-        while let Some((key, value)) = access.next_entry::<Spanned<String>, Node>()? {
-            entries.push(Entry { key: key.value, key_span: bytes(key.referenced), value });
-        }
-        Ok(Data::Map(Mapping::new(entries)))
     }
 }
